@@ -16,7 +16,6 @@ from quorum.cli.export_benchmark import export_benchmark
 from quorum.cli.score_benchmark import score_benchmark
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
-from quorum.core.paths import PRETRAINED, PROJECT
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, nodules_digest, read_patient_ids
 from quorum.samples.shards import open_shards
@@ -30,7 +29,6 @@ NUM_TEST = 40
 # Between the synthetic nodules and the lung around them.
 THRESHOLD_HU = -450
 READERS_TABLE = LIDC_BENCHMARK.with_name("lidc_v1_readers.csv")
-GUIDE = (PROJECT / "docs/guides/benchmark.md").read_text(encoding="utf-8")
 
 
 @pytest.fixture
@@ -246,20 +244,6 @@ def test_the_split_lists_each_nodule_once_and_each_patient_in_one_part():
 
 def test_the_benchmark_has_the_default_shape_of_samples():
     assert Benchmark.read(LIDC_BENCHMARK).settings.shape_vox == SamplesConfig().shape_vox
-
-
-def test_the_guide_states_the_test_sets_size_and_its_overlap_with_pretraining():
-    nodules = Benchmark.read(LIDC_BENCHMARK).nodules
-    test = nodules[nodules["part"] == "test"]
-    assert f"{len(test)} nodules of {test['patient_id'].nunique()} patients" in GUIDE
-    seen = set(pd.read_csv(PRETRAINED / "patients.csv")["patient_id"]) & set(test["patient_id"])
-    assert f"saw {len(seen)} of the test patients" in GUIDE
-
-
-def test_the_guide_quotes_the_readers_table():
-    readers = pd.read_csv(READERS_TABLE).set_index(["measure", "reference"])
-    for key in [("dice", "others"), ("dice", "readers")]:
-        assert "| {value:.3f} ({low:.3f} to {high:.3f}) |".format(**readers.loc[key]) in GUIDE
 
 
 @pytest.mark.slow

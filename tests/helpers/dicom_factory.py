@@ -33,9 +33,9 @@ _HUFFMAN_TABLE = 0xC4
 _START_OF_SCAN = 0xDA
 
 
-def stored_values(index: int = 0, *, low: int = -900) -> np.ndarray:
-    """Return the int16 pixels (y, x) of slice `index`: a ramp from `low`, 7 higher per slice."""
-    return (np.arange(ROWS * COLUMNS).reshape(ROWS, COLUMNS) + low + 7 * index).astype(np.int16)
+def stored_values(index: int = 0) -> np.ndarray:
+    """Return the int16 pixels (y, x) of slice `index`: a ramp from -900, 7 higher per slice."""
+    return (np.arange(ROWS * COLUMNS).reshape(ROWS, COLUMNS) - 900 + 7 * index).astype(np.int16)
 
 
 def ct_dataset(

@@ -99,10 +99,10 @@ def describe(root: Path, needs_images=True, **settings):
     return description
 
 
-def follow_advice(root: Path, question: str, choice=0, needs_images=True) -> None:
+def follow_advice(root: Path, question: str, choice=0) -> None:
     """Check that a folder is refused, and write the line that the message offers."""
     with pytest.raises(InputError, match=question) as error:
-        describe_folder(root, needs_images=needs_images)
+        describe_folder(root)
     (root / "quorum.yaml").write_text(re.findall("`(.*?)`", error.value.fix)[choice])
 
 

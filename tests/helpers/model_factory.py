@@ -82,9 +82,9 @@ def tiny_experiment(name="tiny", consensus="majority", **changes) -> Experiment:
     return complete_experiment(experiment)
 
 
-def tiny_run_spec(name="tiny", consensus="majority", **changes) -> RunSpec:
+def tiny_run_spec(**changes) -> RunSpec:
     """Return a run of `tiny_experiment` on phantoms; `.replace(...)` changes its other fields."""
-    return RunSpec(experiment=tiny_experiment(name, consensus, **changes), data_kind="phantom")
+    return RunSpec(experiment=tiny_experiment(**changes), data_kind="phantom")
 
 
 def tiny_task(**changes) -> AnyTask:
@@ -152,10 +152,10 @@ class Cohort:
             "out_record": out / "record.json",
         }
 
-    def train_flags(self, experiment: Path, out: Path, *, fold=0, seed=0) -> list[str]:
+    def train_flags(self, experiment: Path, out: Path) -> list[str]:
         """Return `train_arguments` as a command line for scripts/train_model.py."""
         flags = []
-        for name, value in self.train_arguments(experiment, out, fold=fold, seed=seed).items():
+        for name, value in self.train_arguments(experiment, out).items():
             values = value if isinstance(value, list) else [value]
             flags += ["--" + name.replace("_", "-"), *map(str, values)]
         return flags

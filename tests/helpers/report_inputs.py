@@ -47,7 +47,6 @@ def make_inputs(
     num_nodules: int = 8,
     *,
     data_kind: str = "phantom",
-    num_scored: int | None = None,
 ) -> dict[str, object]:
     """Write all inputs, and return the step's arguments except `out_report`.
 
@@ -55,7 +54,6 @@ def make_inputs(
         folder: Where to write them.
         num_nodules: Number of cubes, in two shards; two per patient.
         data_kind: The kind of images.
-        num_scored: Number of nodules with predictions; by default all but the last patient's.
     """
     folder = Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
@@ -66,8 +64,7 @@ def make_inputs(
         make_shard(folder / "shard01.h5", num_second, data_kind=data_kind, first=num_first),
     ]
     cubes = open_shards(shards)
-    if num_scored is None:
-        num_scored = num_nodules - 2
+    num_scored = num_nodules - 2  # all but the last patient's
     predictions = [_write_predictions(folder, cubes, name, num_scored) for name in EXPERIMENTS]
     tables = _write_cohort_tables(folder, cubes)
     tables.append(save(folder, "history", _history_rows(data_kind), "history"))

@@ -50,11 +50,9 @@ def write_assignment(path: Path, nodules: pd.DataFrame, contours: Path | None = 
     return path
 
 
-def write_source_description(
-    path: Path, source: dict[str, object], spacing_mm: Sequence[float] = (1, 1, 1)
-) -> Path:
+def write_source_description(path: Path, source: dict[str, object]) -> Path:
     """Write the description of a data set, given its block `source`; return its path."""
-    write_description(describe_data_set(DATASETS.parse(source), spacing_mm, "for a test"), path)
+    write_description(describe_data_set(DATASETS.parse(source), (1, 1, 1), "for a test"), path)
     return path
 
 
@@ -73,7 +71,6 @@ def make_cubes(
     assignment: Path,
     *,
     kind: str = "local",
-    shape_vox: Sequence[int] = (40, 80, 80),
     **files: Path | None,
 ) -> SampleSet:
     """Make one shard of nodules in a folder, and open it. `files` are passed to make_samples."""
@@ -81,7 +78,7 @@ def make_cubes(
     make_samples(
         assignment=assignment,
         description=write_source_description(folder / "description.json", {"kind": kind}),
-        config=SamplesConfig(shape_vox=shape_vox),
+        config=SamplesConfig(shape_vox=(40, 80, 80)),
         **files,
     )
     return open_shards(files["out_shard"])

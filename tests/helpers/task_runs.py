@@ -103,7 +103,7 @@ def make_scans(count: int) -> MemoryStore:
 
 
 class ScanShards:
-    """Serves a store's scans to a StreamedStore, as shards would; crops must lie within them."""
+    """Serves a store's scans to a StreamedStore, as shards would; crops must be within them."""
 
     def __init__(self, store: Store) -> None:
         self.sample_id = store.sample_id
@@ -147,11 +147,9 @@ def make_runs(folder: Path, *, is_streamed: bool = False, **changes) -> dict[str
     return runs
 
 
-def trainer_on(
-    device: str, task: AnyTask, store: Store, trainer_type: type[Trainer] = Trainer, **options
-) -> Trainer:
+def trainer_on(device: str, task: AnyTask, store: Store, **options) -> Trainer:
     """Return a trainer on this very device, which trains and validates on the same store."""
-    return trainer_type(task, Stores(store, store), ProcessGroup(torch.device(device)), **options)
+    return Trainer(task, Stores(store, store), ProcessGroup(torch.device(device)), **options)
 
 
 def do_steps(trainer: Trainer, count: int) -> list[float]:

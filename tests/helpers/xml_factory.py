@@ -83,11 +83,11 @@ def non_nodule(name: str, z_mm: float, row: int, column: int) -> str:
     )
 
 
-def session(marks: Sequence[str] = (), reader: str = "anon") -> str:
+def session(marks: Sequence[str] = ()) -> str:
     """Return the XML of one reader's session. `marks` are XML of nodules and non-nodules."""
     return (
         "<readingSession><annotationVersion>3.12</annotationVersion>"
-        f"<servicingRadiologistID>{reader}</servicingRadiologistID>"
+        "<servicingRadiologistID>anon</servicingRadiologistID>"
         f"{''.join(marks)}</readingSession>"
     )
 

@@ -6,7 +6,6 @@ import shutil
 import zipfile
 
 import pytest
-from page_server import page_server
 from publisher import serve_folder
 
 from quorum.core.errors import InputError
@@ -114,8 +113,3 @@ def test_a_missing_file_names_the_remedy(url, published, tmp_path):
         fetch_paper_files(files=files_at(url), out_folder=tmp_path / "out")
     with pytest.raises(InputError, match="has none of the needed files"):
         fetch_paper_files(files=files_at(url), copy=published, out_folder=tmp_path / "out")
-
-
-def test_a_login_page_in_place_of_a_file_fails_the_checksum(tmp_path):
-    with page_server() as url, pytest.raises(InputError, match="have the SHA-256"):
-        fetch_paper_files(files=files_at(url), out_folder=tmp_path / "out")

@@ -42,7 +42,7 @@ if os.environ.get("SLURM_JOB_PARTITION") == "cpu":
     sys.addaudithook(refuse)
 """
 PORT = 5811
-# The test cluster's third partition stands in for one for transfers.
+# The test cluster's third partition serves as the one for transfers.
 ON_TRANSFER_NODE = (
     *("--groups", "download_images=download_{shard}"),
     *("check_images={shard}", "make_samples={shard}"),

@@ -72,7 +72,7 @@ def study(tmp_path):
         frozen = read_frozen_plan(frozen_plan)
         for ensemble in ensembles:
             experiment = ensemble["experiment"].iloc[0]
-            # The plan's file stands in for the predictions, which these tests don't have.
+            # The plan's file replaces the predictions, which these tests don't have.
             log_test_set_access(access_log, experiment, predictions=[frozen_plan], frozen=frozen)
         samples = {
             "sample_id": runs[0]["sample_id"].unique(),

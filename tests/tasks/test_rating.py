@@ -154,7 +154,7 @@ def test_the_interval_of_model_minus_reader_has_95_percent_coverage():
         truth = generator.normal(size=(100, 1))
         ratings = np.clip(np.rint(3 + 1.2 * truth + generator.normal(size=(100, 5))), 1, 5)
         scores = pd.DataFrame({"predicted": ratings[:, 4]})
-        # Diameters and volumes must be there, but play no part: the ratings stand in for them.
+        # Diameters and volumes must be there, but play no part: the ratings replace them.
         for column in ("reader_values", "reader_diameters_mm", "reader_volumes_mm3"):
             scores[column] = ratings[:, :4].tolist()
         areas = areas_for_other_readers(scores, Bootstrap(resamples=200, seed=seed))

@@ -20,7 +20,7 @@ def calibrate(predict, store, thresholds=(0.5,), flip_axes=(), **changes):
 
 
 def see_brightness(inputs):
-    """Stand in for a network: return logits that are positive where the inputs are bright."""
+    """Act as a network: return logits that are positive where the inputs are bright."""
     return 5 * inputs
 
 

@@ -23,7 +23,7 @@ from quorum.jobs.study import Study
 from quorum.samples.shards import open_shards
 
 SHAPE = (8, 40, 36)
-# The widths of the two readers' masks. Bob's lies inside Ann's.
+# The widths of the two readers' masks. Bob's is inside Ann's.
 ANN_WIDTH_VOX = 12
 BOB_WIDTH_VOX = 9
 # The start of every DICOM series' UID and patient ID.

@@ -468,7 +468,7 @@ function colourOf(className) {
  * Return the shown contours as one RGBA volume on the upsampled grid; later ones are on top.
  * @param {Scene} scene
  */
-function paintContours({ contours, region }) {
+function contourVoxels({ contours, region }) {
   const rgba = new Uint8Array(4 * numVoxels(upsampledGrid(region).shape));
   for (const { className, surface, isShown } of contours) {
     if (!isShown) continue;
@@ -576,7 +576,7 @@ async function startNiivue(library, canvas, scene) {
     const options = { colormap, opacity: 0, cal_min: HEAT_MAP_MIN, cal_max: 1 };
     niivue.volumes.push(await loadVolume(`map${i}`, values, region, options));
   }
-  niivue.addVolume(await loadVolume("contours", paintContours(scene), fineGrid, { opacity: 1 }));
+  niivue.addVolume(await loadVolume("contours", contourVoxels(scene), fineGrid, { opacity: 1 }));
   return niivue;
 }
 
@@ -662,7 +662,7 @@ function createContourControls(niivue, scene) {
     const { label, className, isShown } = contour;
     return createCheckbox({ label, className, isChecked: isShown }, (isChecked) => {
       contour.isShown = isChecked;
-      contourVolume.img = paintContours(scene);
+      contourVolume.img = contourVoxels(scene);
       niivue.updateGLVolume();
     });
   });

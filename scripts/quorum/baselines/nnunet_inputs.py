@@ -38,7 +38,7 @@ class PlacedImage:
     geometry: Geometry
 
     def crop(self, grid: Geometry) -> "PlacedImage":
-        """Return the voxels whose centres lie inside the extent of a parallel grid.
+        """Return the voxels whose centres are inside the extent of a parallel grid.
 
         Along an axis on which no centre does, the voxel nearest to the grid's middle is kept.
         """

@@ -77,7 +77,7 @@ def parse_flags(
 
     @functools.wraps(step)
     def collect_arguments(*args: object, **kwargs: object) -> dict[str, Any]:
-        # tyro calls the function whose flags it parses, so this stands in for the step.
+        # tyro calls the function whose flags it parses, so this replaces the step.
         return dict(signature.bind(*args, **kwargs).arguments)
 
     argv = [str(flag) for flag in flags]

@@ -25,7 +25,7 @@ from quorum.evaluation.distributions import bin_rows
 from quorum.evaluation.paired_tests import COMPARED
 from quorum.evaluation.scores import CONSENSUS, MODEL
 
-# 95 % of a normal distribution lie within this many standard deviations.
+# 95 % of a normal distribution are within this many standard deviations.
 _LIMITS_OF_AGREEMENT_SD = 1.96
 # ASSUME: a slope needs at least three volumes (choice).
 _MIN_SLOPE_POINTS = 3

@@ -167,7 +167,7 @@ class PredictionsWriter:
         dataset[row, column] = dice_between_runs
 
     def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
-        """Store a nodule's sampled masks, (draws, z, y, x), which lie inside a box as for `put`."""
+        """Store a nodule's sampled masks, (draws, z, y, x), which are inside a box as for `put`."""
         dataset = self._file["samples"]
         box_start_zyx = np.asarray(box)[:3]
         dataset[row] = paste(masks, (0, *box_start_zyx), dataset.shape[1:])

@@ -24,7 +24,7 @@ _CUT_OFF = "reaches its cube's border"
 def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
     """Write each of LIDC-IDRI's nodules as a small volume with a mask, to be pasted into lungs.
 
-    A volume is the part of the nodule's cube that lies within 6 mm of its mask's bounding box. The
+    A volume is the part of the nodule's cube that is within 6 mm of its mask's bounding box. The
     mask is the union of the readers' masks. A nodule that reaches its cube's border may be cut off
     there, so it is left out. The others are all written, also those of the test set.
 

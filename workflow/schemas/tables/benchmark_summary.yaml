@@ -1,6 +1,6 @@
 table: benchmark_summary
 made_by: score_benchmark or score_external_model
-meaning: one row per measure, reference and side; means over the test nodules that lie within their cubes
+meaning: one row per measure, reference and side; means over the test nodules that are within their cubes
 columns:
   - {name: experiment, meaning: "the model: its name in external_models, or that of the folder of its masks"}
   - data_kind

@@ -171,7 +171,7 @@ class _SessionCollector:
         """Return the marks without those that repeat an earlier one point by point."""
         first_of: dict[object, XmlMark] = {}
         for mark in self.session.marks:
-            # A mark without points repeats no other, so its position stands in for them.
+            # A mark without points repeats no other, so its position replaces them.
             content = (mark.is_nodule, mark.rois or mark.position)
             first = first_of.setdefault(content, mark)
             if first is not mark:

@@ -10,7 +10,7 @@ Label: TypeAlias = str | Annotated[tuple[str, ...], Field(min_length=1)]
 Cost: TypeAlias = Literal["cross_entropy", "squared"]
 
 MULTI_LABEL = "several"
-"""Stands in the tables' column `label` if the task has several labels, which aren't exclusive."""
+"""The value of the tables' column `label` for several labels, which aren't exclusive."""
 
 
 @TASKS.register

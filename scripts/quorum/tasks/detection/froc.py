@@ -108,7 +108,7 @@ def match_candidates(tables: Luna16Tables) -> Matches:
 
 
 def hit_matrix(positions_mm: FloatArray, findings: pd.DataFrame) -> BoolArray:
-    """Return which positions (n, 3) lie within which findings' radius: (positions, findings).
+    """Return which positions (n, 3) are within which findings' radius: (positions, findings).
 
     A negative diameter means that it is unknown.
     """

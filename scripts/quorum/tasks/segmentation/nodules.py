@@ -196,13 +196,13 @@ def average_over_flips(
     return [total / len(flips) for total in totals]
 
 
-def mean_dice(predict: Predict, store: Store, run: RunSpec, threshold: float = 0.5) -> float:
+def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
     """Return the nodules' mean Dice with the consensus, from the central crops.
 
     Nodules whose consensus has no covered voxel are left out.
     """
     dice = [
-        batch.dice((to_probability(batch.logits) >= threshold) & batch.is_covered)
+        batch.dice((to_probability(batch.logits) >= 0.5) & batch.is_covered)
         for batch in predict_center_crops(predict, store, run)
     ]
     return float(torch.cat(dice).nanmean())

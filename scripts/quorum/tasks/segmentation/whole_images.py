@@ -89,9 +89,9 @@ def validation_dice(
     return torch.stack(dice)
 
 
-def mean_dice(predict: Predict, store: Store, run: RunSpec, threshold: float = 0.5) -> float:
+def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
     """Return the Dice in the validation crops, averaged over samples and then over structures."""
-    dice = validation_dice(predict, store, run, [threshold])
+    dice = validation_dice(predict, store, run, thresholds=[0.5])
     return float(dice.nanmean(0).nanmean().nan_to_num())
 
 

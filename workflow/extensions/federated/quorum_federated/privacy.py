@@ -150,7 +150,7 @@ class PrivateTrainer(Trainer):
                 yield SegmentationBatch(*(tensor[row : row + 1] for tensor in batch))
 
     def backward(self, loss: Tensor) -> float:
-        """Backpropagate one sample's loss, set its gradients aside for `update`; return the loss.
+        """Backpropagate one sample's loss, store its gradients for `update`; return the loss.
 
         The weights' `grad` is cleared, so that the next sample's gradients aren't added to it.
         """

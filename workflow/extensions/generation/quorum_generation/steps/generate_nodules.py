@@ -29,7 +29,7 @@ from quorum_generation.tasks.generation.descriptions import (
     describe,
     nodule_masks,
 )
-from quorum_generation.tasks.generation.task import GENERATED, GenerationCalibration, GenerationTask
+from quorum_generation.tasks.generation.task import GenerationCalibration, GenerationTask
 
 # LIDC-IDRI's readers segmented nodules from this size.
 _MIN_DIAMETER_MM = 3.0
@@ -90,7 +90,6 @@ def generate_nodules(
             if diameter_mm >= _MIN_DIAMETER_MM:
                 file = _write_nodule(folder, f"generated_{number:05d}.nii.gz", nodule, trained.run)
             row: Row = {
-                "subject": GENERATED,
                 "file": file,
                 "sample_id": nodule.sample_id,
                 "patient_id": patient_of[nodule.sample_id],

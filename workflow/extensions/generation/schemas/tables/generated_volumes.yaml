@@ -3,7 +3,6 @@ made_by: generate_nodules
 meaning: "one row per generated nodule, which no patient had, to train a detector"
 columns:
   - {name: file, dtype: string, unit: null, nullable: true, meaning: "its image; the mask has the same name in the folder masks; missing if it is smaller than 3 mm"}
-  - {name: subject, dtype: string, unit: null, nullable: false, meaning: always generated}
   - {name: experiment, meaning: name of the experiment whose network generated it}
   - data_kind
   - {name: sample_id, meaning: the training nodule that was replaced}

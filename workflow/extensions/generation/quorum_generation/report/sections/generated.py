@@ -11,7 +11,7 @@ from quorum.pages.formatting import Record, python_rows
 from quorum.pages.pictures import GAP_GREY, mosaic, stored_images
 from quorum.report import SECTIONS
 from quorum.report.section import Content, Section
-from quorum_generation.report.summaries.generation import GENERATED, REAL
+from quorum_generation.tasks.generation import GENERATED, REAL
 
 _NUM_SHOWN = 16
 _CAPTIONS = {REAL: "real, in the same places", GENERATED: "generated, not a patient"}

@@ -9,10 +9,7 @@ from quorum.pages.figures import Figure
 from quorum.pages.formatting import python_rows
 from quorum.report import SUMMARIES
 from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
-
-# The values of the column `subject`.
-GENERATED = "generated"
-REAL = "real"
+from quorum_generation.tasks.generation import GENERATED, REAL
 
 
 @SUMMARIES.register

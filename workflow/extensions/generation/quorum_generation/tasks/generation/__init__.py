@@ -4,6 +4,10 @@ from pydantic import PositiveInt
 
 from quorum.config.task import TASKS, TaskConfig
 
+# The values of the tables' column `subject`.
+GENERATED = "generated"
+REAL = "real"
+
 
 class NoduleGeneratorConfig(TaskConfig):
     """The base class of the tasks whose models generate_nodules can use."""

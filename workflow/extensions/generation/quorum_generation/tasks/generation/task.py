@@ -26,7 +26,7 @@ from quorum.training.run_spec import RunSpec
 from quorum.training.store import Store, Stores
 from quorum.training.task import AnyTask, Calibration, Metrics, Task
 from quorum_generation.networks.inpainting_unet import NUM_IMAGE_CHANNELS
-from quorum_generation.tasks.generation import GenerationConfig
+from quorum_generation.tasks.generation import GENERATED, REAL, GenerationConfig
 from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
 from quorum_generation.tasks.generation.descriptions import (
     ATTRIBUTES,
@@ -40,9 +40,6 @@ from quorum_generation.tasks.generation.descriptions import (
 if TYPE_CHECKING:
     from quorum.training.loop import Trainer
 
-# The values of the tables' column `subject`.
-GENERATED = "generated"
-REAL = "real"
 
 _SUMMARY_COLUMNS = ("subject", "word", "value", "low", "high", "error_mm")
 

@@ -20,7 +20,7 @@ FIELD_MM = 48
 
 # ASSUME: a nodule's voxels are above -500 HU, half-way between lung and soft tissue (choice).
 _MIN_NODULE_HU = -500
-# They lie within a ball of 1.3 times the mean edge of its box, plus 2 mm.
+# They are within a ball of 1.3 times the mean edge of its box, plus 2 mm.
 _RADIUS_PER_EDGE = 0.65
 _RADIUS_MARGIN_MM = 1
 
