@@ -11,6 +11,9 @@ doubled; so the ratio is an upper bound.
 A time covers everything from the samples to the scored masks, and other programs may run meanwhile.
 nnU-Net has a whole but short schedule, since its own would take weeks. It gets the volumes without
 the padding of our cubes, and computes in float32; ours uses bfloat16 if the CPU has it.
+
+On the cubes, nnU-Net needs about four hours. `--cut-outs` takes the small volumes of `lidc-vois`
+instead, on which it gets much further in an hour. Their size hints at the answer, to both alike.
 """
 
 import argparse
@@ -106,23 +109,27 @@ def prepare(arguments: argparse.Namespace) -> Contest:
     shutil.rmtree(arguments.folder / "bench_nnunet", ignore_errors=True)
     project = copy_project(arguments.folder / "bench_nnunet")
     (project / ".venv-nnunet").symlink_to(arguments.nnunet.absolute())
-    changes = {
+    data = Path(os.environ["QUORUM_REAL_DATA"])
+    changes: Block = {
         "pathvars": {"results": "results"},
-        "source": {"root": str(Path(os.environ["QUORUM_REAL_DATA"], "node21"))},
+        "source": {"root": str(data / "node21")},
         "select_nodules": {"num_patients": arguments.patients},
         "plan_shards": {"num_shards": 2},
         "predict_samples": {"click_offsets_mm": [0]},
         "run_folds": [arguments.fold],
     }
-    return Contest(
-        project, merge(load_yaml(ROOT / "config/studies/nodules.yaml"), changes), arguments.fold
-    )
+    study = merge(load_yaml(ROOT / "config/studies/nodules.yaml"), changes)
+    if arguments.cut_outs:
+        study["source"] = {"kind": "idc", "root": str(data), "volumes": "lidc-vois/volumes.csv"}
+        study["select_nodules"]["min_annotations"] = 3
+    return Contest(project, study, arguments.fold)
 
 
 def main() -> None:
     """Train nnU-Net, then ours until it is as good or takes as long, and print the ratio."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--fold", type=int, default=2)
+    parser.add_argument("--cut-outs", action="store_true", help="instead of the cubes")
     parser.add_argument("--epochs", type=int, default=20, help="nnU-Net's")
     parser.add_argument("--steps", type=int, help="ours at first; by default, the study's")
     parser.add_argument(

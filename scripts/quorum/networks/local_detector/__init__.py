@@ -10,8 +10,8 @@ from quorum.config.network import NETWORKS, NetworkConfig
 class LocalDetectorConfig(NetworkConfig):
     """A heat map of nodule centres at half the resolution, for voxels of 1 mm.
 
-    Its receptive field is 42 voxels wide, and it uses no statistics of the whole image. So a nodule
-    gets the same score in a cube of 50 voxels as in its scan.
+    Its receptive field is 42 voxels wide before smoothing, and it uses no statistics of the whole
+    image. So a nodule gets nearly the same score in a cube of 50 voxels as in its scan.
     """
 
     title = "local detector"
