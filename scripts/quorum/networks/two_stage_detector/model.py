@@ -109,8 +109,6 @@ def sample_patches(images: Tensor, points_vox: Tensor) -> Tensor:
 
 def _highest_peaks(logits: Tensor) -> Tensor:
     """Return the cells (n, 3) of a map's local maxima; at least one, since ONNX needs that."""
-    if logits.is_meta:  # shapes without values, to count operations
-        return logits.new_zeros((1, 3), dtype=torch.long)
     cells = (logits >= logits.max().clamp(max=_MIN_PEAK_LOGIT)).nonzero()
     heights = logits[cells.unbind(1)]
     around = logits.flatten()[_neighbours(cells, logits, radius=2)]
