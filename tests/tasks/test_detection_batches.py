@@ -59,16 +59,6 @@ def test_the_nodules_of_varied_crops_are_where_their_boxes_say(store):
         assert batch.inputs[row, 0, *centers[row].long()] > batch.inputs[row].median() + 0.3
 
 
-@pytest.mark.parametrize("texture", [1, 5])
-def test_only_subsolid_nodules_are_enlarged(store, texture):
-    store.columns["texture"][:] = texture
-    sizes_vox = [
-        boxes.reshape(-1, 2, 3).diff(dim=1).max()
-        for boxes in (store.columns["nodules"], batch_of(detector(batch_size=32), store, 0).boxes)
-    ]
-    assert (sizes_vox[1] > 1.5 * sizes_vox[0]) == (texture == 1)
-
-
 def test_the_same_step_gives_the_same_batch_and_the_next_one_another(store):
     first, again, second = (batch_of(detector(), store, step) for step in (0, 0, 1))
     assert torch.equal(first.inputs, again.inputs)
@@ -95,17 +85,6 @@ def test_a_warped_nodule_is_in_its_warped_box_and_what_came_from_beyond_is_not_v
 
     shrunken = warp(lung_with_nodule(), np.diag([2.0, 2.0, 2.0]))
     assert shrunken.is_valid.mean() == pytest.approx(1 / 8)
-
-
-def test_a_nodule_that_is_enlarged_about_its_centre_stays_there():
-    crop = lung_with_nodule()
-    low, high = crop.boxes.reshape(2, 3)
-    center_vox = (low + high) / 2
-    enlarged = warp(crop, np.eye(3) / 1.5, center_vox)
-    found_vox = np.array(ndimage.center_of_mass(enlarged.image_hu - LUNG_HU)) + 0.5
-    assert found_vox == pytest.approx(center_vox, abs=0.02)
-    assert enlarged.boxes[0, 3:] == pytest.approx(center_vox + 1.5 * (high - low) / 2)
-    assert enlarged.is_valid.all()
 
 
 def test_the_screened_crop_with_the_worst_false_positive_joins_the_batch(store):

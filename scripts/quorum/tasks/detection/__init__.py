@@ -15,10 +15,7 @@ class DetectionConfig(TaskConfig):
     stage: Literal[1, 2] = 1
     """Which stage of a `two_stage_detector` learns. The second has its own augmentation."""
     varies_crops: bool = False
-    """Whether crops are rotated and stretched, and vary in density, sharpness and noise.
-
-    Half of the subsolid nodules are also enlarged.
-    """
+    """Whether crops are rotated and stretched, and vary in density, sharpness and noise."""
     screened_crops: NonNegativeInt = 0
     """Number of further crops of the lungs in which each step looks for false positives."""
     mined_crops: NonNegativeInt = 0

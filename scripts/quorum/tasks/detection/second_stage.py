@@ -39,7 +39,6 @@ from quorum.tasks.detection.task import (
     nodule_weights,
     which_are_cubes,
 )
-from quorum.tasks.detection.variations import ENLARGED_SHARE, random_enlargement
 from quorum.training.batches import BatchKey, Draw, Stream, plain_draw
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
@@ -70,8 +69,12 @@ _JITTER_PER_DIAMETER = 0.125
 _TILT_SIGMA_RAD = 0.3
 _MAX_STRETCH = 0.12
 _ZOOM_RANGE = (0.9, 1.25)
+# Both of these were chosen after LIDC-IDRI-0002's ground glass of 23 mm was missed.
+# ASSUME: large subsolid nodules are rare, so every second one is enlarged, up to these limits.
+_MAX_ENLARGEMENT = 2.5
+_MAX_ENLARGED_VOX = 28.0
 # ASSUME: missing a large nodule costs more, so within this range of diameters, its logit must be
-# higher by 2 for each doubling (chosen after LIDC-IDRI-0002's ground glass was missed).
+# higher by 2 for each doubling.
 _MARGIN_DIAMETERS_VOX = (6.0, 24.0)
 _MARGIN_PER_DOUBLING = 2.0
 
@@ -256,8 +259,9 @@ def _choose(examples: list[Example], count: int, rng: np.random.Generator) -> li
 
 
 def _random_zoom(example: Example, rng: np.random.Generator) -> float:
-    if example.is_subsolid and rng.random() < ENLARGED_SHARE:
-        return random_enlargement(example.diameter_vox, rng)
+    if example.is_subsolid and rng.random() < 0.5:
+        largest = np.clip(_MAX_ENLARGED_VOX / example.diameter_vox, 1, _MAX_ENLARGEMENT)
+        return rng.uniform(1, float(largest))
     return rng.uniform(*_ZOOM_RANGE)
 
 

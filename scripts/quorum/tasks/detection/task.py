@@ -29,12 +29,7 @@ from quorum.tasks.detection.calibration import DetectionCalibration, fit_calibra
 from quorum.tasks.detection.candidates import blob_map, heat_map
 from quorum.tasks.detection.froc import froc, match_candidates
 from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
-from quorum.tasks.detection.variations import (
-    LabelledCrop,
-    vary_acquisition,
-    vary_density,
-    vary_size,
-)
+from quorum.tasks.detection.variations import LabelledCrop, vary_acquisition, vary_density
 from quorum.training.augmentation import denormalize, normalize
 from quorum.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
 from quorum.training.crops import Crops, crop_batch, read_crops
@@ -168,8 +163,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         scan_boxes = counted_boxes(store, draw.sample)
         boxes = boxes_in_crops(scan_boxes, draw.start, draw.is_flipped, crop_vox)
         if self.config.varies_crops:
-            is_subsolid = store.columns["texture"][draw.sample].numpy() < SUBSOLID_BELOW
-            return self._vary(crops, boxes, is_subsolid, np.random.default_rng(draw.noise_seed))
+            return self._vary(crops, boxes, np.random.default_rng(draw.noise_seed))
         return DetectionBatch(crops.inputs, crops.is_valid[:, None], boxes)
 
     def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
@@ -284,16 +278,13 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         scans = rng.choice(np.flatnonzero(~is_cube), num_crops - num_cubes)
         return np.concatenate([cubes, scans])
 
-    def _vary(
-        self, crops: Crops, boxes: Tensor, is_subsolid: BoolArray, rng: np.random.Generator
-    ) -> DetectionBatch:
+    def _vary(self, crops: Crops, boxes: Tensor, rng: np.random.Generator) -> DetectionBatch:
         """Return the crops as if they were of other patients and scanners."""
         window = self.settings.hu_window
         images_hu = denormalize(crops.inputs[:, 0], window).cpu().numpy()
         varied = []
         for row, is_valid in enumerate(crops.is_valid.cpu().numpy()):
             crop = LabelledCrop(vary_density(images_hu[row], rng), is_valid, boxes[row].numpy())
-            crop = vary_size(crop, is_subsolid[row], rng)
             varied.append(vary_acquisition(crop, rng))
         hu, are_valid, boxes = (
             torch.from_numpy(np.stack(field)) for field in zip(*varied, strict=True)

@@ -33,12 +33,6 @@ _HAZE_RANGE = (-0.06, 0.15)
 _AIR_POWER_RANGE = (0.8, 1.4)
 _LUNG_HU = -860.0
 
-# ASSUME: large subsolid nodules are rare, so every second one is enlarged, up to these limits
-# (chosen after LIDC-IDRI-0002's ground glass of 23 mm was missed).
-ENLARGED_SHARE = 0.5
-_MAX_ENLARGEMENT = 2.5
-_MAX_ENLARGED_VOX = 28.0
-
 
 class LabelledCrop(NamedTuple):
     """A crop of a scan with its nodules."""
@@ -49,29 +43,6 @@ class LabelledCrop(NamedTuple):
     """Which voxels count: (z, y, x)."""
     boxes: FloatArray
     """The nodules in voxels of the crop, (n, 6), padded with nan."""
-
-
-def random_enlargement(diameter_vox: float, rng: np.random.Generator) -> float:
-    """Return a factor of at least 1 by which to enlarge a subsolid nodule."""
-    largest = np.clip(_MAX_ENLARGED_VOX / diameter_vox, 1, _MAX_ENLARGEMENT)
-    return rng.uniform(1, float(largest))
-
-
-def vary_size(crop: LabelledCrop, is_subsolid: BoolArray, rng: np.random.Generator) -> LabelledCrop:
-    """Return a crop that may be zoomed in on its first subsolid nodule, which keeps its place.
-
-    Args:
-        crop: The crop.
-        is_subsolid: For each of its boxes: (n,).
-        rng: Decides whether, and by how much.
-    """
-    for low, high in crop.boxes[is_subsolid].reshape(-1, 2, 3):
-        center_vox = (low + high) / 2
-        is_inside = ((center_vox > 0) & (center_vox < crop.image_hu.shape)).all()
-        if is_inside and rng.random() < ENLARGED_SHARE:
-            zoom = random_enlargement((high - low).mean(), rng)
-            return warp(crop, np.eye(3) / zoom, center_vox)
-    return crop
 
 
 def vary_density(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
@@ -109,28 +80,18 @@ def vary_acquisition(crop: LabelledCrop, rng: np.random.Generator) -> LabelledCr
     return crop._replace(image_hu=image_hu + noise_hu)
 
 
-def warp(
-    crop: LabelledCrop, matrix: FloatArray, pivot_vox: FloatArray | None = None
-) -> LabelledCrop:
-    """Return a crop that is mapped linearly about a point, with its nodules at their new places.
+def warp(crop: LabelledCrop, matrix: FloatArray) -> LabelledCrop:
+    """Return a crop that is mapped linearly about its middle, with its nodules at their new places.
 
     What would come from beyond the crop is its mirror image, and isn't valid.
 
     Args:
         crop: The crop.
         matrix: (3, 3), along z, y and x. It leads from a new place to the old one.
-        pivot_vox: The point that stays, measured like the boxes. By default, the crop's middle.
     """
     half_sides = np.array(crop.image_hu.shape) / 2
-    if pivot_vox is None:
-        pivot_vox = half_sides
-    # Boxes are measured from the first voxel's corner, and sources from its centre.
-    middle_source_vox = pivot_vox + matrix @ (half_sides - pivot_vox) - 0.5
-    sources = warping.affine_sources(
-        warping.voxel_coordinates(crop.image_hu.shape),
-        torch.from_numpy(matrix).float()[None],
-        torch.from_numpy(middle_source_vox).float()[None],
-    )
+    coordinates = warping.voxel_coordinates(crop.image_hu.shape)
+    sources = warping.affine_sources(coordinates, torch.from_numpy(matrix).float()[None])
     image_hu = torch.from_numpy(crop.image_hu)[None, None]
     image_hu = warping.warp(image_hu, sources, padding="reflection")
     is_valid = torch.from_numpy(crop.is_valid)[None, None]
@@ -138,7 +99,7 @@ def warp(
 
     low = crop.boxes[:, :3]
     high = crop.boxes[:, 3:]
-    centers = ((low + high) / 2 - pivot_vox) @ np.linalg.inv(matrix).T + pivot_vox
+    centers = ((low + high) / 2 - half_sides) @ np.linalg.inv(matrix).T + half_sides
     radii = (high - low) / 2 / np.cbrt(np.linalg.det(matrix))
     boxes = np.hstack([centers - radii, centers + radii])
     return LabelledCrop(image_hu[0, 0].numpy(), is_valid[0, 0].numpy() > 0, boxes)
