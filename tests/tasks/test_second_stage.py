@@ -62,7 +62,7 @@ def test_an_unmarked_ball_is_a_false_positive_only_if_the_marks_are_complete(tas
     assert any(map(is_bright, examples.false_positives)) == is_complete
 
 
-def test_large_and_enlarged_nodules_need_a_margin_and_false_positives_none(task):
+def test_large_and_subsolid_nodules_need_a_margin_and_false_positives_none(task):
     spot = Example(torch.zeros(1, 8, 8, 8), np.full(3, 4.0), weight=1)
 
     def highest_margin(**nodule) -> float:
@@ -72,7 +72,10 @@ def test_large_and_enlarged_nodules_need_a_margin_and_false_positives_none(task)
         return batch.margins.max().item()
 
     assert highest_margin(diameter_vox=4) == 0
-    assert 0 < highest_margin(diameter_vox=4, is_subsolid=True) < highest_margin(diameter_vox=20)
+    assert 0 < highest_margin(diameter_vox=10) < highest_margin(diameter_vox=20)
+    # Even if it is enlarged, the first of these is too small for its size to count.
+    tiny, small = (highest_margin(diameter_vox=size, is_subsolid=True) for size in (2, 4))
+    assert 0 < tiny < small
 
 
 def test_the_second_stage_learns_and_the_first_stays_as_it_is(task):

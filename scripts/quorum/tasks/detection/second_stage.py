@@ -69,7 +69,7 @@ _JITTER_PER_DIAMETER = 0.125
 _TILT_SIGMA_RAD = 0.3
 _MAX_STRETCH = 0.12
 _ZOOM_RANGE = (0.9, 1.25)
-# Both of these were chosen after LIDC-IDRI-0002's ground glass of 23 mm was missed.
+# These three were chosen after LIDC-IDRI-0002's ground glass of 23 mm was missed.
 # ASSUME: large subsolid nodules are rare, so every second one is enlarged, up to these limits.
 _MAX_ENLARGEMENT = 2.5
 _MAX_ENLARGED_VOX = 28.0
@@ -77,6 +77,8 @@ _MAX_ENLARGED_VOX = 28.0
 # higher by 2 for each doubling.
 _MARGIN_DIAMETERS_VOX = (6.0, 24.0)
 _MARGIN_PER_DOUBLING = 2.0
+# ASSUME: the first stage underrates subsolid nodules, so theirs must be higher by another 2.
+_SUBSOLID_MARGIN = 2.0
 
 
 class Example(NamedTuple):
@@ -122,10 +124,12 @@ class Examples:
 
         diameters_vox = zooms * [example.diameter_vox for example in chosen]
         doublings = np.log2(diameters_vox.clip(*_MARGIN_DIAMETERS_VOX) / _MARGIN_DIAMETERS_VOX[0])
+        is_subsolid = np.array([example.is_subsolid for example in chosen])
+        margins = _MARGIN_PER_DOUBLING * doublings + _SUBSOLID_MARGIN * is_subsolid
         return PatchBatch(
             patches=_vary_intensity(patches, settings, rng),
             labels=(torch.arange(len(chosen)) < num_nodules).float(),
-            margins=_MARGIN_PER_DOUBLING * torch.from_numpy(doublings).float(),
+            margins=torch.from_numpy(margins).float(),
         )
 
 
