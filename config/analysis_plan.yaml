@@ -21,7 +21,8 @@ margin_reason: A reader has a Dice of 0.808 with the majority of the other three
 margin_volume: 0.04
 margin_volume_reason: A reader's volume differs from that of the majority of the other three by 23 %, and from a single reader's by 28 % (LIDC-IDRI, 897 nodules). The margin of 4 percentage points is smaller than this difference of 5, and a sixth of the change of 25 % that counts as growth.
 averaging: The Dice of 0.808 with a majority and of 0.773 with a single reader differ by more than the margin for Dice. A network learns from all readers, so it averages them, and gains as much without seeing more than a reader does. Its volume is therefore tested as well, and the report says how much averaging gives on the nodules tested.
-interval: percentile bootstrap over patients; the lower end of the two-sided 95 % interval must lie above minus the margin (one-sided alpha 0.025)
+one_sided_alpha: 0.025
+interval: percentile bootstrap over patients; the lower end of the two-sided 95 % interval must lie above minus the margin
 resamples: 10000
 seed: 20210
 min_seeds: 3

@@ -87,6 +87,8 @@ class AnalysisPlan(Settings):
     """Reason for that margin."""
     averaging: _Explanation
     """What a network gains by averaging readers alone."""
+    one_sided_alpha: float = Field(ge=0.025, le=0.025)
+    """One-sided significance level. It must be 0.025, since all intervals are of 95 %."""
     interval: _Sentence
     """Description of the confidence interval."""
     resamples: int = Field(ge=2000)
