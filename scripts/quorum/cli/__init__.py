@@ -4,6 +4,7 @@ import argparse
 import gc
 import importlib
 import itertools
+import os
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -198,8 +199,7 @@ def _run(name: str, flags: list[str]) -> None:
 
     with as_command():
         if name == "read":
-            reuse_freed_memory()
-            gc.set_threshold(_NUM_OBJECTS_IN_A_READING)
+            _tune_process_for_reading()
         if name == "read" and _names_a_cohort(flags):
             name = "cohort"
             flags = ["--folder" if flag == "--image" else flag for flag in flags]
@@ -214,6 +214,14 @@ def _run(name: str, flags: list[str]) -> None:
                 "an installation with the extras that it needs",
                 f'run in a clone of Quorum: pip install ".[{subcommand.extra or "train"}]"',
             ) from error
+
+
+def _tune_process_for_reading() -> None:
+    """Save CPU time by settings of the whole process. Call it before NumPy is imported."""
+    reuse_freed_memory()
+    gc.set_threshold(_NUM_OBJECTS_IN_A_READING)
+    # The matrices are small, and after each product, OpenBLAS's threads would spin on every core.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 
 
 def _names_a_cohort(flags: list[str]) -> bool:

@@ -129,6 +129,7 @@ def _resolve(full_name: str) -> set[_Definition]:
     return _resolve_in(module, full_name.removeprefix(f"{module}."))
 
 
+@functools.cache
 def _resolve_in(module: str, name: str) -> set[_Definition]:
     """Return our definitions that a dotted name stands for in a module's code."""
     summary = _summarize(module)
@@ -154,14 +155,15 @@ def _source_file(module: str) -> Path | None:
         return None
     stem = package_folder.joinpath(*inner_names)
     possible_files = (stem.with_suffix(".py"), stem / "__init__.py")
+    file = next((path for path in possible_files if path.is_file()), None)
     # On macOS, the class `tasks.Rating` would also match the file rating.py.
-    if module != module.lower() and not _has_exact_name(stem):
+    if file and module != module.lower() and not _has_exact_name(stem):
         return None
-    return next((path for path in possible_files if path.is_file()), None)
+    return file
 
 
 def _has_exact_name(stem: Path) -> bool:
-    return stem.parent.is_dir() and any(path.stem == stem.name for path in stem.parent.iterdir())
+    return any(path.stem == stem.name for path in stem.parent.iterdir())
 
 
 @functools.cache

@@ -21,7 +21,7 @@ from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.whole_series import even_slices
 
-# ASSUME: a mask belongs to a slice that lies within a tenth of the spacing (as in series_geometry).
+# ASSUME: a mask belongs to a slice that is within a tenth of the spacing (as in series_geometry).
 _MAX_SLICE_OFFSET = 0.1
 # Over 512 pixels, rounded positions add up to a twentieth of a pixel.
 _SAME_GRID_PX = 1e-4

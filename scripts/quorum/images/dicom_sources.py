@@ -108,7 +108,7 @@ def series_headers(header_rows: pd.DataFrame, series_uid: str) -> list[Dataset]:
 def scan_headers(scan: Scan) -> list[Dataset]:
     """Return the headers of the stored slices of a user's DICOM scan, as highdicom accepts them.
 
-    A frame of a multi-frame file stands in as a slice of its own, whose SourceImageSequence names
+    A frame of a multi-frame file is treated as a slice of its own, whose SourceImageSequence names
     the frame. See `refer_to_frames`.
 
     Raises:
@@ -171,9 +171,10 @@ def stored_files(headers: Sequence[Dataset]) -> list[Dataset]:
     """Return one header per file that holds the slices; frames of one file share a header."""
     files = {}
     for header in headers:
-        file = _copy_of(header)
+        file = header
         # Only a made-up slice for a frame has this sequence. Its one item names the real file.
         for frame in header.get("SourceImageSequence", []):
+            file = _copy_of(header)
             file.SOPClassUID = frame.ReferencedSOPClassUID
             file.SOPInstanceUID = frame.ReferencedSOPInstanceUID
         files[file.SOPInstanceUID] = file

@@ -139,7 +139,7 @@ class Axis:
         return nearest_index(positions_mm, self.centers_mm)
 
     def contains(self, positions_mm: ArrayLike) -> BoolArray:
-        """Return for each position whether it lies within a voxel (excluding its upper end)."""
+        """Return for each position whether it is within a voxel (excluding its upper end)."""
         positions = np.asarray(positions_mm, float)
         # Only the last voxel that starts at or before a position can hold it. Both of its ends are
         # lowered by the tolerance, so that a position on a border belongs to the voxel above.

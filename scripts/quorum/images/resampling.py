@@ -184,8 +184,8 @@ def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
     """Return an array (z, y, x) on another grid, as float64, given its `grid_weights`."""
     weights_z, weights_y, weights_x = weights
     # A voxel counts for two or three new ones, so nearly all weights are 0.
-    sparse_y = scipy.sparse.csr_array(weights_y)
-    sparse_x = scipy.sparse.csr_array(weights_x)
+    sparse_y = _as_sparse(weights_y)
+    sparse_x = _as_sparse(weights_x)
     planes = np.empty((len(array), len(weights_y), len(weights_x)))
     # Slice by slice, the numbers stay in the processor's cache.
     for index, plane in enumerate(array):
@@ -193,6 +193,13 @@ def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
         planes[index] = (sparse_x @ new_rows.T).T
     resampled: FloatArray = np.tensordot(weights_z, planes, axes=1)
     return resampled
+
+
+def _as_sparse(weights: FloatArray) -> "scipy.sparse.csr_array":
+    # SciPy's own search for the entries takes several times as long.
+    entries = np.flatnonzero(weights != 0)
+    places = np.unravel_index(entries, weights.shape)
+    return scipy.sparse.csr_array((weights[places], places), weights.shape)
 
 
 def _measured_share(is_padding: BoolArray, weights: Sequence[FloatArray]) -> FloatArray:

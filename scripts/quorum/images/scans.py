@@ -460,7 +460,7 @@ def _upright_raster(geometry: Geometry, corners_lps_mm: FloatArray, shifts_px: A
 
 
 def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
-    """Return which share of the box around a nodule's contours lies within a scan.
+    """Return which share of the box around a nodule's contours is within a scan.
 
     It is 0 if the nodule's centre lies outside the scan.
     """
@@ -482,7 +482,7 @@ def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
 
 
 def _share_on_axis(axis: Axis, first_mm: float, center_mm: float, last_mm: float) -> float:
-    """Return which share of a nodule's voxels along one axis lies within the scan.
+    """Return which share of a nodule's voxels along one axis is within the scan.
 
     The positions are of its first voxel, its centre and its last. It is 0 if the centre is outside.
     """

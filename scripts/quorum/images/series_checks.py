@@ -257,7 +257,7 @@ def _judge_stack(
 def _covered_intervals(stack: Stack) -> tuple[FloatArray, FloatArray]:
     """Return the slices' z (n,), and the intervals of z that they cover: (m, 2), start and end.
 
-    For slices that aren't axial, the position along their normal stands in for z.
+    For slices that aren't axial, the position along their normal is used as z.
     """
     if off_axis_deg(stack.headers[0].orientation) > MAX_OFF_AXIS_DEG:
         # Sagittal and coronal slices share their z; they have no nodules, but can have gaps.

@@ -245,7 +245,7 @@ def _reach_of_contours(file: VolumeFile, geometry: Geometry) -> _Boxes:
 
 
 def _shares_inside(boxes: _Boxes, container: _Boxes) -> FloatArray:
-    """Return the share of each box's volume that lies inside one other box: (boxes,)."""
+    """Return the share of each box's volume that is inside one other box: (boxes,)."""
     sides = boxes.high - boxes.low
     overlaps = np.minimum(boxes.high, container.high) - np.maximum(boxes.low, container.low)
     shares_by_axis = overlaps.clip(min=0) / sides.clip(min=1e-6)

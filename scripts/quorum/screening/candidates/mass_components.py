@@ -10,7 +10,7 @@ from quorum.images.geometry import tight_box
 from quorum.screening.lungs.segmentation import bridge_gaps
 
 # ASSUME: a mass is where the probability exceeds a half. It has the volume of a ball of 15 mm, and
-# 30 % of it lie within the lungs' convex hulls, or between them along z. These choices are from
+# 30 % of it are within the lungs' convex hulls, or between them along z. These choices are from
 # a trial on the tumours of the model card, and were fixed before the network was trained.
 MASS_THRESHOLD = 0.5
 MIN_MASS_MM = 15.0

@@ -21,7 +21,7 @@ _AIR_HU = -1024
 _SOFT_TISSUE_HU = 200
 _LUNG_PERCENTILE = 10
 _MAX_LUNG_HU = -750.0
-"""Stands in where a cube holds too little lung, as around a mass."""
+"""Used where a cube holds too little lung, as around a mass."""
 _BLURS_MM = np.arange(0, 2.01, 0.1)
 """The standard deviations of the Gaussian kernels that are tried."""
 _SHARPNESS_SHAPE = (12, 40, 40)

@@ -108,7 +108,7 @@ export function exactCenter(shape) {
 }
 
 /**
- * Return the box of a grid's voxels that lie within a parallel grid.
+ * Return the box of a grid's voxels that are within a parallel grid.
  *
  * It is at least 2 voxels long along each axis, so that it can be interpolated.
  * @param {Grid} grid

@@ -314,7 +314,7 @@ export class Viewer extends EventTarget {
   }
 
   /**
-   * Return whether the cursor lies within the scan along an axis. In the earlier scan's viewer it
+   * Return whether the cursor is within the scan along an axis. In the earlier scan's viewer it
    * may not, since that cursor follows the present scan's.
    * @param {number} normal
    */

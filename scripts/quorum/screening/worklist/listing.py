@@ -215,7 +215,7 @@ def _rows_of_damaged_files(surveyed: FolderSurvey) -> list[Row]:
         is_lost_folder = file.reason in DAMAGE_REASONS and location not in folders_with_series
         if is_lost_patient or is_lost_folder:
             location = location or "."
-            # There is no series, so the location stands in for its UID, and for an unknown ID.
+            # There is no series, so the location replaces its UID, and an unknown ID.
             rows[location, patient_id] = {
                 "patient_id": patient_id or location,
                 "series_uid": location,
