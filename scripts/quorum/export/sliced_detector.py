@@ -7,7 +7,6 @@ The neighbours of a phase's slices are then the next phase. This is a polyphase 
 """
 
 import math
-from collections.abc import Callable
 
 import onnx
 from torch import Tensor, nn
@@ -27,9 +26,7 @@ def slice_detectors(network: nn.Module) -> None:
     """
     for module in list(network.modules()):
         if isinstance(module, LocalDetector):
-            # Phase by phase, expanding the inputs takes less memory.
-            module.stem = nn.Sequential(_SlicedLayers(module.stem, prepare=module.expand_inputs))
-            module.expand_inputs = _to_batch
+            module.stem = nn.Sequential(_ToBatch(), _SlicedLayers(module.stem))
             module.residuals = nn.ModuleList(map(_SlicedLayers, module.residuals))
             module.head = nn.Sequential(_SlicedLayers(module.head), _ToVolume())
 
@@ -49,8 +46,9 @@ def declare_equal_shapes(graph: onnx.GraphProto) -> None:
             )
 
 
-def _to_batch(volume: Tensor) -> Tensor:
-    return volume.flatten(0, 1).transpose(0, 1)
+class _ToBatch(nn.Module):
+    def forward(self, volume: Tensor) -> Tensor:
+        return volume.flatten(0, 1).transpose(0, 1)
 
 
 class _ToVolume(nn.Module):
@@ -61,11 +59,8 @@ class _ToVolume(nn.Module):
 class _SlicedLayers(nn.Module):
     """A sequence of 3D convolutions, batch norms and ReLUs, for slices (z, channel, y, x)."""
 
-    def __init__(
-        self, sequence: nn.Module, prepare: Callable[[Tensor], Tensor] | None = None
-    ) -> None:
+    def __init__(self, sequence: nn.Module) -> None:
         super().__init__()
-        self.prepare = prepare
         convolutions: list[nn.Conv3d] = []
         self.with_relu: set[int] = set()
         for layer in sequence.modules():
@@ -84,8 +79,6 @@ class _SlicedLayers(nn.Module):
         phases = [slices]
         if self.num_phases > 1:
             phases = [slices[first :: self.num_phases] for first in range(self.num_phases)]
-        if self.prepare:
-            phases = [self.prepare(phase) for phase in phases]
         for index, convolution in enumerate(self.sliced_convolutions):
             phases = convolution(phases)
             if index in self.with_relu:

@@ -1,7 +1,5 @@
 """The layers and the loss of the local detector. A *cell* is a voxel of its heat map."""
 
-from collections.abc import Callable
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
@@ -35,7 +33,6 @@ class LocalDetector(nn.Module):
     def __init__(self, config: LocalDetectorConfig, num_inputs: int) -> None:
         super().__init__()
         fine, coarse = config.channels
-        self.expand_inputs: Callable[[Tensor], Tensor] = with_logarithm
         self.stem = nn.Sequential(
             _conv_block(2 * num_inputs, fine, kernel=4, stride=2),
             _conv_block(fine, fine),
@@ -59,7 +56,7 @@ class LocalDetector(nn.Module):
         return _local_mean(_local_mean(odds)).log()
 
     def _cell_logits(self, image: Tensor) -> Tensor:
-        features = self.stem(self.expand_inputs(image))
+        features = self.stem(with_logarithm(image))
         for layer in self.residuals:
             features = features + layer(features)
         return channels_to_space(self.head(features) + _INITIAL_LOGIT)

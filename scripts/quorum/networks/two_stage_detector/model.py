@@ -20,6 +20,9 @@ _MAX_PEAKS = 256
 _REJECTED_LOGIT = -10.0
 # The classifier's logits are averaged over these mirror images of a patch.
 _FLIPS = ((-1, -2), (-1, -3), (-2, -3))
+# ASSUME: and over a closer and a wider patch, both transposed, which steadies them (chosen on the
+# folds' ground glass, and on LIDC-IDRI-0002's).
+_OTHER_SCALES = (0.8, 1.25)
 
 
 class TwoStageDetector(nn.Module):
@@ -53,15 +56,19 @@ class TwoStageDetector(nn.Module):
         """Return the second stage's map (z, y, x), given an image and the first stage's map."""
         peaks = _highest_peaks(first)
         centers_vox = (peaks + 0.5) * _CELL_VOX - 0.5
-        points_vox = centers_vox[:, None] + patch_offsets_vox().to(image.device)
-        patches = sample_patches(image[None], points_vox[None])
-        views = [patches, *(patches.flip(axes) for axes in _FLIPS)]
-        logits = self.classifier(torch.cat(views)).float().reshape(len(views), -1).mean(0)
+        views = [_patches_at(image, centers_vox, scale=1)]
+        views += [_patches_at(image, centers_vox, scale).transpose(3, 4) for scale in _OTHER_SCALES]
+        logits = torch.stack([self._mean_over_flips(patches) for patches in views]).mean(0)
 
         around = _neighbours(peaks, first, radius=1)
         values = logits.clamp(min=_REJECTED_LOGIT)[:, None].repeat(1, around.shape[1])
         rejected = torch.full_like(first, _REJECTED_LOGIT).flatten()
         return rejected.scatter(0, around.flatten(), values.flatten()).reshape_as(first)
+
+    def _mean_over_flips(self, patches: Tensor) -> Tensor:
+        views = [patches, *(patches.flip(axes) for axes in _FLIPS)]
+        logits: Tensor = self.classifier(torch.cat(views))
+        return logits.float().reshape(len(views), -1).mean(0)
 
 
 class PatchClassifier(nn.Module):
@@ -105,6 +112,12 @@ def sample_patches(images: Tensor, points_vox: Tensor) -> Tensor:
     """
     values = warp(images, points_vox[:, :, None].unbind(-1))
     return values.transpose(1, 2).reshape(-1, images.shape[1], *[_PATCH_SIDE] * 3)
+
+
+def _patches_at(image: Tensor, centers_vox: Tensor, scale: float) -> Tensor:
+    """Return the patches around some points (n, 3) of an image, `scale` times as wide."""
+    points_vox = centers_vox[:, None] + scale * patch_offsets_vox().to(image.device)
+    return sample_patches(image[None], points_vox[None])
 
 
 def _highest_peaks(logits: Tensor) -> Tensor:
