@@ -129,7 +129,6 @@ def _resolve(full_name: str) -> set[_Definition]:
     return _resolve_in(module, full_name.removeprefix(f"{module}."))
 
 
-@functools.cache
 def _resolve_in(module: str, name: str) -> set[_Definition]:
     """Return our definitions that a dotted name stands for in a module's code."""
     summary = _summarize(module)
