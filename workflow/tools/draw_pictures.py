@@ -20,7 +20,6 @@ from quorum.agreement.consensus import leave_one_out_mask
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, check_name
-from quorum.core.files import remove
 from quorum.core.paths import PROJECT
 from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.export.results_folder import ResultsFolder
@@ -151,10 +150,9 @@ def prepare_inputs(data: Path, runs: Path) -> None:
             what = f"{data / source} has no {pattern}"
             raise InputError(what, "the public test data", "run make test-data")
         folder = runs / "inputs" / name
-        remove(folder)
-        folder.mkdir(parents=True)
+        folder.mkdir(parents=True, exist_ok=True)
         for file in files:
-            shutil.copy2(file, folder)
+            shutil.copyfile(file, folder / file.name)
     (runs / "data").unlink(missing_ok=True)
     (runs / "data").symlink_to(data.resolve())
 
