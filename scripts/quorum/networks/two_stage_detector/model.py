@@ -20,8 +20,8 @@ _MAX_PEAKS = 256
 _REJECTED_LOGIT = -10.0
 # The classifier's logits are averaged over these mirror images of a patch.
 _FLIPS = ((-1, -2), (-1, -3), (-2, -3))
-# ASSUME: and over a closer and a wider patch, both transposed, which steadies them (chosen on the
-# folds' ground glass, and on LIDC-IDRI-0002's).
+# ASSUME: the logits are also averaged over a closer and a wider patch, both transposed (chosen on
+# the folds' ground glass, and on LIDC-IDRI-0002's).
 _OTHER_SCALES = (0.8, 1.25)
 
 

@@ -69,7 +69,7 @@ _JITTER_PER_DIAMETER = 0.125
 _TILT_SIGMA_RAD = 0.3
 _MAX_STRETCH = 0.12
 _ZOOM_RANGE = (0.9, 1.25)
-# These three were chosen after LIDC-IDRI-0002's ground glass of 23 mm was missed.
+# The enlargement and both margins were chosen after LIDC-IDRI-0002's ground glass was missed.
 # ASSUME: large subsolid nodules are rare, so every second one is enlarged, up to these limits.
 _MAX_ENLARGEMENT = 2.5
 _MAX_ENLARGED_VOX = 28.0
