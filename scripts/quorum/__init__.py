@@ -32,6 +32,9 @@ _MODULE_BY_NAME = {
     "read_scan": "quorum.screening.reading",
 }
 
+# Otherwise, ONNX Runtime reports its use to Microsoft. It reads the variable when it starts.
+os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
+
 if sys.platform == "darwin":
     # Apple's GPU lacks a few operations, such as adaptive pooling in 3D. With this, torch computes
     # them on the CPU. It only reads the variable while it is imported.

@@ -11,9 +11,9 @@ from quorum.training.model_files import load_model, pretrained_path
 
 
 def test_the_sliced_graph_gives_the_logits_of_the_3d_network_at_any_size():
-    network = load_model(pretrained_path("detection")).load_network().features
+    network = torch.nn.Sequential(load_model(pretrained_path("detection")).load_network().features)
     generator = torch.Generator().manual_seed(0)
-    shapes = [(16, 16, 16), (4, 8, 12), (28, 12, 20)]
+    shapes = [(32, 16, 16), (16, 4, 12), (48, 12, 20)]
     images = [torch.randn(1, 1, *shape, generator=generator) for shape in shapes]
     with torch.no_grad():
         expected = [network(image) for image in images]

@@ -48,8 +48,9 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
 
 @pytest.mark.slow
 def test_the_local_detector_finds_a_ball_between_two_slabs_as_in_one_pass(tmp_path, monkeypatch):
-    geometry = Geometry.regular((2 * finder.SLAB_VOX - 2, 42, 46), (1, 1, 1), (-30, 10, 200))
-    center_vox = (finder.SLAB_VOX - 1, 20, 25)
+    slab_vox = 64
+    geometry = Geometry.regular((2 * slab_vox - 2, 42, 46), (1, 1, 1), (-30, 10, 200))
+    center_vox = (slab_vox - 1, 20, 25)
     distances_mm = np.linalg.norm(np.stack(np.indices(geometry.shape), -1) - center_vox, axis=-1)
     image_hu = np.interp(distances_mm, [3, 5], [40, -850]).astype(np.int16)
     write_volume(tmp_path / "lung.nii.gz", image_hu, geometry, "PHANTOM")
@@ -57,9 +58,9 @@ def test_the_local_detector_finds_a_ball_between_two_slabs_as_in_one_pass(tmp_pa
     scan = open_cube(tmp_path / "lung.nii.gz")
     arguments = (load_models().detection, scan, np.ones(grid.shape, bool), grid)
 
+    (at_once,) = finder.search_region(*arguments)
+    monkeypatch.setattr(finder, "MAX_SLAB_VOXELS", image_hu[:slab_vox].size)
     (in_slabs,) = finder.search_region(*arguments)
     assert math.dist(in_slabs.center_lps_mm, geometry.index_to_lps(center_vox)) < 0.8
-    monkeypatch.setattr(finder, "SLAB_VOX", 2 * finder.SLAB_VOX)
-    (at_once,) = finder.search_region(*arguments)
     assert in_slabs.center_lps_mm == pytest.approx(at_once.center_lps_mm, abs=1e-3)
     assert in_slabs.probability == pytest.approx(at_once.probability, abs=1e-6)

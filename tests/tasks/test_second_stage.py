@@ -103,6 +103,20 @@ def test_a_peak_keeps_its_place_and_gets_the_mean_of_both_logits():
     assert torch.tensor(both.probabilities).logit().item() == pytest.approx((7 + 0.5) / 2, abs=1e-4)
 
 
+def test_the_second_stage_sees_a_peak_at_three_scales():
+    network = TwoStageDetectorConfig(**NETWORK).build(1, 1)
+    network.features = Brightness()
+    network.classifier = Middle()
+    seen = []
+    network.classifier.register_forward_pre_hook(lambda _, inputs: seen.append(inputs[0][0, 0]))
+    # The image falls by 0.01 with each voxel from the peak along an axis.
+    distances_vox = np.abs(np.indices((48, 48, 48)) - 24.5).sum(axis=0)
+    network(torch.tensor(-0.01 * distances_vox).float()[None, None])
+
+    half_widths_vox = [-100 * patch[0, 0, 0].item() / 3 for patch in seen]
+    assert half_widths_vox == pytest.approx([16, 0.8 * 16, 1.25 * 16], rel=0.02)
+
+
 def test_a_second_stage_without_a_trained_first_one_is_refused():
     with pytest.raises(InputError, match="no trained first stage"):
         tiny_task(task=TASK, network=NETWORK, crop_vox=[16, 16, 16])

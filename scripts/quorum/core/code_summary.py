@@ -28,7 +28,7 @@ class FileSummary(NamedTuple):
 
     digests: dict[str, str]
     uses: dict[str, list[str]]
-    """The dotted names that each definition mentions, as written."""
+    """The dotted names that each definition mentions, as written; no local or built-in ones."""
     imports: dict[str, list[str]]
     """The full dotted names that each imported name stands for, also inside functions."""
 
@@ -48,11 +48,13 @@ def summarize(tree: ast.Module) -> FileSummary:
     # Outputs record the version, but it changes no result.
     statements.pop("__version__", None)
 
+    global_names = {name.partition(".")[0] for name in [*statements, *simplifier.imports]}
     digests = {}
     uses = {}
     for name, nodes in statements.items():
         digests[name] = hashlib.sha256(_dump(nodes).encode()).hexdigest()[:16]
-        uses[name] = sorted({used for node in nodes for used in _used_names(node)})
+        mentioned = {used for node in nodes for used in _used_names(node)}
+        uses[name] = sorted(used for used in mentioned if used.partition(".")[0] in global_names)
     return FileSummary(digests, uses, dict(simplifier.imports))
 
 

@@ -15,8 +15,9 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.export.onnx import trace_onnx
-from quorum.export.sliced_detector import declare_equal_shapes, slice_detectors
+from quorum.export.sliced_detector import NUM_PHASES, declare_equal_shapes, slice_detectors
 from quorum.images.intensities import FULL_SCALE, SCALING_PERCENTILES
+from quorum.networks.local_detector import LocalDetectorConfig
 from quorum.prediction.new_images.ensembles import needs_crf
 from quorum.samples.grid import SPACING_TOLERANCE
 from quorum.screening.models.metadata import (
@@ -157,7 +158,9 @@ class ScreeningGraph(nn.Module):
         """
         if self.role == "masses":
             return predict_masses(self.network, image, self.model.settings.hu_window)
-        inputs = normalize(image[:, :1].clone(), self.model.settings.hu_window)
+        # In ONNX, taking the only channel would copy the whole scan.
+        intensities = image[:, :1] if image.shape[1] > 1 else image
+        inputs = normalize(intensities.clone(), self.model.settings.hu_window)
         num_before_mask = image.shape[1] - 1 if self.role == "rating" else image.shape[1]
         if num_before_mask > 1:
             inputs = torch.cat([inputs, image[:, 1:num_before_mask]], 1)
@@ -184,9 +187,10 @@ def example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
     settings = model.settings
     shapes = [settings.crop_vox, settings.crop_vox]
     if settings.task.name in _SEARCHING_TASKS:
-        divisor = _shape_divisor(model)
-        z, y, x = (side + -side % divisor for side in settings.crop_vox)
-        shapes = [(z, y, x), (z + divisor, y + divisor, x + 2 * divisor)]
+        divisors = _shape_divisors(model)
+        pairs = zip(settings.crop_vox, divisors, strict=True)
+        z, y, x = (side + -side % divisor for side, divisor in pairs)
+        shapes = [(z, y, x), (z + divisors[0], y + divisors[1], x + 2 * divisors[2])]
 
     generator = torch.Generator().manual_seed(0)
     images = []
@@ -199,10 +203,14 @@ def example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
     return images[0], images[1]
 
 
-def _shape_divisor(model: TrainedModel) -> int:
+def _shape_divisors(model: TrainedModel) -> tuple[int, int, int]:
+    network = model.settings.network
+    divisor = network.crop_divisors()[0]
     if model.settings.task.name == "masses":
-        return side_divisor(model.settings)
-    return model.settings.network.crop_divisors()[0]
+        divisor = side_divisor(model.settings)
+    if isinstance(network, LocalDetectorConfig):
+        return NUM_PHASES, divisor, divisor
+    return divisor, divisor, divisor
 
 
 def model_metadata(model: TrainedModel) -> Metadata:
@@ -221,13 +229,13 @@ def model_metadata(model: TrainedModel) -> Metadata:
     }
     if kind is DetectionMetadata:
         fields["flips"] = [[]]
-        fields["shape_divisor"] = _shape_divisor(model)
+        fields["shape_divisors"] = _shape_divisors(model)
         fields["output_stride"] = run.settings.network.output_stride
         fields["context_vox"] = run.settings.network.context_vox
         fields["min_probability"] = model.calibration_as(DetectionCalibration).min_probability
     elif kind is MassMetadata:
         fields["flips"] = [[]]  # the graph itself averages over mirror images
-        fields["shape_divisor"] = _shape_divisor(model)
+        fields["shape_divisors"] = _shape_divisors(model)
     elif kind is RatingMetadata:
         fields["known_nodules"] = model.calibration_as(RatingCalibration).known.fully_rated()
     elif kind is SegmentationMetadata:

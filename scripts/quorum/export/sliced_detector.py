@@ -4,31 +4,32 @@ A 3D convolution is a sum of 2D convolutions of neighbouring slices, so the slic
 But to pick slices from a batch, ONNX Runtime has to leave its fast memory layout. A volume is
 therefore kept as n *phases* (slice, channel, y, x): phase p has the slices p, p + n, p + 2n, ...
 The neighbours of a phase's slices are then the next phase. This is a polyphase decomposition.
+Each phase is freed once its neighbours have used it, so many phases also save memory.
 """
 
-import math
-
 import onnx
+import torch
 from torch import Tensor, nn
 from torch.nn import functional
 from torch.nn.utils.fusion import fuse_conv_bn_eval
 
-from quorum.networks.local_detector.model import LocalDetector
+from quorum.networks.local_detector.model import LocalDetector, to_heat_logits, with_logarithm
+
+NUM_PHASES = 16
+"""That of the image, whose depth must be a multiple of it. Each stride divides the number."""
 
 # The exporter names each node after the attribute that holds its module.
 _NAME = "sliced_convolutions"
 
 
 def slice_detectors(network: nn.Module) -> None:
-    """Replace the layers of each `LocalDetector` in a network that is in evaluation mode.
+    """Replace each `LocalDetector` among the submodules of a network in evaluation mode.
 
-    It gives the same results afterwards, but takes only one image at a time.
+    It gives the same results afterwards, but takes only one image at a time, with one channel.
     """
-    for module in list(network.modules()):
+    for name, module in list(network.named_modules()):
         if isinstance(module, LocalDetector):
-            module.stem = nn.Sequential(_ToBatch(), _SlicedLayers(module.stem))
-            module.residuals = nn.ModuleList(map(_SlicedLayers, module.residuals))
-            module.head = nn.Sequential(_SlicedLayers(module.head), _ToVolume())
+            network.set_submodule(name, _SlicedDetector(module))
 
 
 def declare_equal_shapes(graph: onnx.GraphProto) -> None:
@@ -46,18 +47,27 @@ def declare_equal_shapes(graph: onnx.GraphProto) -> None:
             )
 
 
-class _ToBatch(nn.Module):
-    def forward(self, volume: Tensor) -> Tensor:
-        return volume.flatten(0, 1).transpose(0, 1)
+class _SlicedDetector(nn.Module):
+    """`LocalDetector`, with phases between all its layers."""
 
+    def __init__(self, detector: LocalDetector) -> None:
+        super().__init__()
+        self.stem = _SlicedLayers(detector.stem)
+        self.residuals = nn.ModuleList(map(_SlicedLayers, detector.residuals))
+        self.head = _SlicedLayers(detector.head)
 
-class _ToVolume(nn.Module):
-    def forward(self, slices: Tensor) -> Tensor:
-        return slices.transpose(0, 1)[None]
+    def forward(self, image: Tensor) -> Tensor:
+        slices = image.reshape(-1, 1, *image.shape[3:])
+        phases = [with_logarithm(slices[first::NUM_PHASES]) for first in range(NUM_PHASES)]
+        phases = self.stem(phases)
+        for layer in self.residuals:
+            phases = [phase + change for phase, change in zip(phases, layer(phases), strict=True)]
+        interleaved = torch.stack(self.head(phases), dim=1).flatten(0, 1)
+        return to_heat_logits(interleaved.transpose(0, 1)[None])
 
 
 class _SlicedLayers(nn.Module):
-    """A sequence of 3D convolutions, batch norms and ReLUs, for slices (z, channel, y, x)."""
+    """A sequence of 3D convolutions, batch norms and ReLUs, from phases to phases."""
 
     def __init__(self, sequence: nn.Module) -> None:
         super().__init__()
@@ -71,19 +81,14 @@ class _SlicedLayers(nn.Module):
                     convolutions[-1] = fuse_conv_bn_eval(convolutions[-1], layer)
                 case nn.ReLU():
                     self.with_relu.add(len(convolutions) - 1)
-        # Each stride divides the number of phases, until one is left.
-        self.num_phases = math.prod(convolution.stride[0] for convolution in convolutions)
         self.sliced_convolutions = nn.ModuleList(map(_SlicedConvolution, convolutions))
 
-    def forward(self, slices: Tensor) -> Tensor:
-        phases = [slices]
-        if self.num_phases > 1:
-            phases = [slices[first :: self.num_phases] for first in range(self.num_phases)]
+    def forward(self, phases: list[Tensor]) -> list[Tensor]:
         for index, convolution in enumerate(self.sliced_convolutions):
             phases = convolution(phases)
             if index in self.with_relu:
                 phases = [phase.relu() for phase in phases]
-        return phases[0]
+        return phases
 
 
 class _SlicedConvolution(nn.Module):

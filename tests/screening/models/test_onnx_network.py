@@ -1,5 +1,8 @@
 """ONNX files from anyone, and the device that they run on."""
 
+import subprocess
+import sys
+
 import onnx
 import onnxruntime
 import pytest
@@ -52,3 +55,11 @@ def test_a_job_that_demands_a_gpu_does_not_run_on_the_cpu(monkeypatch):
     monkeypatch.setattr(onnxruntime, "get_available_providers", lambda: ["CPUExecutionProvider"])
     with pytest.raises(InputError, match="onnxruntime-gpu"):
         Network(RATER, RatingMetadata)
+
+
+def test_onnx_runtime_collects_no_telemetry(root, tmp_path):
+    """With telemetry, it stores a device's ID and the events to send in the home folder."""
+    code = "from quorum.screening.models.loading import load_models; load_models()"
+    environment = {"HOME": str(tmp_path)}
+    subprocess.run([sys.executable, "-c", code], cwd=root / "scripts", env=environment, check=True)
+    assert not list(tmp_path.rglob("*onnxruntime*"))

@@ -78,7 +78,7 @@ def test_the_page_joins_the_slabs_of_a_detector_at_the_right_place(tmp_path):
         const shape = [150, 10, 14];
         const data = Float32Array.from({ length: 150 * 10 * 14 }, (_, offset) => {
           const [z, y, x] = unravelIndex(offset, shape);
-          return Math.max(-1000, -10 * ((z - 113) ** 2 + (y - 4) ** 2 + (x - 7) ** 2));
+          return Math.max(-1000, -10 * ((z - 121) ** 2 + (y - 4) ** 2 + (x - 7) ** 2));
         });
         const axes = [[0, 0, 1], [0, 1, 0], [1, 0, 0]];
         const scan = { data, shape, axes, spacingMm: [1, 1, 1], originLpsMm: [10, 20, 30] };
@@ -93,11 +93,12 @@ def test_the_page_joins_the_slabs_of_a_detector_at_the_right_place(tmp_path):
         const image = modules.geometry.coveringGrid(scan, 2);
         const lungs = { image, mask: new Uint8Array(data.length / 8).fill(1) };
         const model = {
-          spacingMm: 1, outputStride: 2, shapeDivisor: 4, contextVox: 20, minProbability: 0.2,
+          spacingMm: 1, outputStride: 2, shapeDivisors: [16, 4, 4], contextVox: 20,
+          minProbability: 0.2,
         };
         modules.detection.detectCandidates(scan, lungs, model, { run, runWithFlips: run }, () => {})
           .then((candidates) => console.log(JSON.stringify(candidates)));
     """
     script = bundle_script("detection", shared_constants())
     (candidate,) = json.loads(run_in_node(script + call, tmp_path))
-    assert candidate["centerLpsMm"] == pytest.approx([17, 24, 143], abs=0.1)
+    assert candidate["centerLpsMm"] == pytest.approx([17, 24, 151], abs=0.1)

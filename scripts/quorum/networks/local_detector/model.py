@@ -46,27 +46,23 @@ class LocalDetector(nn.Module):
         )
 
     def forward(self, image: Tensor) -> Tensor:
-        """Return logits (batch, 1, z / 2, y / 2, x / 2) for images (batch, channel, z, y, x).
+        """Return logits (batch, 1, z / 2, y / 2, x / 2) for images (batch, channel, z, y, x)."""
+        return to_heat_logits(self._block_logits(image))
 
-        The evidence for a large nodule is spread over many cells, so their odds are averaged. That
-        gained 0.02 of sensitivity on the fold of NODE21's cubes on which it was chosen.
-        """
-        odds = self._cell_logits(image).float().clamp(-_MAX_LOGIT, _MAX_LOGIT).exp()
-        # Twice the mean of three neighbours along each axis: a triangular kernel of five cells.
-        return _local_mean(_local_mean(odds)).log()
-
-    def _cell_logits(self, image: Tensor) -> Tensor:
+    def _block_logits(self, image: Tensor) -> Tensor:
         features = self.stem(with_logarithm(image))
         for layer in self.residuals:
             features = features + layer(features)
-        return channels_to_space(self.head(features) + _INITIAL_LOGIT)
+        logits: Tensor = self.head(features)
+        return logits
 
     def detection_loss(self, inputs: Tensor, boxes: Tensor, voxel_weights: Tensor) -> Tensor:
         """Return the loss of each nodule's peak, plus that of the hardest background.
 
         See `quorum.networks.HasDetectionLoss` for the arguments.
         """
-        logits = self._cell_logits(prepare_inputs(self, inputs, dimensions=3))[:, 0].float()
+        block_logits = self._block_logits(prepare_inputs(self, inputs, dimensions=3))
+        logits = _to_cells(block_logits)[:, 0].float()
         is_background = voxel_weights[:, 0, ::_CELL_VOX, ::_CELL_VOX, ::_CELL_VOX] > 0
         cells_vox = _cell_centers(logits)
         crop_vox = torch.tensor(inputs.shape[2:])
@@ -94,6 +90,21 @@ def with_logarithm(image: Tensor) -> Tensor:
     """Return images (batch, channel, z, y, x) from -1 to 1, with as many channels of logarithms."""
     image = image.clamp(-1, 1)
     return torch.cat([image, torch.log(image + _LOG_OFFSET)], dim=1)
+
+
+def to_heat_logits(block_logits: Tensor) -> Tensor:
+    """Return the heat map's logits (batch, 1, 2 z, 2 y, 2 x) for the head's (batch, 8, z, y, x).
+
+    The evidence for a large nodule is spread over many cells, so their odds are averaged. That
+    gained 0.02 of sensitivity on the fold of NODE21's cubes on which it was chosen.
+    """
+    odds = _to_cells(block_logits).float().clamp(-_MAX_LOGIT, _MAX_LOGIT).exp()
+    # Twice the mean of three neighbours along each axis: a triangular kernel of five cells.
+    return _local_mean(_local_mean(odds)).log()
+
+
+def _to_cells(block_logits: Tensor) -> Tensor:
+    return channels_to_space(block_logits + _INITIAL_LOGIT)
 
 
 def _local_mean(maps: Tensor) -> Tensor:

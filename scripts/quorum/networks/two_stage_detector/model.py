@@ -45,7 +45,9 @@ class TwoStageDetector(nn.Module):
         peak keeps its shape, from which its place between the cells is estimated.
         """
         first: Tensor = self.features(image)
-        second = [self._second_logits(image[row], first[row, 0]) for row in range(len(image))]
+        # In ONNX, taking a row would copy the whole scan.
+        images = image.split(1) if len(image) > 1 else [image]
+        second = [self._second_logits(one, first[row, 0]) for row, one in enumerate(images)]
         return (first + torch.stack(second)[:, None]) / 2
 
     def detection_loss(self, inputs: Tensor, boxes: Tensor, voxel_weights: Tensor) -> Tensor:
@@ -53,7 +55,7 @@ class TwoStageDetector(nn.Module):
         return self.features.detection_loss(inputs, boxes, voxel_weights)
 
     def _second_logits(self, image: Tensor, first: Tensor) -> Tensor:
-        """Return the second stage's map (z, y, x), given an image and the first stage's map."""
+        """Return the second stage's map (z, y, x), given a batch of one image and the first map."""
         peaks = _highest_peaks(first)
         centers_vox = (peaks + 0.5) * _CELL_VOX - 0.5
         views = [_patches_at(image, centers_vox, scale=1)]
@@ -115,9 +117,9 @@ def sample_patches(images: Tensor, points_vox: Tensor) -> Tensor:
 
 
 def _patches_at(image: Tensor, centers_vox: Tensor, scale: float) -> Tensor:
-    """Return the patches around some points (n, 3) of an image, `scale` times as wide."""
+    """Return the patches around some points (n, 3) of a batch of one, `scale` times as wide."""
     points_vox = centers_vox[:, None] + scale * patch_offsets_vox().to(image.device)
-    return sample_patches(image[None], points_vox[None])
+    return sample_patches(image, points_vox[None])
 
 
 def _highest_peaks(logits: Tensor) -> Tensor:

@@ -47,7 +47,7 @@ def find_masses(network: Network[MassMetadata], scan: Scan) -> list[Mass]:
     """
     metadata = network.metadata
     crop = read_lungs(scan, metadata.spacing_mm)
-    probability = network.predict_volume(crop.image_hu, metadata.shape_divisor)[0] * crop.coverage
+    probability = network.predict_volume(crop.image_hu, metadata.shape_divisors)[0] * crop.coverage
     components = mass_components(probability, crop.lungs, metadata.spacing_mm)
     if components:
         probability *= _outside_aorta(components, crop.image_hu, metadata.spacing_mm)

@@ -19,8 +19,8 @@ from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.points import Point
 
-SLAB_VOX = 176
-"""Longer lungs are searched in slabs of at most this many slices, to save memory."""
+MAX_SLAB_VOXELS = 24_000_000
+"""Larger boxes around the lungs are searched in slabs of about this size, to save memory."""
 
 
 class Candidate(NamedTuple):
@@ -62,7 +62,7 @@ def search_region(
         grid: The region's grid, canonical and with the detector's `map_spacing_mm`.
         min_probability: The threshold; by default the detector's own.
     """
-    image_hu, _ = read_grid(scan, _subdivided(grid, detector.metadata.output_stride))
+    image_hu = read_grid(scan, _subdivided(grid, detector.metadata.output_stride)).image
     return _search_image(detector, image_hu, region, grid, min_probability)
 
 
@@ -98,19 +98,19 @@ def _heat_map(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArr
     metadata = detector.metadata
     stride = metadata.output_stride
     context_vox = metadata.context_vox or 0
-    slab_vox = _slab_depth(len(image_hu), metadata.shape_divisor) if context_vox else len(image_hu)
+    slab_vox = _slab_depth(image_hu, metadata.shape_divisors[0]) if context_vox else len(image_hu)
     slabs = []
     for start in range(0, len(image_hu), slab_vox):
         first = max(start - context_vox, 0)
         with_context = image_hu[first : start + slab_vox + context_vox]
-        heat = detector.predict_volume(with_context, metadata.shape_divisor)
+        heat = detector.predict_volume(with_context, metadata.shape_divisors)
         num_skipped = (start - first) // stride
         slabs.append(heat[0, num_skipped : num_skipped + slab_vox // stride])
     depth, height, width = (side // stride for side in image_hu.shape)
     return np.concatenate(slabs)[:depth, :height, :width]
 
 
-def _slab_depth(depth: int, divisor: int) -> int:
+def _slab_depth(image: Array, divisor: int) -> int:
     """Return the multiple of `divisor` that splits an image into the fewest, about equal slabs."""
-    num_slabs = math.ceil(depth / SLAB_VOX)
-    return divisor * math.ceil(depth / num_slabs / divisor)
+    num_slabs = math.ceil(image.size / MAX_SLAB_VOXELS)
+    return divisor * math.ceil(len(image) / num_slabs / divisor)

@@ -63,8 +63,8 @@ class DetectionMetadata(ChestMetadata):
 
     role = "detection"
 
-    shape_divisor: _Side
-    """Each side of the input must be a multiple of this [voxels]."""
+    shape_divisors: tuple[_Side, _Side, _Side]
+    """The input's z, y and x must be multiples of these [voxels]."""
     output_stride: Literal[1, 2]
     """The factor by which the map is coarser than the input."""
     context_vox: _Side | None
@@ -83,8 +83,8 @@ class MassMetadata(ChestMetadata):
 
     role = "masses"
 
-    shape_divisor: _Side
-    """Each side of the input must be a multiple of this [voxels]."""
+    shape_divisors: tuple[_Side, _Side, _Side]
+    """The input's z, y and x must be multiples of these [voxels]."""
 
 
 class SegmentationMetadata(ChestMetadata):

@@ -2,6 +2,7 @@
 
 import json
 import os
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Generic, Self, TypeVar
 
@@ -94,13 +95,15 @@ class Network(Generic[_Metadata]):
         mean /= len(outputs)
         return mean
 
-    def predict_volume(self, volume: Array, shape_divisor: int) -> FloatArray:
+    def predict_volume(self, volume: Array, shape_divisors: Sequence[int]) -> FloatArray:
         """Return the maps (channel, z, y, x) of a volume (z, y, x) of any size.
 
-        For the network, each side is padded at its end to a multiple of `shape_divisor`.
+        For the network, each side is padded at its end to a multiple of its divisor.
         """
         depth, height, width = volume.shape
-        padded = np.pad(volume, [(0, -side % shape_divisor) for side in volume.shape], mode="edge")
+        pairs = zip(volume.shape, shape_divisors, strict=True)
+        pads = [(0, -side % divisor) for side, divisor in pairs]
+        padded = np.pad(volume, pads, mode="edge").astype(np.float32)
         return self.predict(padded[None])[:, :depth, :height, :width]
 
     def _run_flipped(self, image: Array, axes: tuple[int, ...]) -> FloatArray:

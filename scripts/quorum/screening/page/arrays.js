@@ -150,15 +150,16 @@ export function cropWithEdgePadding(data, shape, box) {
 
 /**
  * Pad an array at the end of each axis, by repeating its edge, until each side is a multiple of
- * `divisor`.
+ * its divisor.
  * @template {VoxelArray} Data
  * @param {Data} data
  * @param {Zyx} shape
- * @param {number} divisor
+ * @param {Zyx} divisors
  * @returns {{data: Data, shape: Zyx}}
  */
-export function padToMultiple(data, shape, divisor) {
-  const box = { start: [0, 0, 0], shape: shape.map((side) => Math.ceil(side / divisor) * divisor) };
+export function padToMultiple(data, shape, divisors) {
+  const padded = shape.map((side, axis) => Math.ceil(side / divisors[axis]) * divisors[axis]);
+  const box = { start: [0, 0, 0], shape: padded };
   return { data: cropWithEdgePadding(data, shape, box), shape: box.shape };
 }
 

@@ -15,8 +15,8 @@ interface Model {
 
 export interface DetectionModel extends Model {
   spacingMm: number;
-  /** Each side of the input must be a multiple of this. */
-  shapeDivisor: number;
+  /** The sides of the input must be multiples of these. */
+  shapeDivisors: Zyx;
   /** The factor by which its heat map is coarser than its input. */
   outputStride: number;
   /** The margin that a slab of the input needs; null if it can't be divided. */
@@ -27,8 +27,8 @@ export interface DetectionModel extends Model {
 /** Its graph takes HU, averages over mirror images, and returns probabilities on the same grid. */
 export interface MassModel extends Model {
   spacingMm: number;
-  /** Each side of the input must be a multiple of this. */
-  shapeDivisor: number;
+  /** The sides of the input must be multiples of these. */
+  shapeDivisors: Zyx;
 }
 
 export interface SegmentationModel extends Model {

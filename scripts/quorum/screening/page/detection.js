@@ -13,7 +13,7 @@ import { clamp, logit, product, range } from "./numbers.js";
 import { resampleImage } from "./resampling.js";
 
 /** The workers share the lungs in slabs of this many slices. */
-const SLAB_VOX = 112;
+const SLAB_VOX = 120;
 const PEAK_RADIUS_VOX = Math.floor(PEAK_WINDOW_VOX / 2);
 
 /**
@@ -72,7 +72,7 @@ async function predictHeatMap(image, model, networks, reportProgress) {
     const first = Math.max(start - contextVox, 0);
     const slabShape = [Math.min(stop + contextVox, depth) - first, height, width];
     const slab = crop(image.data, image.shape, { start: [first, 0, 0], shape: slabShape });
-    const { data, shape } = padToMultiple(slab, slabShape, model.shapeDivisor);
+    const { data, shape } = padToMultiple(slab, slabShape, model.shapeDivisors);
     const output = await networks.runWithFlips(
       { network: "detection", data: new Float32Array(data), shape },
       model.flips,

@@ -33,7 +33,7 @@ import { measureComponent } from "./segmentation.js";
  */
 export async function findMasses(lungs, model, networks, sliceSpacingMm) {
   const { image, coverage } = lungs;
-  const { data, shape } = padToMultiple(image.data, image.shape, model.shapeDivisor);
+  const { data, shape } = padToMultiple(image.data, image.shape, model.shapeDivisors);
   const padded = await networks.run({ network: "masses", data: new Float32Array(data), shape });
   const probability = crop(padded, shape, { start: [0, 0, 0], shape: image.shape });
   const isMass = maskWhere(probability, (value, i) => value > MASS_THRESHOLD && coverage[i] > 0);
