@@ -46,8 +46,8 @@ test: test-env  ## run the quick tests, with a whole tiny study
 test-integration: test-env system-packages  ## run the tests with servers, browsers, real data and more workflows
 	$(PYTEST) -m "integration and not slow" $(WORKERS) $(ARGS)
 
-test-data: env  ## download public files for the tests on real data (1.5 GB)
-	PYTHONPATH=scripts $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
+test-data: test-env  ## download public files for the tests on real data (1.5 GB)
+	PYTHONPATH=scripts:tests/helpers $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 test-full: test-env env-nnunet env-radiomics $(EXTENSION_ENVS) system-packages  ## run all tests
 	$(PYTEST) $(WORKERS) --timeout 3600 $(ARGS)

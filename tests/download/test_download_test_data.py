@@ -1,9 +1,11 @@
 """`make test-data` gives the files that the tests read, and tests without theirs are skipped."""
 
+import hashlib
 import itertools
 import zipfile
 
 import numpy as np
+import pandas as pd
 import pytest
 import yaml
 from download_test_data import SOURCES, Sources, download_test_data
@@ -60,6 +62,26 @@ def test_only_the_listed_files_of_an_archive_are_kept(tmp_path):
         served = busi.replace(url=f"{server}/all.zip", sha256=sha256_file(tmp_path / "all.zip"))
         download(tmp_path, {"archives": {"busi": served.to_dict()}})
     assert len(list(tmp_path.glob("out/busi/*/*.png"))) == 3 * 7
+
+
+def test_nodules_volumes_are_verified_and_placed_in_their_series(real_data, tmp_path):
+    real = real_data / "lidc-vois"
+    (tmp_path / "image").symlink_to(real / "images")
+    (tmp_path / "nodule_mask").symlink_to(real / "masks")
+    content = b"".join(path.read_bytes() for path in sorted(real.glob("*/*-0001_R_1.nii.gz")))
+    with serve_folder(tmp_path) as server:
+        good = {
+            "url": server,
+            "sha256": hashlib.sha256(content).hexdigest(),
+            "nodules": ["0001_R_1"],
+        }
+        with pytest.raises(InputError, match=r"^bad couldn't"):
+            download(tmp_path, {"volumes": {"bad": good | {"nodules": ["0004_R_1"]}, "good": good}})
+
+    (volume,) = pd.read_csv(tmp_path / "out/good/volumes.csv").itertuples()
+    assert volume.annotation_ids == "84 85 86 87"
+    # From the series' DICOM files.
+    assert (volume.series_origin_x_mm, volume.series_origin_y_mm) == (-166.0, -171.7)
 
 
 @pytest.mark.slow

@@ -2,12 +2,14 @@
 
 import functools
 import gzip
+import hashlib
 import shutil
 import tarfile
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+from lidc_vois import list_volumes
 from pydantic import Field
 
 from quorum.config.downloads import Download
@@ -32,6 +34,7 @@ SOURCES = Path(__file__).with_name("test_data.yaml")
 
 _STALL_S = 60.0
 _MAX_ARCHIVE_BYTES = 1 << 30
+_MAX_VOLUME_BYTES = 1 << 24
 
 
 class Archive(Settings):
@@ -47,6 +50,17 @@ class Archive(Settings):
     """The files to keep, as glob patterns below `root`."""
 
 
+class Volumes(Settings):
+    """Nodules of LIDC-IDRI, cut out at their native resolution."""
+
+    url: str
+    """The folder that has the folders `image` and `nodule_mask`."""
+    sha256: str
+    """The checksum of all images and then all masks, joined in the order of `nodules`."""
+    nodules: tuple[str, ...]
+    """The files' names, between `LIDC-IDRI-` and `.nii.gz`."""
+
+
 class Sources(Settings):
     """Where the data come from, by their path in QUORUM_REAL_DATA."""
 
@@ -58,6 +72,8 @@ class Sources(Settings):
     """Other files."""
     archives: dict[str, Archive] = Field(default_factory=dict)
     """Archives."""
+    volumes: dict[str, Volumes] = Field(default_factory=dict)
+    """Volumes with their masks, which get a table of their places."""
     cubes: tuple[str, ...] = ()
     """The folder for NODE21's cubes."""
 
@@ -90,6 +106,8 @@ def download_test_data(
         writers[name] = functools.partial(_write_files, [download])
     for name, archive in listed.archives.items():
         writers[name] = functools.partial(_write_archive, archive)
+    for name, volumes in listed.volumes.items():
+        writers[name] = functools.partial(_write_volumes, volumes)
     for name in listed.cubes:
         writers[name] = _write_cubes
 
@@ -167,6 +185,22 @@ def _write_cubes(folder: Path) -> None:
         for name, sha256 in read_checksums().items()
     ]
     _write_files(downloads, folder)
+
+
+def _write_volumes(volumes: Volumes, folder: Path) -> None:
+    client = HttpClient(_STALL_S)
+    digest = hashlib.sha256()
+    for published, kept in {"image": "images", "nodule_mask": "masks"}.items():
+        (folder / kept).mkdir()
+        for nodule in volumes.nodules:
+            name = f"LIDC-IDRI-{nodule}.nii.gz"
+            content = client.read(f"{volumes.url}/{published}/{name}", limit=_MAX_VOLUME_BYTES)
+            digest.update(content)
+            (folder / kept / name).write_bytes(content)
+    if digest.hexdigest() != volumes.sha256:
+        expected = f"the SHA-256 {volumes.sha256}"
+        raise InputError(f"{volumes.url} has another checksum", expected, "run again")
+    list_volumes(folder / "masks").to_csv(folder / "volumes.csv", index=False)
 
 
 def _write_archive(archive: Archive, folder: Path) -> None:
