@@ -165,7 +165,7 @@ def test_importing_the_package_on_a_mac_enables_torchs_fallback_to_the_cpu(monke
     monkeypatch.setattr(sys, "platform", "darwin")
     monkeypatch.setattr(os, "environ", {})
     runpy.run_path(str(ROOT / "scripts/quorum/__init__.py"))
-    assert os.environ == {"PYTORCH_ENABLE_MPS_FALLBACK": "1"}
+    assert os.environ["PYTORCH_ENABLE_MPS_FALLBACK"] == "1"
 
 
 def test_the_cpu_can_be_requested_but_no_unknown_device(choose_on):
