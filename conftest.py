@@ -47,7 +47,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """
     for item in items:
         is_in_folder = item.path.parent.name in INTEGRATION_FOLDERS
-        if "real_data" in item.fixturenames or (is_in_folder and item.path.stem != "test_tiny_run"):
+        is_of_extension = item.path.is_relative_to(ROOT / "workflow" / "extensions")
+        is_integration = is_in_folder or is_of_extension or "real_data" in item.fixturenames
+        if is_integration and item.path.stem != "test_tiny_run":
             item.add_marker(pytest.mark.integration)
 
     files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}

@@ -31,7 +31,7 @@ from quorum.prediction.prediction_files import ENSEMBLE, Predictions
 from quorum.samples.shards import open_shards
 
 # Users would see highdicom's warnings.
-pytestmark = pytest.mark.filterwarnings("error::UserWarning:highdicom")
+pytestmark = [pytest.mark.integration, pytest.mark.filterwarnings("error::UserWarning:highdicom")]
 
 MIN_DICE = 0.97
 # The numbers of the segments in a DICOM SEG file.

@@ -38,13 +38,15 @@ GNU_OR_BASH_4 = re.compile(
 )
 
 
-def _unguarded_nodes(node: ast.AST) -> Iterator[ast.AST]:
+def _unguarded_nodes(node: ast.AST, lines: list[str]) -> Iterator[ast.AST]:
     """Yield all nodes, except those of functions that look at `sys.platform`."""
-    if isinstance(node, ast.FunctionDef) and "sys.platform" in ast.unparse(node):
-        return
+    if isinstance(node, ast.FunctionDef):
+        body = lines[node.lineno - 1 : node.end_lineno]
+        if any("sys.platform" in line for line in body):
+            return
     yield node
     for child in ast.iter_child_nodes(node):
-        yield from _unguarded_nodes(child)
+        yield from _unguarded_nodes(child, lines)
 
 
 def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
@@ -53,7 +55,7 @@ def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
     Those in a function that looks at `sys.platform` count as guarded, and are left out.
     """
     names = []
-    for node in _unguarded_nodes(ast.parse(source)):
+    for node in _unguarded_nodes(ast.parse(source), source.splitlines()):
         match node:
             case ast.Attribute():
                 names.append(ast.unparse(node))

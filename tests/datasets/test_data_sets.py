@@ -27,6 +27,8 @@ from quorum.datasets.ultrasound import UltrasoundSource
 from quorum.samples.context import ReadContext
 from quorum.tasks.classification.labels import read_labels
 
+pytestmark = pytest.mark.integration
+
 
 def listed_by_id(source):
     return {listed.sample_id: listed for listed in source.list_samples({})}

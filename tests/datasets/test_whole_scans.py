@@ -22,6 +22,8 @@ from quorum.samples.context import ReadContext
 from quorum.samples.sample import ListedSample
 from quorum.samples.source import DATASETS
 
+pytestmark = pytest.mark.integration
+
 # The centre of annotation 84 in pylidc, the only nodule of LIDC-IDRI-0001.
 OWN_NODULE_LPS_MM = (55.5, 85.6, -116.25)
 VOXEL_MM3 = 2**3

@@ -2,6 +2,7 @@
 
 import numpy as np
 import pandas as pd
+import pytest
 from score_factory import ANALYSIS_PLAN, make_distributions, make_scores
 
 from quorum.core.bootstrap import Bootstrap
@@ -12,6 +13,8 @@ from quorum.evaluation.paired_tests import compare_pairs
 from quorum.evaluation.subgroups import group_rows, sample_results
 from quorum.evaluation.summary import offset_rows
 from quorum.report.task_measures import DICE
+
+pytestmark = pytest.mark.integration
 
 BOOTSTRAP = Bootstrap(resamples=100)
 

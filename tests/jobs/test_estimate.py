@@ -76,6 +76,7 @@ def test_the_runs_of_each_experiment_are_counted_in_a_real_dry_run():
     assert planned.count_jobs()["train_model"] == 4
 
 
+@pytest.mark.integration
 def test_a_failed_dry_run_exits_with_only_its_error_line():
     with pytest.raises(SystemExit, match=r"^error: .*--no-such-flag.*$"):
         plan(snakemake_flags=["--no-such-flag"])

@@ -11,6 +11,8 @@ from quorum.download.catalog import IdcCollection, catalog_entry, read_catalog, 
 from quorum.download.idc_index import collection_series, index_path, listed_series
 from quorum.steps.list_dataset import list_dataset
 
+pytestmark = pytest.mark.integration
+
 CATALOG = ROOT / "config" / "datasets.yaml"
 DOWNLOADABLE = {
     name: entry for name, entry in read_catalog(CATALOG).items() if isinstance(entry, IdcCollection)

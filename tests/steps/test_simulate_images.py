@@ -37,6 +37,8 @@ from quorum.images.contours import annotation_mask, contour_box
 from quorum.samples.listing import read_listing
 from quorum.steps.simulate_images import simulate_images
 
+pytestmark = pytest.mark.integration
+
 ROTATED = "LIDC-IDRI-0262"
 THICK = "LIDC-IDRI-0001"
 UNEVEN = "LIDC-IDRI-0002"

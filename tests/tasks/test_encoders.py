@@ -18,6 +18,8 @@ from quorum.splits.split import among_first, patient_order
 from quorum.training.model_files import TrainedModel, load_models
 from quorum.training.transfer import load_pretrained
 
+pytestmark = pytest.mark.integration
+
 SMALL = {"channels": [4, 8], "strides": [2, 2], "dimensions": 3}
 MASKED = {"name": "masked", **SMALL}
 PLAIN_BLOCKS = {"block": "plain", "dropout": 0.0}

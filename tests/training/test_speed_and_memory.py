@@ -20,6 +20,8 @@ from quorum.training.records import CompileTrial, load_record
 from quorum.training.store import load_store
 from quorum.training.trial_steps import find_batch_size, largest_batch, measure_compiling
 
+pytestmark = pytest.mark.integration
+
 WORTH_COMPILING = {"is_deterministic": False, "max_steps": 9000}
 
 
