@@ -265,6 +265,13 @@ def test_a_dropped_scan_gives_what_read_scan_gives(page, chest_file, python_resu
     assert f"lung, {findings[0]['diameter_mm']:.1f} mm" in selected.text_content()
 
 
+def test_the_page_reports_the_limit_of_candidates(page, chest_file, tmp_path, monkeypatch):
+    monkeypatch.setattr("quorum.screening.candidates.peaks.MAX_CANDIDATES", 1)
+    load(page, make_page(tmp_path / "page").as_uri())
+    read_in_chromium(page, chest_file)
+    assert "reached its limit of candidates" in page.text_content("#limits")
+
+
 def test_the_security_policy_forbids_connections(page):
     violated_directive = page.evaluate("""new Promise((resolve) => {
         document.onsecuritypolicyviolation = (event) => resolve(event.effectiveDirective);

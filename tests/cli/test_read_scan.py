@@ -509,6 +509,14 @@ def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
     assert f"Candidates with a probability below {threshold:.2g} aren’t listed" in report
 
 
+@pytest.mark.parametrize("num_candidates", [99, 100])
+def test_the_limit_of_candidates_is_reported(read, chest, out, monkeypatch, num_candidates):
+    replace_network(monkeypatch, draw_cube)
+    replace_detector(monkeypatch, [Candidate((70, 0, 0), 0.9)] * num_candidates)
+    read(chest)
+    assert ("<li>The detector reached its limit" in report_in(out)) == (num_candidates == 100)
+
+
 def test_a_candidate_without_a_mask_is_not_counted_as_a_nodule(read, chest, monkeypatch):
     replace_network(monkeypatch, draw_cube)
 

@@ -11,6 +11,7 @@ from quorum.images.image_files import write_volume
 from quorum.samples.context import ReadContext
 from quorum.samples.source import DATASETS
 from quorum.screening.candidates import nodules as finder
+from quorum.screening.candidates.peaks import MAX_CANDIDATES
 from quorum.screening.models.loading import load_models
 from quorum.screening.series.opening import open_series
 from quorum.tasks.detection.candidates import blob_map
@@ -64,3 +65,21 @@ def test_the_local_detector_finds_a_ball_between_two_slabs_as_in_one_pass(tmp_pa
     assert math.dist(in_slabs.center_lps_mm, geometry.index_to_lps(center_vox)) < 0.8
     assert in_slabs.center_lps_mm == pytest.approx(at_once.center_lps_mm, abs=1e-3)
     assert in_slabs.probability == pytest.approx(at_once.probability, abs=1e-6)
+
+
+@pytest.mark.slow
+def test_more_nodules_than_the_second_stage_classifies_fill_the_list_of_candidates(tmp_path):
+    """343 balls on a lattice. A full list makes the reading say that there may be more."""
+    period_mm = 24
+    geometry = Geometry.regular([7 * period_mm] * 3, (1, 1, 1))
+    distances_mm = np.linalg.norm(np.indices(geometry.shape) % period_mm - period_mm / 2, axis=0)
+    image_hu = np.interp(distances_mm, [3, 5], [40, -850]).astype(np.int16)
+    write_volume(tmp_path / "lung.nii.gz", image_hu, geometry, "PHANTOM")
+    grid = whole_geometry(geometry, 2)
+    scan = open_cube(tmp_path / "lung.nii.gz")
+
+    found = finder.search_region(load_models().detection, scan, np.ones(grid.shape, bool), grid)
+
+    assert len(found) == MAX_CANDIDATES
+    centers_mm = np.array([candidate.center_lps_mm for candidate in found])
+    np.testing.assert_allclose(centers_mm % period_mm, period_mm / 2, atol=1)

@@ -16,7 +16,8 @@ from quorum.core.tables import check_table
 from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
-from quorum.screening.caveats import KNOWN_MISSES
+from quorum.screening.candidates.peaks import MAX_CANDIDATES
+from quorum.screening.caveats import KNOWN_MISSES, TOO_MANY_CANDIDATES
 from quorum.screening.findings import Finding, assess, fixed_columns
 from quorum.screening.follow_up.earlier_scans import FollowUp, follow_back
 from quorum.screening.follow_up.records import record_scan
@@ -186,6 +187,9 @@ class ScanReader:
         candidates = []
         if models.detection:
             candidates = find_nodules(models.detection, scan, config.min_probability)
+        if len(candidates) == MAX_CANDIDATES:
+            LOG.warning(TOO_MANY_CANDIDATES)
+            limitations.append(TOO_MANY_CANDIDATES)
 
         on_stage("masks")
         segmenter = RegionSegmenter(models.segmentation)

@@ -97,8 +97,13 @@ def _heat_map(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArr
     """Return an image's heat map (z, y, x). Slabs overlap, so a single pass gives the same."""
     metadata = detector.metadata
     stride = metadata.output_stride
-    context_vox = metadata.context_vox or 0
-    slab_vox = _slab_depth(image_hu, metadata.shape_divisors[0]) if context_vox else len(image_hu)
+    depth, height, width = (side // stride for side in image_hu.shape)
+    context_vox = metadata.context_vox
+    if context_vox is None:
+        heat = detector.predict_volume(image_hu, metadata.shape_divisors)
+        return heat[0, :depth, :height, :width]
+
+    slab_vox = _slab_depth(image_hu, metadata.shape_divisors[0])
     slabs = []
     for start in range(0, len(image_hu), slab_vox):
         first = max(start - context_vox, 0)
@@ -106,7 +111,6 @@ def _heat_map(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArr
         heat = detector.predict_volume(with_context, metadata.shape_divisors)
         num_skipped = (start - first) // stride
         slabs.append(heat[0, num_skipped : num_skipped + slab_vox // stride])
-    depth, height, width = (side // stride for side in image_hu.shape)
     return np.concatenate(slabs)[:depth, :height, :width]
 
 

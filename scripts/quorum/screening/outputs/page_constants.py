@@ -8,6 +8,7 @@ from pydantic.alias_generators import to_camel
 
 from quorum.images import padding, resampling
 from quorum.screening.candidates import aorta, mass_components, masses, peaks
+from quorum.screening.caveats import TOO_MANY_CANDIDATES
 from quorum.screening.guidelines import ordering
 from quorum.screening.guidelines import recommendations as guidelines
 from quorum.screening.lungs import extent as lung_checks
@@ -61,6 +62,7 @@ def shared_constants() -> dict[str, object]:
         # Detection
         "MAX_LOGIT": peaks.MAX_LOGIT,
         "MAX_CANDIDATES": peaks.MAX_CANDIDATES,
+        "TOO_MANY_CANDIDATES": TOO_MANY_CANDIDATES,
         "PEAK_WINDOW_VOX": peaks.PEAK_WINDOW_VOX,
         "CANDIDATE_MARGIN_VOX": peaks.LUNG_MARGIN_VOX,
         # Masses, and the order of findings

@@ -4,7 +4,8 @@
 /** @import { Detection, Nodule } from "./segmentation.js" */
 /** @import { BoxMask, Columns, Finding, Kind, Lps, ReportProgress } from "./types.js" */
 /** @import { Scan, Size, Volume } from "./types.js" */
-import { MAX_NODULE_DIAMETER_MM, MODELS } from "./constants.js";
+import { MAX_CANDIDATES, MAX_NODULE_DIAMETER_MM, MODELS } from "./constants.js";
+import { TOO_MANY_CANDIDATES } from "./constants.js";
 import { detectCandidates } from "./detection.js";
 import { cropVolume, roundPoint, subgrid } from "./geometry.js";
 import { segmentLungs, sideOf } from "./lungs.js";
@@ -31,6 +32,7 @@ export class NoduleAnalysis {
 
   /**
    * Return a finding for each mass and each candidate; those that matter most come first.
+   * If there are too many candidates, `limitations` says so afterwards.
    * @param {ReportProgress} reportProgress
    * @returns {Promise<Finding[]>}
    */
@@ -47,6 +49,7 @@ export class NoduleAnalysis {
       this.networks,
       reportProgress,
     );
+    if (candidates.length === MAX_CANDIDATES) this.limitations.push(TOO_MANY_CANDIDATES);
     const detections = await this.#segmenter().segmentCandidates(
       [...masses, ...candidates],
       reportProgress,

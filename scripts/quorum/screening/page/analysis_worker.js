@@ -67,8 +67,12 @@ export class Service {
     return { scan, limitations, session };
   }
 
-  findAll() {
-    return this.#analysis.findAll(reportProgress);
+  /** Return the scan's findings, and all its limitations, to which the search can add. */
+  async findAll() {
+    const findings = await this.#analysis.findAll(reportProgress);
+    const limitations = [...new Set([...this.#current.limitations, ...this.#analysis.limitations])];
+    this.#current.limitations = limitations;
+    return { findings, limitations };
   }
 
   /** @param {Lps} point */

@@ -210,6 +210,8 @@ export const MAX_THIN_SLICE_SPACING_MM: number;
 
 export const MAX_LOGIT: number;
 export const MAX_CANDIDATES: number;
+/** The limitation of a scan that has so many. */
+export const TOO_MANY_CANDIDATES: string;
 /** The side of the cube for non-maximum suppression. */
 export const PEAK_WINDOW_VOX: number;
 /** Candidates can lie this far outside the lungs. */

@@ -146,14 +146,16 @@ export class Editor {
     this.#startWith([]);
     const { scan, limitations, session } = await this.#analysis.call("open", await files);
     this.#scanName = scan.name;
-    ELEMENTS.limitations.replaceChildren(...limitations.map((text) => createElement("li", text)));
+    showLimitations(limitations);
     if (session?.reader) ELEMENTS.reader.value = session.reader;
     ELEMENTS.workspace.hidden = false;
     this.#setZoom(1);
     this.#viewer.open(scan);
     if (ELEMENTS.dropZone) ELEMENTS.status.scrollIntoView({ behavior: "instant" });
 
-    const findings = session?.findings ?? (await this.#analysis.call("findAll"));
+    const reading = session ?? (await this.#analysis.call("findAll"));
+    showLimitations(reading.limitations);
+    const { findings } = reading;
     this.#startWith(findings);
     const count = findings.length === 1 ? "1 finding." : `${findings.length || "No"} findings.`;
     showStatus(MODELS.segmentation ? `${count} Double-click on a nodule that was missed.` : count);
@@ -324,4 +326,9 @@ export class Editor {
     if (ELEMENTS.outdatedNote) ELEMENTS.outdatedNote.hidden = !this.#history.canUndo;
     this.#viewer.update({ overlays: findings, selected: this.#selected });
   }
+}
+
+/** @param {string[]} limitations */
+function showLimitations(limitations) {
+  ELEMENTS.limitations.replaceChildren(...limitations.map((text) => createElement("li", text)));
 }
