@@ -48,6 +48,7 @@ def export(task, tables, folder, monkeypatch):
     monkeypatch.setattr(f"{MODULE}.open_shards", lambda _: ShardsWithOneTumour())
     monkeypatch.setattr(f"{MODULE}._read_deeplung", lambda _: peer_of_cubes())
     monkeypatch.setattr(f"{MODULE}._score_held_out_clicks", lambda _, models: tables["clicks"])
+    monkeypatch.setattr(f"{MODULE}._search_held_out", lambda _, detections: detections)
     export_pretrained(models=[pretrained_path(task)], out_pretrained=folder)
 
 

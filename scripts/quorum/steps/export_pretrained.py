@@ -18,16 +18,19 @@ from quorum.datasets.cubes_and_lungs import LUNA16_FILES
 from quorum.datasets.luna16.tables import read_reference
 from quorum.evaluation.clicked_nodules import mask_figures, rating_figures, score_clicks
 from quorum.evaluation.real_nodules import compare_on_cubes
+from quorum.evaluation.searched_samples import search_again
 from quorum.export.screening_models import export_screening_model
 from quorum.papers.paper import find_paper
 from quorum.papers.protocols.luna16_submission import Luna16Submission
 from quorum.papers.protocols.luna16_submission.scoring import read_submission
 from quorum.report.pretrained_card import update_card
-from quorum.samples.shards import open_shards
+from quorum.samples.shards import SampleSet, open_shards
 from quorum.screening.models.loading import load_models
+from quorum.screening.models.metadata import DetectionMetadata
+from quorum.screening.models.network import Network
 from quorum.splits.seen_patients import patient_digest
 from quorum.splits.split import fold_name
-from quorum.tasks.detection.calibration import fit_calibration
+from quorum.tasks.detection.calibration import DetectionCalibration, fit_calibration
 from quorum.tasks.detection.froc import Luna16Tables, match_candidates
 from quorum.tasks.detection.measures import as_luna16, of_first_run
 from quorum.tasks.masses.task import is_usable_background
@@ -39,8 +42,8 @@ def export_pretrained(*, models: list[Path], out_pretrained: Path) -> None:
     """Write the pretrained models and their card, with final models in place of the shipped ones.
 
     Final models saw all patients, so their figures on the card are from the cross-validation. Its
-    runs also calibrate the detector, and fix its threshold. Masks and ratings are scored as
-    `quorum read` makes them, from the ONNX files of each fold's runs.
+    runs also calibrate the detector, and fix its threshold. Candidates, masks and ratings are
+    scored as `quorum read` makes them, from the ONNX files of each fold's runs.
 
     Source: Mitchell 2019, Model cards (doi 10.1145/3287560.3287596).
 
@@ -76,6 +79,7 @@ class _Results:
     def __init__(self, model_path: Path) -> None:
         # The model is <results>/train_model/<experiment>/<run>/model.pt.
         self.folder = model_path.parents[3]
+        self.runs_folder = model_path.parents[1]
         self.model: TrainedModel = load_model(model_path)
         self.task = self.model.settings.task.name
 
@@ -84,9 +88,13 @@ class _Results:
         experiment = self.model.run.experiment.name
         return read_table(self.folder / "score_experiment" / experiment / f"{name}.csv", name)
 
+    def samples(self) -> SampleSet:
+        """Open the study's samples."""
+        return open_shards(sorted((self.folder / "make_samples").glob("*.h5")))
+
     def patients(self) -> pd.DataFrame:
         """Return the model's rows of the table `pretrained_patients`."""
-        samples = open_shards(sorted((self.folder / "make_samples").glob("*.h5")))
+        samples = self.samples()
         patient_ids = pd.Series(samples.patient_id, name="patient_id")
         if self.task == "masses":
             patient_ids = patient_ids[
@@ -123,13 +131,26 @@ def _figures(results: _Results, clicks: Callable[[Path], pd.DataFrame]) -> dict[
                     "correct source.kind or run_folds, or use quorum export onnx",
                 )
             deeplung = _read_deeplung(results.folder / LUNA16_FILES)
-            return {"figures": compare_on_cubes(detections, deeplung)}
+            return {"figures": compare_on_cubes(_search_held_out(results, detections), deeplung)}
         case "masses":
             return {"false_per_scan": results.table("masses_scores")["num_false_masses"].mean()}
         case "rating":
             return {"figures": rating_figures(clicks(results.folder))}
         case _:
             return {"groups": mask_figures(clicks(results.folder))}
+
+
+def _search_held_out(results: _Results, detections: pd.DataFrame) -> pd.DataFrame:
+    """Return `search_again` of each run in a table `detections`, with uncalibrated scores."""
+    samples = results.samples()
+    tables = []
+    for (fold, seed), rows in detections.groupby(["fold", "seed"]):
+        model = load_model(results.runs_folder / f"{fold_name(fold)}_seed{seed}" / "model.pt")
+        model = replace(model, calibration=DetectionCalibration())
+        with TemporaryDirectory() as folder:
+            path = export_screening_model(model, Path(folder))
+            tables.append(search_again(rows, Network(path, DetectionMetadata, threads=1), samples))
+    return pd.concat(tables, ignore_index=True)
 
 
 def _score_held_out_clicks(results: Path, models: list[Path]) -> pd.DataFrame:
