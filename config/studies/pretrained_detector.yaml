@@ -8,6 +8,8 @@ pathvars:
 source:
   kind: cubes_and_lungs
   series_list: pretrained_series
+  # The model card is measured on the original files.
+  keep_dicom: true
   # The tumours that come with masks, and one that was seen on the images.
   known:
     113_HM10395: [[60.0, 143.3, -944.1, 51]]

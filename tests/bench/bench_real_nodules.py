@@ -11,27 +11,10 @@ import argparse
 import math
 from pathlib import Path
 
-import numpy as np
 import pandas as pd
 
-from quorum.datasets.node21.cubes import open_cube
-from quorum.images.geometry import Geometry
-from quorum.screening.candidates.nodules import Candidate, search_region
+from quorum.evaluation.searched_samples import search_cube
 from quorum.screening.models.loading import load_models
-from quorum.screening.models.metadata import DetectionMetadata
-from quorum.screening.models.network import Network
-
-
-def search_cube(detector: Network[DetectionMetadata], path: Path) -> list[Candidate]:
-    """Return all candidates in a cube. A detector at 1 mm gets the cube's own voxels."""
-    cube = open_cube(path)
-    own = cube.geometry.canonical()
-    stride = detector.metadata.map_spacing_mm / own.spacing_mm[0]
-    shape = [math.ceil(side / stride) for side in own.shape]
-    origin_lps_mm = own.index_to_lps([(stride - 1) / 2] * 3)
-    spacing_mm = [detector.metadata.map_spacing_mm] * 3
-    grid = Geometry.regular(shape, spacing_mm, origin_lps_mm, own.direction)
-    return search_region(detector, cube, np.ones(shape, bool), grid, min_probability=0)
 
 
 def main() -> None:

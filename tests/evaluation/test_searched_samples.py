@@ -1,41 +1,52 @@
-"""The model card's candidates come from the exported detector."""
+"""The model card's candidates come from the exported detector and the original files."""
+
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
-from sample_steps import make_data_set
+from chest_factory import NODULE_LPS_MM, write_chest
+from cohort_factory import write_chest_series
 
+import quorum
+from quorum.core.errors import InputError
+from quorum.datasets.cubes_and_lungs.images import MarkedImage
 from quorum.evaluation.searched_samples import search_again
-from quorum.images.geometry import Geometry
-from quorum.images.image_files import write_volume
+from quorum.samples.listing import write_listing
+from quorum.samples.sample import ListedSample
 from quorum.screening.models.loading import load_models
 from quorum.tasks.detection.measures import COORDINATES_MM
 
-BALL_VOX = (20, 25, 18)
-ORIGIN_LPS_MM = (-30, 10, 200)
+pytestmark = pytest.mark.integration
+
+UID = "1.2.826.7.0"
 
 
-@pytest.mark.integration
-def test_candidates_are_replaced_and_placed_in_samples_of_different_sizes(tmp_path):
-    root = tmp_path / "data"
-    for name, shape in {"small": (41, 47, 39), "large": (50, 58, 48)}.items():
-        geometry = Geometry.regular(shape, (1, 1, 1), ORIGIN_LPS_MM)
-        distances_mm = np.linalg.norm(np.stack(np.indices(shape), -1) - BALL_VOX, axis=-1)
-        image_hu = np.interp(distances_mm, [3, 5], [40, -900]).astype(np.int16)
-        for folder, volume in {"images": image_hu, "masks": distances_mm < 15}.items():
-            (root / folder).mkdir(parents=True, exist_ok=True)
-            write_volume(root / folder / f"{name}.nii.gz", volume, geometry)
-    samples, _ = make_data_set(tmp_path, kind="folder", root=root)
-    detections = pd.DataFrame(
-        {"sample_id": sample_id, "subject": subject, "probability": 2.0}
-        for sample_id in samples.sample_id
-        for subject in ("nodule", "network")
-    ).assign(patient_id="a", is_cube=True, fold=0, seed=0, outcome="hit")
+def best_candidate(results: Path, path: Path, series_uids: tuple[str, ...] = ()) -> pd.Series:
+    """Search a study's only scan again, which had a nodule and a candidate without a place."""
+    sample = ListedSample(UID, "patient", MarkedImage(path, ignored=[]), series_uids=series_uids)
+    write_listing([sample], results / "list_samples/samples.parquet")
+    detections = pd.DataFrame({"subject": ["nodule", "network"], "probability": [np.nan, 1]})
+    detections = detections.assign(sample_id=UID, patient_id="patient", is_cube=False)
+    detections = detections.assign(fold=0, seed=0, outcome="hit")
+    searched = search_again(detections, load_models().detection, results)
+    assert (searched["subject"] == "nodule").sum() == 1
+    return searched.loc[searched["probability"].idxmax()]
 
-    searched = search_again(detections, load_models().detection, samples)
 
-    assert (searched["subject"] == "nodule").sum() == 2
-    listed = searched.query("subject == 'network' and probability > 0.1")
-    assert listed["sample_id"].tolist() == list(samples.sample_id)
-    ball_lps_mm = np.add(ORIGIN_LPS_MM, BALL_VOX[::-1])
-    np.testing.assert_allclose(listed[COORDINATES_MM], [ball_lps_mm] * 2, atol=0.6)
+def test_a_local_scan_is_searched_in_the_patients_coordinates(tmp_path):
+    best = best_candidate(tmp_path, write_chest(tmp_path / "chest.nii", radius_mm=6))
+    assert best[COORDINATES_MM].tolist() == pytest.approx(NODULE_LPS_MM, abs=2)
+
+
+def test_a_downloaded_scan_gets_the_probability_of_a_reading(tmp_path):
+    folder = tmp_path / "download_images/shard01" / UID
+    write_chest_series(folder, patient_id="patient", series_uid=UID)
+    best = best_candidate(tmp_path, Path(UID), (UID,))
+    finding = quorum.read_scan(folder).findings[0]
+    assert best["probability"] == pytest.approx(finding.probability, abs=1e-3)
+
+
+def test_a_download_that_was_deleted_is_an_error(tmp_path):
+    with pytest.raises(InputError, match="keep_dicom"):
+        best_candidate(tmp_path, Path(UID), (UID,))

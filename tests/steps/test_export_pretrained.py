@@ -79,6 +79,7 @@ def test_a_model_is_replaced_with_its_patients_and_figures(task, figure, tmp_pat
     model = load_model(out / f"{task}.pt")
     assert len(model.patients) == len(expected)
     if task == "detection":
+        assert "1 false positives in the 2 scans" in card
         assert model.calibration != load_model(pretrained_path(task)).calibration
 
 

@@ -24,15 +24,15 @@ from quorum.papers.paper import find_paper
 from quorum.papers.protocols.luna16_submission import Luna16Submission
 from quorum.papers.protocols.luna16_submission.scoring import read_submission
 from quorum.report.pretrained_card import update_card
-from quorum.samples.shards import SampleSet, open_shards
+from quorum.samples.shards import open_shards
 from quorum.screening.models.loading import load_models
 from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
 from quorum.splits.seen_patients import patient_digest
 from quorum.splits.split import fold_name
-from quorum.tasks.detection.calibration import DetectionCalibration, fit_calibration
+from quorum.tasks.detection.calibration import LISTING_RATE, DetectionCalibration, fit_calibration
 from quorum.tasks.detection.froc import Luna16Tables, match_candidates
-from quorum.tasks.detection.measures import as_luna16, of_first_run
+from quorum.tasks.detection.measures import as_luna16, of_first_run, threshold_at
 from quorum.tasks.masses.task import is_usable_background
 from quorum.training.model_files import TrainedModel, load_model
 
@@ -88,13 +88,9 @@ class _Results:
         experiment = self.model.run.experiment.name
         return read_table(self.folder / "score_experiment" / experiment / f"{name}.csv", name)
 
-    def samples(self) -> SampleSet:
-        """Open the study's samples."""
-        return open_shards(sorted((self.folder / "make_samples").glob("*.h5")))
-
     def patients(self) -> pd.DataFrame:
         """Return the model's rows of the table `pretrained_patients`."""
-        samples = self.samples()
+        samples = open_shards(sorted((self.folder / "make_samples").glob("*.h5")))
         patient_ids = pd.Series(samples.patient_id, name="patient_id")
         if self.task == "masses":
             patient_ids = patient_ids[
@@ -131,7 +127,11 @@ def _figures(results: _Results, clicks: Callable[[Path], pd.DataFrame]) -> dict[
                     "correct source.kind or run_folds, or use quorum export onnx",
                 )
             deeplung = _read_deeplung(results.folder / LUNA16_FILES)
-            return {"figures": compare_on_cubes(_search_held_out(results, detections), deeplung)}
+            as_read = _search_held_out(results, detections)
+            return {
+                "figures": compare_on_cubes(as_read, deeplung),
+                "num_false_as_shipped": _count_false_positives(as_read, fitted_on=detections),
+            }
         case "masses":
             return {"false_per_scan": results.table("masses_scores")["num_false_masses"].mean()}
         case "rating":
@@ -142,15 +142,23 @@ def _figures(results: _Results, clicks: Callable[[Path], pd.DataFrame]) -> dict[
 
 def _search_held_out(results: _Results, detections: pd.DataFrame) -> pd.DataFrame:
     """Return `search_again` of each run in a table `detections`, with uncalibrated scores."""
-    samples = results.samples()
     tables = []
     for (fold, seed), rows in detections.groupby(["fold", "seed"]):
         model = load_model(results.runs_folder / f"{fold_name(fold)}_seed{seed}" / "model.pt")
         model = replace(model, calibration=DetectionCalibration())
         with TemporaryDirectory() as folder:
             path = export_screening_model(model, Path(folder))
-            tables.append(search_again(rows, Network(path, DetectionMetadata, threads=1), samples))
+            detector = Network(path, DetectionMetadata, threads=1)
+        tables.append(search_again(rows, detector, results.folder))
     return pd.concat(tables, ignore_index=True)
+
+
+def _count_false_positives(detections: pd.DataFrame, fitted_on: pd.DataFrame) -> int:
+    """Return how many reach the threshold that `fit_calibration` takes from other detections."""
+    threshold = threshold_at(match_candidates(as_luna16(fitted_on, "network")), LISTING_RATE)
+    matched = match_candidates(as_luna16(detections, "network")).detections
+    false_positives = matched[~matched["is_hit"]]
+    return int((false_positives["probability"] >= threshold).sum())
 
 
 def _score_held_out_clicks(results: Path, models: list[Path]) -> pd.DataFrame:

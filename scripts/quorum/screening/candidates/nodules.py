@@ -42,7 +42,7 @@ def find_nodules(
     """
     crop = read_lungs(scan, detector.metadata.map_spacing_mm)
     if detector.metadata.output_stride == 1:
-        return search_image(detector, crop.image_hu, crop.lungs, crop.geometry, min_probability)
+        return _search_image(detector, crop.image_hu, crop.lungs, crop.geometry, min_probability)
     return search_region(detector, scan, crop.lungs, crop.geometry, min_probability)
 
 
@@ -63,17 +63,16 @@ def search_region(
         min_probability: The threshold; by default the detector's own.
     """
     image_hu = read_grid(scan, _subdivided(grid, detector.metadata.output_stride)).image
-    return search_image(detector, image_hu, region, grid, min_probability)
+    return _search_image(detector, image_hu, region, grid, min_probability)
 
 
-def search_image(
+def _search_image(
     detector: Network[DetectionMetadata],
     image_hu: Array,
     region: BoolArray,
     grid: Geometry,
     min_probability: float | None,
 ) -> list[Candidate]:
-    """Do `search_region` in an image (z, y, x) that is `output_stride` times as fine as `grid`."""
     if min_probability is None:
         min_probability = detector.metadata.min_probability
     centers_vox, probabilities = find_peaks(_heat_map(detector, image_hu), region)
