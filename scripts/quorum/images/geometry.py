@@ -6,7 +6,6 @@ in mm, as in DICOM (x to the patient's left, y to the back, z to the head). As i
 of a direction are the unit vectors of the axes x, y, z.
 """
 
-import functools
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import permutations
@@ -337,13 +336,12 @@ def tight_box(*masks: Array, margin: int = 1) -> tuple[slice, ...]:
     No start is below 0, but a stop may exceed the array's size. If all masks are empty, it is the
     box around the first voxel.
     """
-    shadow = functools.reduce(np.logical_or, masks)
+    union = np.logical_or.reduce(masks)
     box = []
-    for _ in range(shadow.ndim):
-        later_axes = tuple(range(1, shadow.ndim))
-        filled = np.flatnonzero(shadow.any(axis=later_axes)).tolist() or [0]
+    for axis in range(union.ndim):
+        other_axes = tuple(other for other in range(union.ndim) if other != axis)
+        filled = np.flatnonzero(union.any(axis=other_axes)).tolist() or [0]
         box.append(slice(max(filled[0] - margin, 0), filled[-1] + 1 + margin))
-        shadow = np.asarray(shadow.any(axis=0))
     return tuple(box)
 
 

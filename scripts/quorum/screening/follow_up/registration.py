@@ -9,10 +9,9 @@ from functools import cached_property
 from typing import NamedTuple
 
 import numpy as np
-import scipy  # Loads its parts on first use.
 import SimpleITK as sitk
 from numpy.typing import ArrayLike
-from scipy import ndimage
+from scipy import fft, ndimage
 
 from quorum.core.arrays import FloatArray
 from quorum.images.geometry import Geometry, whole_geometry
@@ -198,9 +197,7 @@ def _correlations(template: FloatArray, image: FloatArray, offsets: list[range])
     # An FFT wraps around. Pad so that the template meets only zeros where it sticks out of the
     # image: before its start at the lowest offset tried, and past its end at the highest.
     padded_shape = [
-        scipy.fft.next_fast_len(
-            max(image_length - tried.start, template_length + tried[-1]), real=True
-        )
+        fft.next_fast_len(max(image_length - tried.start, template_length + tried[-1]), real=True)
         for template_length, image_length, tried in zip(
             template.shape, image.shape, offsets, strict=True
         )
@@ -210,9 +207,7 @@ def _correlations(template: FloatArray, image: FloatArray, offsets: list[range])
         """Return the spectra of the values to the powers 0, 1 and 2, with 0 in place of nan."""
         is_known = ~np.isnan(values)
         known_values = np.nan_to_num(values).astype(float)
-        return [
-            scipy.fft.rfftn(is_known * known_values**power, padded_shape) for power in (0, 1, 2)
-        ]
+        return [fft.rfftn(is_known * known_values**power, padded_shape) for power in (0, 1, 2)]
 
     template_spectra = spectra_of_powers(template)
     image_spectra = spectra_of_powers(image)
@@ -221,7 +216,7 @@ def _correlations(template: FloatArray, image: FloatArray, offsets: list[range])
         """Return at each offset the sum of the two images' product, each raised to its power."""
         product = template_spectra[template_power].conj() * image_spectra[image_power]
         # A negative offset indexes from the end, which is where the FFT wraps its sum to.
-        sums: FloatArray = scipy.fft.irfftn(product, padded_shape)[np.ix_(*offsets)]
+        sums: FloatArray = fft.irfftn(product, padded_shape)[np.ix_(*offsets)]
         return sums
 
     count = sum_over_overlap(0, 0).clip(min=1)

@@ -5,7 +5,6 @@ from numpy.typing import ArrayLike
 from scipy import ndimage
 
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.images.geometry import tight_box
 
 # ASSUME: below this, there is nothing to segment, although someone clicked there.
 MIN_PEAK_PROBABILITY = 0.2
@@ -44,10 +43,8 @@ def clean_mask(
     if not (keeps_nearest_component or fills_holes) or not mask.any():
         return mask
     # A nodule is a small part of its crop, so work in its bounding box.
-    box = tight_box(mask, margin=0)
+    box = ndimage.find_objects(mask.astype(np.uint8))[0]
     inner_mask = mask[box]
-    if inner_mask.all():
-        return mask
     if keeps_nearest_component:
         corner = [side.start for side in box]
         inner_mask = nearest_component(inner_mask, np.asarray(point) - corner)
