@@ -42,13 +42,18 @@ class ShardsWithOneTumour:
         return len(self.patient_id)
 
 
+def with_higher_false_positive(_results, detections):
+    """Return what the reader finds. The study's own table would give a sensitivity of 0.75."""
+    return detections.replace({"probability": {0.3: 0.55}})
+
+
 def export(task, tables, folder, monkeypatch):
     """Export a pretrained model as if it were the result of a study with these tables."""
     monkeypatch.setattr(f"{MODULE}._Results.table", lambda _, name: tables[name])
     monkeypatch.setattr(f"{MODULE}.open_shards", lambda _: ShardsWithOneTumour())
     monkeypatch.setattr(f"{MODULE}._read_deeplung", lambda _: peer_of_cubes())
     monkeypatch.setattr(f"{MODULE}._score_held_out_clicks", lambda _, models: tables["clicks"])
-    monkeypatch.setattr(f"{MODULE}._search_held_out", lambda _, detections: detections)
+    monkeypatch.setattr(f"{MODULE}._search_held_out", with_higher_false_positive)
     export_pretrained(models=[pretrained_path(task)], out_pretrained=folder)
 
 
@@ -56,7 +61,7 @@ def export(task, tables, folder, monkeypatch):
 @pytest.mark.parametrize(
     ("task", "figure"),
     [
-        ("detection", "| all | 4 | 0.75"),
+        ("detection", "| all | 4 | 0.50"),
         ("masses", "0.50 false masses"),
         ("segmentation", "| all | 3 | 0.540 | 0.800 |"),
         ("rating", "suspicion is 1.00"),
@@ -79,7 +84,7 @@ def test_a_model_is_replaced_with_its_patients_and_figures(task, figure, tmp_pat
     model = load_model(out / f"{task}.pt")
     assert len(model.patients) == len(expected)
     if task == "detection":
-        assert "1 false positives in the 2 scans" in card
+        assert "2 false positives in the 2 scans" in card
         assert model.calibration != load_model(pretrained_path(task)).calibration
 
 

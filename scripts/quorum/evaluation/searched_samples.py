@@ -1,6 +1,6 @@
 """Search the original files of a study's samples for nodules, as `quorum read` does.
 
-The study's own grids can be half a voxel off the reader's, which changes the scores a little.
+The study's resampled images won't do: the same detector gives other false positives in them.
 """
 
 import math
