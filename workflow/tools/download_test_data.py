@@ -210,7 +210,9 @@ def _write_archive(archive: Archive, folder: Path) -> None:
         if sha256_file(path) != archive.sha256:
             expected = f"the SHA-256 {archive.sha256}"
             raise InputError(f"{archive.url} has another checksum", expected, "run again")
-        root = unpack(path).folder / archive.root
+        # The unpacked folder exists only as long as something refers to this object.
+        unpacked = unpack(path)
+        root = unpacked.folder / archive.root
         for pattern in archive.patterns:
             files = [file for file in root.glob(pattern) if file.is_file()]
             if not files:
