@@ -139,10 +139,9 @@ def test_a_palettes_indices_are_labels_unless_each_file_orders_them_anew(tmp_pat
     assert sizes_in(tmp_path) == [{organ: ORGAN[SLICE].sum(), lesion: LESION[SLICE].sum()}] * 2
 
 
-def test_two_bit_depths_are_asked_about_and_can_get_one_scale(tmp_path):
+def test_images_of_two_bit_depths_get_one_scale_without_a_question(tmp_path):
     images = [photo(0), photo(0).astype(np.uint16) * 257]
     save_pairs(tmp_path, [ORGAN[SLICE]] * 2, images.__getitem__, ".png")
-    follow_advice(tmp_path, "8 bits, such as c0, but c1 has 16 bits")
     first, second = samples_in(tmp_path)
     assert np.abs(first.image - second.image).max() <= 1
 

@@ -1,6 +1,7 @@
 """Decide each channel's name and unit, and whether a new image has the same."""
 
 import math
+import re
 import statistics
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -16,6 +17,7 @@ from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Cha
 
 # What a channel's name says, in lower case. nnU-Net leaves the values of `noNorm` as they are.
 _UNIT_BY_NAME = {"suv": "SUV", "adc": ABSOLUTE, "nonorm": ABSOLUTE}
+_MR_NAME = re.compile(r"mri?|flair|t[12](w|c|ce|gd|n|f)?")
 _STANDARD_UNITS = {unit.lower(): unit for unit in (HU, EIGHT_BIT, RELATIVE)}
 _MAX_HU = 32767
 _MODALITIES = ("CT", "MR", "PT")
@@ -37,7 +39,7 @@ def describe_channels(
     """Return the channels of some cases with images, each with where its unit comes from.
 
     Raises:
-        InputError: If the images differ in their bit depth or modality.
+        InputError: If the images differ in their unit or modality.
     """
     num_channels = count_channels(cases, surveys)[0]
     names = list(declared or _channel_names(cases, surveys, num_channels))
@@ -129,19 +131,15 @@ def _find_unit(
     name: str, values: Mapping[str, ChannelValues], all_names: Sequence[str]
 ) -> tuple[str, str]:
     """Return a channel's unit and the evidence for it, given its values in each case."""
-    of_8_bits = [case for case, found in values.items() if found.dtype == "uint8"]
-    if len(of_8_bits) == len(values):
-        return EIGHT_BIT, "the type of all images"
-    if of_8_bits:
-        deeper = next(case for case, found in values.items() if found.dtype != "uint8")
-        raise open_question(
-            f"{len(of_8_bits)} of {len(values)} images have 8 bits, such as {of_8_bits[0]}, but "
-            f"{deeper} has {values[deeper].dtype.lstrip('uintfloa')} bits",
-            "one bit depth, or that each image is scaled by itself",
-            _line(all_names, RELATIVE),
-        )
-
     word = name.split()[0].lower()
+    if _MR_NAME.fullmatch(word):
+        return RELATIVE, "its name: MR is scaled image by image"
+    are_bytes = [found.dtype == "uint8" for found in values.values()]
+    if all(are_bytes):
+        return EIGHT_BIT, "the type of all images"
+    if any(are_bytes) and not any(found.has_air for found in values.values()):
+        return RELATIVE, "the images differ in bit depth, so each is scaled by itself"
+
     if word in _UNIT_BY_NAME:
         _require_one_magnitude(values, all_names)
         return _UNIT_BY_NAME[word], "its name"
