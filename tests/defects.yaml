@@ -29,7 +29,7 @@
 
 # Images
 - name: A series whose slices are seen from above is stacked upside down
-  file: scripts/quorum/images/series_geometry.py
+  file: scripts/quorum/images/dicom/series_geometry.py
   old: return normal if normal[2] >= 0 else -normal
   new: return normal
   tests: [tests/steps/test_check_images.py::test_slices_seen_from_above_are_stacked_towards_the_head]
@@ -41,14 +41,14 @@
   tests: [tests/datasets/test_nodules.py::test_every_covered_voxel_is_where_its_lps_position_says]
 
 - name: HU are wrong where slices differ in their rescale intercept
-  file: scripts/quorum/images/dicom_pixels.py
+  file: scripts/quorum/images/dicom/pixels.py
   old: hu[index] = stored[box] * np.float64(row.slope) + row.intercept
   new: hu[index] = stored[box] * np.float64(row.slope) + slices["intercept"].iloc[0]
   tests:
     - tests/steps/test_check_images.py::test_each_slice_has_its_own_rescale_and_only_the_box_is_returned
 
 - name: A gap of missing slices is filled with invented image
-  file: scripts/quorum/images/series_geometry.py
+  file: scripts/quorum/images/dicom/series_geometry.py
   old: halves_mm = np.where(is_gap, half_spacing_mm, steps_mm / 2)
   new: halves_mm = steps_mm / 2
   tests:

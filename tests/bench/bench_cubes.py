@@ -35,7 +35,7 @@ LAZY_IMPORTS = (
     "pyarrow.parquet",
     "pydicom.pixels",
     "quorum.datasets.lidc.cubes",
-    "quorum.images.dicom_pixels",
+    "quorum.images.dicom.pixels",
     "scipy.ndimage",
 )
 

@@ -20,6 +20,8 @@ import numpy as np
 import pandas as pd
 
 import quorum
+from quorum.chest.lungs import read_lungs
+from quorum.chest.mass_components import MIN_MASS_MM
 from quorum.core.files import sha256_file
 from quorum.core.memory import reuse_freed_memory
 from quorum.core.paths import PRETRAINED
@@ -27,10 +29,8 @@ from quorum.images.morphology import erode
 from quorum.images.scans import Scan
 from quorum.report.pretrained_card import update_card
 from quorum.screening.candidates.aorta import SEARCH, segment_aorta
-from quorum.screening.candidates.mass_components import MIN_MASS_MM
 from quorum.screening.findings import Finding
 from quorum.screening.lungs.extent import SPACING_MM
-from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.outputs.key_images import key_image
 
 _TUMOURS = Path(__file__).with_name("known_tumours.csv")

@@ -29,6 +29,7 @@ from playwright.sync_api import Page
 from scipy.special import logit
 from workflow_copy import change, copy_project, failed_logs, quorum
 
+from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.cli.read_scan import read_scan
@@ -42,7 +43,6 @@ from quorum.images.image_files import read_image, write_volume
 from quorum.samples.context import ReadContext
 from quorum.samples.sample import Sample
 from quorum.samples.source import DATASETS
-from quorum.screening.measurements.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.screening.settings import ReadingConfig
 from quorum.training.model_files import load_model, pretrained_path
 
@@ -266,7 +266,7 @@ def test_a_dropped_scan_gives_what_read_scan_gives(page, chest_file, python_resu
 
 
 def test_the_page_reports_the_limit_of_candidates(page, chest_file, tmp_path, monkeypatch):
-    monkeypatch.setattr("quorum.screening.candidates.peaks.MAX_CANDIDATES", 1)
+    monkeypatch.setattr("quorum.chest.peaks.MAX_CANDIDATES", 1)
     load(page, make_page(tmp_path / "page").as_uri())
     read_in_chromium(page, chest_file)
     assert "reached its limit of candidates" in page.text_content("#limits")

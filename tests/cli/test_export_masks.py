@@ -305,7 +305,7 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it(
     phantom, tmp_path, monkeypatch, capsys
 ):
     # Force a new import of the exporter, in which importing highdicom fails.
-    monkeypatch.delitem(sys.modules, "quorum.images.dicom_seg")
+    monkeypatch.delitem(sys.modules, "quorum.images.dicom_masks.seg")
     monkeypatch.setitem(sys.modules, "highdicom", None)
     flags = ["--results", phantom.results, "--experiment", EXPERIMENT, "--format", "dicom"]
     with pytest.raises(SystemExit):

@@ -22,7 +22,7 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.ranking import compare_rankings
-from quorum.images.dicom_masks import read_segments
+from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.folder.reading import open_scans
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.prediction.loading import LoadedNetwork

@@ -16,6 +16,7 @@ from model_factory import make_cohort
 from scipy import ndimage
 
 import quorum
+from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.cli.read_scan import read_scan
 from quorum.core.command_line import parse_flags
 from quorum.core.errors import InputError
@@ -32,7 +33,6 @@ from quorum.screening.follow_up.growth import Change, NoduleComparer
 from quorum.screening.follow_up.timeline import PatientScans
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionPrediction, RegionSegmenter
-from quorum.screening.measurements.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.screening.measurements.size import measured
 from quorum.screening.models import loading
 from quorum.screening.models.loading import load_models

@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 from workflow_copy import copy_project, reuse_annotations, snakemake
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped
 from quorum.datasets.node21.cubes import (
@@ -26,7 +27,6 @@ from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.samples.sample import ListedSample
 from quorum.samples.source import DATASETS
-from quorum.screening.measurements.rating_scales import RATINGS
 
 GRID_POINT_MM = np.array([10.3, 20.6])
 DRAWN = Ball(100, 200, -50, 8)

@@ -5,10 +5,10 @@ from collections import Counter
 import pytest
 from xml_factory import real_xml
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.tables import read_table
 from quorum.datasets.lidc.pylidc_database import read_contours, read_marks
 from quorum.images.contours import contours_by_annotation
-from quorum.screening.measurements.rating_scales import RATINGS
 
 
 def count_annotations(marks, contours) -> Counter:

@@ -24,7 +24,7 @@ from needs import ROOT
 from pydicom import uid
 from pydicom.sequence import Sequence
 
-from quorum.images.dicom_files import read_headers, read_identity
+from quorum.images.dicom.files import read_headers, read_identity
 from quorum.images.limits import BadFile
 
 EVEN = [2.0 * index for index in range(12)]  # evenly spaced slice positions [mm]

@@ -15,11 +15,11 @@ import numpy as np
 import pandas as pd
 from made_once import made_before, made_once
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.config.cohort import GroupingConfig
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.datasets.lidc.annotations import describe_annotations
-from quorum.screening.measurements.rating_scales import RATINGS
 from quorum.steps.group_annotations import group_annotations
 from quorum.steps.list_series import list_series
 from quorum.steps.read_annotations import read_annotations

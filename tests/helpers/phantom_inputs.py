@@ -11,13 +11,13 @@ import numpy as np
 import pandas as pd
 from image_tables import fill_rows
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.files import sha256_text
 from quorum.core.tables import write_table
 from quorum.datasets.lidc.nodules import list_nodules
 from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.images.contours import Contour
 from quorum.samples.listing import write_listing
-from quorum.screening.measurements.rating_scales import RATINGS
 
 _NO_CALCIFICATION = 6.0
 _SOLID = 5.0

@@ -16,13 +16,13 @@ from image_tables import write_filled
 from prediction_factory import write_predicted_masks
 from shard_factory import make_shard
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.config.evaluation import BootstrapConfig, ReportConfig
 from quorum.core.paths import CONFIG
 from quorum.core.tables import Row
 from quorum.samples.sample import Sample
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import SampleSet, open_shards
-from quorum.screening.measurements.rating_scales import RATINGS
 from quorum.steps.compare_experiments import compare_experiments
 from quorum.steps.score_predictions import score_predictions
 from quorum.study_config import StudyConfig

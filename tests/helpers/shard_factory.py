@@ -17,12 +17,12 @@ from pathlib import Path
 import numpy as np
 
 from quorum.agreement.consensus import MAJORITY_LEVEL, TIE_RULE, level_mask
+from quorum.chest.rating_scales import RATINGS
 from quorum.images.geometry import Geometry
 from quorum.samples.fields import SampleField
 from quorum.samples.sample import MAX_READERS, Sample
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.source import DATASETS
-from quorum.screening.measurements.rating_scales import RATINGS
 
 SHAPE = (40, 80, 80)
 

@@ -7,11 +7,11 @@ from image_folders import make_seg
 from skimage.measure import find_contours
 
 from quorum.images.contours import Contour
-from quorum.images.dicom_headers import header_table
-from quorum.images.dicom_masks import read_segments
-from quorum.images.dicom_seg import make_seg as make_nodule_seg
-from quorum.images.dicom_sources import on_stored_slice, series_headers
-from quorum.images.exported_masks import Subject
+from quorum.images.dicom.headers import header_table
+from quorum.images.dicom_masks.exported_masks import Subject
+from quorum.images.dicom_masks.reading import read_segments
+from quorum.images.dicom_masks.seg import make_seg as make_nodule_seg
+from quorum.images.dicom_masks.sources import on_stored_slice, series_headers
 from quorum.images.local_files import read_index
 from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import axial_array, axial_geometry, even_geometry, read_series

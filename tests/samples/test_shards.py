@@ -14,6 +14,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from shard_factory import CubeSpec, cube_fields, make_cube, make_shard
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.images.geometry import Geometry, flip_array
@@ -21,7 +22,6 @@ from quorum.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
 from quorum.samples.sample import MAX_READERS, Sample
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
-from quorum.screening.measurements.rating_scales import RATINGS
 
 SMALL = (8, 12, 12)
 SMALL_CUBE = make_cube(0, CubeSpec(shape=SMALL))

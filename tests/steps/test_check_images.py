@@ -28,10 +28,10 @@ from pydicom import uid
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.images.dicom_files import as_pixel, read_headers
-from quorum.images.dicom_headers import header_table
-from quorum.images.dicom_pixels import read_slices_hu
-from quorum.images.series_geometry import (
+from quorum.images.dicom.files import as_pixel, read_headers
+from quorum.images.dicom.headers import header_table
+from quorum.images.dicom.pixels import read_slices_hu
+from quorum.images.dicom.series_geometry import (
     count_steps,
     covered_z,
     half_extents,
@@ -40,7 +40,7 @@ from quorum.images.series_geometry import (
     tilt_and_drift,
     why_not_axial,
 )
-from quorum.images.slice_selection import select_slices
+from quorum.images.dicom.slice_selection import select_slices
 from quorum.images.volume_checks import VolumeFile, why_volume_misplaced
 from quorum.images.volume_files import read_volume_header, read_volume_hu
 from quorum.screening.series.opening import open_series

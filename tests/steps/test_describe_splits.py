@@ -16,7 +16,7 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.table_one import bin_numbers, model_dice
-from quorum.images.dicom_headers import (
+from quorum.images.dicom.headers import (
     UNKNOWN,
     age_years,
     header_demographics,

@@ -14,7 +14,7 @@ from image_tables import write_tables
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.images.dicom_files import read_headers, read_identity
+from quorum.images.dicom.files import read_headers, read_identity
 from quorum.images.limits import BadFile
 from quorum.images.local_files import read_index, walk
 from quorum.steps.find_images import find_images

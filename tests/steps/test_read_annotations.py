@@ -14,13 +14,13 @@ from annotation_factory import (
 )
 from pylidc_today import import_pylidc
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.datasets.lidc.annotations import describe_annotations, max_diameter_px, measure_contours
 from quorum.datasets.lidc.pylidc_database import parse_coords
 from quorum.datasets.lidc.ratings import is_out_of_range
 from quorum.images.contours import Contour
-from quorum.screening.measurements.rating_scales import RATINGS
 from quorum.steps.read_annotations import read_annotations
 
 # Such a contour outlines a nodule, not a hole in it.

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
+from quorum.chest.peaks import find_peaks
 from quorum.networks.local_detector import LocalDetectorConfig
-from quorum.screening.candidates.peaks import find_peaks
 from quorum.tasks.detection.candidates import heat_map
 from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
 

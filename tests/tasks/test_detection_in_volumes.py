@@ -5,13 +5,13 @@ import math
 import numpy as np
 import pytest
 
+from quorum.chest.peaks import MAX_CANDIDATES
 from quorum.datasets.node21.cubes import open_cube
 from quorum.images.geometry import Geometry, whole_geometry
 from quorum.images.image_files import write_volume
 from quorum.samples.context import ReadContext
 from quorum.samples.source import DATASETS
 from quorum.screening.candidates import nodules as finder
-from quorum.screening.candidates.peaks import MAX_CANDIDATES
 from quorum.screening.models.loading import load_models
 from quorum.screening.series.opening import open_series
 from quorum.tasks.detection.candidates import blob_map

@@ -9,9 +9,9 @@ from model_factory import tiny_task
 from simulated_gpu import simulated_gpu
 from task_runs import SHORT, ScanShards, make_scans, train_resume_score, trainer_on
 
+from quorum.chest.mass_components import mass_components
 from quorum.core.errors import InputError
 from quorum.core.tables import check_table
-from quorum.screening.candidates.mass_components import mass_components
 from quorum.tasks.masses.synthesis import Background, make_background, synthesize_crop
 from quorum.training.step_sequence import Steps
 from quorum.training.store import StreamedStore

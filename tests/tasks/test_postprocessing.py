@@ -4,7 +4,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from quorum.screening.masks.postprocessing import nearest_component
+from quorum.chest.nodule_masks import nearest_component
 from quorum.tasks.segmentation.crf import crf_probability
 from quorum.tasks.segmentation.postprocessing import (
     all_choices,

@@ -7,10 +7,10 @@ import torch
 from scored_runs import assert_scored_on_held_out_folds, train_rater, write_first_readers_masks
 from sklearn.metrics import roc_auc_score
 
+from quorum.chest.ordinal import SUSPICION_ROW, moments
+from quorum.chest.rating_scales import RATINGS, SCALES
 from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.errors import InputError
-from quorum.screening.measurements.ordinal import SUSPICION_ROW, moments
-from quorum.screening.measurements.rating_scales import RATINGS, SCALES
 from quorum.screening.measurements.similar_nodules import most_similar
 from quorum.tasks.rating.calibration import KnownNodules
 from quorum.tasks.rating.measures import _aurocs_for_other_readers, by_diagnosis, summarize

@@ -8,10 +8,10 @@ from simulated_gpu import simulated_gpu
 from task_runs import SHORT, make_scans, train_resume_score, trainer_on
 from torch import nn
 
+from quorum.chest.peaks import find_peaks
 from quorum.core.errors import InputError
 from quorum.networks.local_detector import LocalDetectorConfig
 from quorum.networks.two_stage_detector import TwoStageDetectorConfig
-from quorum.screening.candidates.peaks import find_peaks
 from quorum.tasks.detection.second_stage import Example, Examples
 
 NETWORK = {"name": "two_stage_detector", "channels": [8, 8]}

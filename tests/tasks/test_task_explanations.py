@@ -6,10 +6,10 @@ import torch
 from model_factory import SHAPE
 from scored_runs import CROP, explain, predicting_positive, train_classifier, train_rater
 
+from quorum.chest.ordinal import SUSPICIOUS_STEP
 from quorum.core.tables import read_table
 from quorum.prediction.explanations.files import Explanations
 from quorum.prediction.explanations.heat_maps import ClassMap, explain_crop
-from quorum.screening.measurements.ordinal import SUSPICIOUS_STEP
 from quorum.tasks.rating.task import RatingTask
 from quorum.training.model_files import load_model
 

@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 from model_factory import tiny_settings, tiny_task
 from shard_factory import make_shard
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.samples.shards import open_shards
-from quorum.screening.measurements.rating_scales import RATINGS
 from quorum.training.augmentation import normalize
 from quorum.training.batches import BatchKey, plain_draw, random_draw, sample_by_epoch
 from quorum.training.crops import check_size, crop_batch

@@ -7,6 +7,7 @@ import torch
 from model_factory import make_cohort
 from network_factory import build
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -14,7 +15,6 @@ from quorum.networks.blocks.added_inputs import add_clinical_branch
 from quorum.report.inputs import ReportInputs
 from quorum.report.sections.left_out import InputAblation
 from quorum.samples.shards import open_shards
-from quorum.screening.measurements.rating_scales import RATINGS
 from quorum.steps.score_experiment import score_experiment
 from quorum.training.added_inputs import add_clinical, fit_clinical
 from quorum.training.model_files import load_model

@@ -13,7 +13,7 @@ from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import Row, write_table
 from quorum.export.identity import deidentify, has_text
-from quorum.images.dicom_files import read_dicom
+from quorum.images.dicom.files import read_dicom
 from quorum.images.limits import PARSE_ERRORS, BadFile, check_bounds, unreadable
 from quorum.images.local_files import UnusedFile
 

@@ -18,7 +18,7 @@ from quorum.core.tables import Row, read_tables, write_table
 from quorum.export.case_masks import export_cases, export_stored, has_own_files, require_even_slices
 from quorum.export.results_folder import ResultsFolder
 from quorum.export.run_masks import RunMasks
-from quorum.images.exported_masks import NoduleMasks
+from quorum.images.dicom_masks.exported_masks import NoduleMasks
 from quorum.images.image_files import write_volume
 from quorum.prediction.prediction_files import Predictions
 from quorum.samples.description import read_description
@@ -146,8 +146,8 @@ def _write_dicom(
     run: RunMasks, nodules: Sequence[NoduleMasks], headers: pd.DataFrame, folder: Path
 ) -> None:
     # highdicom is slow to import, and NIfTI doesn't need it.
-    from quorum.images.dicom_seg import write_dicom
-    from quorum.images.dicom_sources import series_headers
+    from quorum.images.dicom_masks.seg import write_dicom
+    from quorum.images.dicom_masks.sources import series_headers
 
     series_uid = run.series_uid(nodules[0].name)
     failures = write_dicom(series_headers(headers, series_uid), run.subjects, nodules, folder)

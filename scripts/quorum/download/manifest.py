@@ -8,7 +8,7 @@ from pathlib import Path
 from quorum.core.files import sha256_file
 from quorum.core.http import TransferError
 from quorum.download.transfers import StoredFile
-from quorum.images.dicom_files import open_header
+from quorum.images.dicom.files import open_header
 from quorum.images.limits import BadFile
 
 _KEYWORDS = ("SOPInstanceUID", "SeriesInstanceUID", "ImagePositionPatient")

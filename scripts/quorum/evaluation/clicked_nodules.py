@@ -7,6 +7,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import dice, leave_one_out_mask
+from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import paste
 from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import log_counts, progress
@@ -17,7 +18,6 @@ from quorum.samples.listing import read_listing
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionSegmenter
-from quorum.screening.measurements.rating_scales import texture_name
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import Models
 from quorum.splits.split import samples_of

@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement import reliability
+from quorum.chest.rating_scales import SCALES
 from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
@@ -16,7 +17,6 @@ from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.datasets.lidc.reader_nodules import ReaderStatus, join_annotations
 from quorum.evaluation.reader_overlap import OVERLAP_MEASURES
 from quorum.images.contours import Contour, contours_by_annotation
-from quorum.screening.measurements.rating_scales import SCALES
 
 _NOMINAL_RATINGS = ("internal_structure", "calcification")
 _INVERTED_RATINGS = ("spiculation", "lobulation")

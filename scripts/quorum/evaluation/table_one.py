@@ -12,7 +12,7 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.evaluation.comparison import central_clicks, model_against, untruncated
-from quorum.images.dicom_headers import UNKNOWN
+from quorum.images.dicom.headers import UNKNOWN
 from quorum.splits.split import TEST_PART
 
 
@@ -60,7 +60,7 @@ def characterize_nodules(
         nodules: The table `nodules`.
         splits: The table `splits`.
         issues: The table `issues` of check_images.
-        demographics: From `quorum.images.dicom_headers.read_demographics`.
+        demographics: From `quorum.images.dicom.headers.read_demographics`.
 
     Raises:
         InputError: If a nodule's patient isn't in the split.

@@ -15,7 +15,7 @@ from quorum.core.logs import progress
 from quorum.datasets.folder import CaseSource
 from quorum.datasets.folder.samples import pack_readers
 from quorum.export.run_masks import RunMasks
-from quorum.images.dicom_sources import series_headers
+from quorum.images.dicom_masks.sources import series_headers
 from quorum.images.folder.cases import Case
 from quorum.images.folder.grids import from_canonical
 from quorum.images.folder.reading import CaseMasks, read_masks

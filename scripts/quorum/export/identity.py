@@ -25,8 +25,8 @@ from scipy import ndimage
 
 from quorum.core.arrays import Array
 from quorum.core.pseudonyms import Pseudonyms
-from quorum.images.exported_masks import MAX_LABEL_LENGTH
-from quorum.images.series_info import names_contrast_agent
+from quorum.images.dicom.series_info import names_contrast_agent
+from quorum.images.dicom_masks.exported_masks import MAX_LABEL_LENGTH
 
 Action: TypeAlias = Literal["removed", "changed"]
 

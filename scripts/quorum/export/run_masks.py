@@ -8,7 +8,7 @@ from quorum.config.types import Consensus
 from quorum.core.arrays import BoolArray
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
-from quorum.images.exported_masks import (
+from quorum.images.dicom_masks.exported_masks import (
     MAX_LABEL_LENGTH,
     NoduleMasks,
     Subject,

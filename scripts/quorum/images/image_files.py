@@ -2,7 +2,7 @@
 
 Photographs (PNG, JPEG, TIFF, ...) are read by Pillow, which detects truncated files; volumes
 (NIfTI, NRRD, MetaImage) by `volume_files`; single DICOM pictures, such as X-rays, under
-any name by `dicom_pixels`. For DICOM series, see `scans`.
+any name by `dicom.pixels`. For DICOM series, see `scans`.
 """
 
 import contextlib
@@ -16,7 +16,7 @@ from PIL import ExifTags, Image, ImageFile, ImageOps
 from quorum.core.arrays import Array
 from quorum.core.errors import reading
 from quorum.images import tiff_files, volume_files
-from quorum.images.dicom_pixels import read_picture, read_picture_header
+from quorum.images.dicom.pixels import read_picture, read_picture_header
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
 from quorum.images.volume_files import ImageHeader

@@ -22,7 +22,7 @@ from pydicom.uid import MediaStorageDirectoryStorage
 from quorum.core.files import MANIFEST_NAME, sha256_file, sha256_text
 from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
-from quorum.images.dicom_files import (
+from quorum.images.dicom.files import (
     MASK_MODALITIES,
     STACK_MODALITIES,
     data_kind_of,
@@ -32,9 +32,9 @@ from quorum.images.dicom_files import (
     referenced_series_uid,
     structure_names,
 )
-from quorum.images.dicom_pixels import pixel_digest
+from quorum.images.dicom.pixels import pixel_digest
+from quorum.images.dicom.series_info import SeriesInfo, identify_series, series_info
 from quorum.images.limits import BadFile, is_uid, unreadable
-from quorum.images.series_info import SeriesInfo, identify_series, series_info
 from quorum.images.volume_files import SUFFIXES as VOLUME_SUFFIXES
 from quorum.images.volume_files import read_volume_header
 

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorum.core.arrays import FloatArray
-from quorum.images.dicom_pixels import shift_slice
+from quorum.images.dicom.pixels import shift_slice
 from quorum.images.geometry import HOLE_FACTOR, Geometry, flip_array
 from quorum.images.limits import BadFile
 from quorum.images.padding import OUTSIDE_HU

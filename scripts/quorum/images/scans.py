@@ -11,11 +11,11 @@ from numpy.typing import ArrayLike, NDArray
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped
+from quorum.images.dicom.series_info import SeriesInfo
 from quorum.images.geometry import Axis, Box, Geometry, Range, flip_array
 from quorum.images.issues import CheckResult, Decision
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.resampling import ResampledImage, resample_image
-from quorum.images.series_info import SeriesInfo
 from quorum.images.settings import ImageChecksConfig
 
 # Large grids are read in slabs, so that memory stays small.
@@ -202,7 +202,7 @@ class Scan:
 
     def _read_slices(self, box: Box) -> tuple[Array, BoolArray]:
         """Do `read` for a DICOM series. A tilted one is read onto its upright grid."""
-        from quorum.images.dicom_pixels import read_slices_hu, read_upright_hu
+        from quorum.images.dicom.pixels import read_slices_hu, read_upright_hu
 
         (start, stop), row_range, column_range = box
         slices = self.rows.iloc[start:stop]
@@ -291,7 +291,7 @@ class ScanIndex:
 
     def _check_and_record(self, series_uid: str) -> None:
         """Check a DICOM series, and keep the result. Unless it is excluded, keep its slices too."""
-        from quorum.images.series_checks import check_dicom
+        from quorum.images.dicom.series_checks import check_dicom
 
         files = self._files[series_uid]
         dicom_files = files[files["kind"] == "dicom"]

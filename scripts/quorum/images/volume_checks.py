@@ -11,11 +11,16 @@ import pandas as pd
 
 from quorum.core.arrays import FloatArray
 from quorum.core.tables import Row
-from quorum.images.dicom_pixels import local_path
+from quorum.images.dicom.pixels import local_path
+from quorum.images.dicom.series_geometry import (
+    COSINE_TOLERANCE,
+    GAP_SHARE,
+    off_axis_deg,
+    why_not_axial,
+)
 from quorum.images.geometry import Geometry
 from quorum.images.issues import CheckedSeries, CheckResult, Decision
 from quorum.images.limits import BadFile
-from quorum.images.series_geometry import COSINE_TOLERANCE, GAP_SHARE, off_axis_deg, why_not_axial
 from quorum.images.volume_files import read_volume_header, read_voxels
 
 # A fifth of the smallest pixel: origins are written with one decimal or more.

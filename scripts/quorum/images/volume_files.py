@@ -22,7 +22,7 @@ from numpy.typing import NDArray
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import reading
-from quorum.images.dicom_pixels import local_path
+from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
 from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, unreadable
 from quorum.images.padding import PADDING_BELOW_HU

@@ -7,11 +7,11 @@ from typing import Protocol, runtime_checkable
 import torch
 from torch import Tensor
 
+from quorum.chest.ordinal import moments
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.prediction.loading import load_predictor
 from quorum.samples.shards import SampleSet
-from quorum.screening.measurements.ordinal import moments
 from quorum.tasks.rating.task import with_mask_channel
 from quorum.training.model_files import TrainedModel, load_model
 from quorum.training.run_spec import RunSpec

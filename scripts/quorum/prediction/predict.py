@@ -8,6 +8,7 @@ import numpy as np
 import torch
 
 from quorum.baselines.rules import apply_baseline, load_case
+from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.evaluation import PredictionConfig
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.networks import SamplesMasks
@@ -15,7 +16,6 @@ from quorum.prediction.loading import LoadedNetwork, load_predictor_for
 from quorum.prediction.quality import dice_between_runs
 from quorum.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.samples.shards import SampleSet
-from quorum.screening.masks.postprocessing import threshold_mask
 from quorum.tasks.segmentation.calibration import (
     NoduleCalibration,
     OperatingPoint,

@@ -12,9 +12,9 @@ from scipy.optimize import linear_sum_assignment
 from scipy.spatial.distance import cdist
 
 from quorum.agreement.consensus import dice
+from quorum.chest.rating_scales import SCALES
 from quorum.core.arrays import BoolArray
 from quorum.core.files import sha256_file, sha256_text
-from quorum.screening.measurements.rating_scales import SCALES
 from quorum.screening.points import Point
 
 # ASSUME: two runs mean the same lesion if their marks are within 1 cm, as two peaks do (choice).

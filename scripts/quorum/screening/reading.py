@@ -10,13 +10,13 @@ from typing import Literal, TypeAlias
 
 import pandas as pd
 
+from quorum.chest.peaks import MAX_CANDIDATES
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.tables import check_table
 from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
-from quorum.screening.candidates.peaks import MAX_CANDIDATES
 from quorum.screening.caveats import KNOWN_MISSES, TOO_MANY_CANDIDATES
 from quorum.screening.findings import Finding, assess, fixed_columns
 from quorum.screening.follow_up.earlier_scans import FollowUp, follow_back

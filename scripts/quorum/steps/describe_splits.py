@@ -12,7 +12,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, read_tables, write_table
 from quorum.evaluation.table_one import characterize_nodules, describe_parts, performance_rows
-from quorum.images.dicom_headers import read_demographics
+from quorum.images.dicom.headers import read_demographics
 
 
 @step

@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import SCALE_ENDS, SCALES
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
@@ -16,7 +17,6 @@ from quorum.evaluation.comparison import central_clicks, model_against
 from quorum.evaluation.ranking import compare_rankings
 from quorum.prediction.prediction_files import Predictions
 from quorum.prediction.quality import ensemble_digest, rating_agreement, share_of_runs_agreeing
-from quorum.screening.measurements.rating_scales import SCALE_ENDS, SCALES
 from quorum.tasks.classification import MULTI_LABEL
 
 _CASE = ["experiment", "data_kind", "sample_id", "patient_id"]

@@ -8,9 +8,9 @@ import pytest
 from node_scripts import run_in_node
 from scipy import ndimage
 
+from quorum.chest.lungs import read_lungs
 from quorum.screening.candidates.aorta import segment_aorta
 from quorum.screening.candidates.masses import find_masses
-from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.models.loading import load_models
 from quorum.screening.outputs.page_bundle import bundle_script
 from quorum.screening.outputs.page_constants import shared_constants
@@ -65,7 +65,7 @@ def test_a_real_aorta_is_not_listed_even_if_the_network_marks_it(scan, monkeypat
     network = load_models().masses
     monkeypatch.setattr(network, "predict_volume", lambda *_: probability[None])
     # This aorta doesn't bulge into the lung.
-    monkeypatch.setattr("quorum.screening.candidates.mass_components.MIN_LUNG_SHARE", 0)
+    monkeypatch.setattr("quorum.chest.mass_components.MIN_LUNG_SHARE", 0)
 
     (mass,) = find_masses(network, scan)
     assert math.dist(mass.center_lps_mm, nodule_lps_mm) < 2

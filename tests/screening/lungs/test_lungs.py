@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from quorum.screening.lungs.segmentation import Image, find_lungs
+from quorum.chest.lungs import Image, find_lungs
 
 _SPACING_MM = (2.0, 2.0, 2.0)
 _LUNG_HU = -850

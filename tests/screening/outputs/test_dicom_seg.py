@@ -11,10 +11,10 @@ from hospital_exports import EXPORTS, NODULE_LPS_MM, NODULE_RADIUS_MM, write_sli
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.images.dicom_files import frame_value
-from quorum.images.dicom_seg import write_dicom
-from quorum.images.dicom_sources import scan_headers
-from quorum.images.exported_masks import MaskSize, NoduleMasks, Subject
+from quorum.images.dicom.files import frame_value
+from quorum.images.dicom_masks.exported_masks import MaskSize, NoduleMasks, Subject
+from quorum.images.dicom_masks.seg import write_dicom
+from quorum.images.dicom_masks.sources import scan_headers
 from quorum.images.scans import Scan
 from quorum.screening.series.opening import open_series
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.core.tables import read_table
-from quorum.images.dicom_files import STACK_MODALITIES
+from quorum.images.dicom.files import STACK_MODALITIES
 from quorum.samples.sample import ListedSample
 
 

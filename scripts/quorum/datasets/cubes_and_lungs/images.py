@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import DropReason, InputError
 from quorum.core.tables import read_table
@@ -24,7 +25,6 @@ from quorum.images.scans import ScanIndex, read_cube
 from quorum.images.volume_files import read_volume_header
 from quorum.samples.grid import PLACES
 from quorum.samples.sample import ListedSample, Sample
-from quorum.screening.measurements.rating_scales import texture_name
 
 # ASSUME: false positives arise where tissue meets air, at vessels, bronchi and the pleura. Crops of
 # whole lungs are drawn around 1000 such voxels (choice).

@@ -6,12 +6,12 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.core.logs import progress
 from quorum.datasets.lidc.marks import pixel_ranges
 from quorum.datasets.lidc.ratings import is_out_of_range
 from quorum.images.contours import Contour, contours_by_annotation, slice_masks
-from quorum.screening.measurements.rating_scales import RATINGS
 
 # A slice was skipped if the gap between two contours has room for one more.
 _MAX_GAP_IN_SPACINGS = 1.5

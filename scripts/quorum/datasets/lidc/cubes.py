@@ -3,6 +3,7 @@
 import numpy as np
 from numpy.typing import ArrayLike
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.config.samples import SamplesConfig
 from quorum.core.arrays import Array, FloatArray, paste
 from quorum.core.errors import Dropped
@@ -13,7 +14,6 @@ from quorum.images.scans import Raster, Scan, ScanIndex, choose_scan
 from quorum.samples.cubes import cube_grid, cut_cube, pad_readers
 from quorum.samples.reader_masks import NativeMasks, rasterize_readers, resample_readers
 from quorum.samples.sample import MAX_READERS, Sample
-from quorum.screening.measurements.rating_scales import RATINGS
 
 
 def make_cube(nodule: Nodule, images: ScanIndex, grid: SamplesConfig) -> Sample:

@@ -7,9 +7,9 @@ import numpy as np
 import pandas as pd
 from pandas.api.typing import DataFrameGroupBy
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.files import sha256_text
-from quorum.screening.measurements.rating_scales import RATINGS
 
 _CENTER_COLUMNS = {"row": "center_row_px", "column": "center_column_px", "z_mm": "center_z_mm"}
 

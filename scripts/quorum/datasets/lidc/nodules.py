@@ -8,12 +8,12 @@ from typing import Self, TypeAlias
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import MIDDLE, RATINGS
 from quorum.core.arrays import FloatArray
 from quorum.core.tables import read_table
 from quorum.images.contours import Contour, contours_by_annotation
 from quorum.images.scans import NodulePlace, Raster
 from quorum.samples.sample import Covariate, ListedSample, Place
-from quorum.screening.measurements.rating_scales import MIDDLE, RATINGS
 
 _NODULE_COVARIATES = ["diameter_mm", *(f"{rating}_median" for rating in RATINGS)]
 _SERIES_COVARIATES = ["manufacturer", "slice_thickness_mm"]

@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.arrays import IntArray
 from quorum.core.errors import InputError, reading
 from quorum.datasets.lidc.ratings import lidc_name
-from quorum.screening.measurements.rating_scales import RATINGS
 
 
 def database_path() -> Path:

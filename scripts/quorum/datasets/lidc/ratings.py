@@ -14,8 +14,8 @@ from typing import Final, Literal, TypeAlias
 import numpy as np
 from numpy.typing import ArrayLike
 
+from quorum.chest.rating_scales import MIDDLE, SCALES
 from quorum.core.arrays import FloatArray
-from quorum.screening.measurements.rating_scales import MIDDLE, SCALES
 
 NUM_READERS = 4
 """Radiologists who read each scan."""

@@ -83,8 +83,8 @@ class LidcNodulesConfig(SourceConfig):
     def shard_attributes(self, grid: SamplesConfig) -> dict[str, JsonValue]:
         """Return the rules by which the cubes are resampled, and their readers combined."""
         from quorum.agreement.consensus import STAPLE_RULE, TIE_RULE
+        from quorum.chest.rating_scales import RATINGS
         from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
-        from quorum.screening.measurements.rating_scales import RATINGS
 
         return {
             "mask_rule": MASK_RULE,

@@ -14,9 +14,9 @@ from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 from xml.parsers import expat
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import reading
 from quorum.datasets.lidc.ratings import lidc_name
-from quorum.screening.measurements.rating_scales import RATINGS
 
 CT_ROOT = "LidcReadMessage"
 _CHEST_FILM_ROOT = "IdriReadMessage"

@@ -8,13 +8,13 @@ from typing import Literal, NamedTuple, TypeAlias
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.files import sha256_text
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.datasets.lidc.ratings import is_out_of_range
 from quorum.datasets.lidc.xml_parser import Message, Roi, Session, UnreadableRoi, XmlMark
-from quorum.screening.measurements.rating_scales import RATINGS
 
 # The XML's z matches a slice exactly in all 77,000 places, except for one stray session, which is
 # off by 0.1 mm and more.

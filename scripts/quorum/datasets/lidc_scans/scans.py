@@ -8,6 +8,7 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.chest.lungs import read_lungs
 from quorum.core import archives
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import Dropped, InputError
@@ -23,7 +24,6 @@ from quorum.images import volume_files
 from quorum.images.geometry import Geometry
 from quorum.images.scans import ScanIndex
 from quorum.samples.sample import ImageSize, ListedSample, Sample
-from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.series.opening import open_series
 
 _SUFFIXES = (*volume_files.SUFFIXES, *archives.SUFFIXES)

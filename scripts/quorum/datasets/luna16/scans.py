@@ -4,6 +4,7 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.chest.lungs import read_lungs
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
 from quorum.datasets._nodule_boxes import SPACING_MM
@@ -12,7 +13,6 @@ from quorum.datasets.lidc_scans.scans import LungScan
 from quorum.datasets.luna16.recipe import Luna16Recipe
 from quorum.datasets.luna16.tables import balls_of, read_reference
 from quorum.samples.sample import ListedSample
-from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.series.opening import open_series
 
 

@@ -11,7 +11,7 @@ import pandas as pd
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.datasets.nlst501.grouping import Segment, box_center_vox, group_segments, native_masks
 from quorum.datasets.nlst501.recipe import NUM_READS, NoduleRecipe
-from quorum.images.dicom_masks import read_manual_segments
+from quorum.images.dicom_masks.reading import read_manual_segments
 from quorum.images.local_files import read_index
 from quorum.images.scans import Scan, ScanIndex
 from quorum.samples.context import ReadContext

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.chest.lungs import find_lungs
 from quorum.core.arrays import BoolArray
 from quorum.core.seeding import seeded_rng
 from quorum.datasets._nodule_boxes import VOXEL_MM
@@ -15,7 +16,6 @@ from quorum.datasets.pasted_nodules.patches import Patch, make_patch, paste_patc
 from quorum.datasets.pasted_nodules.settings import CopyRecipe, PastingSettings
 from quorum.images.scans import ScanIndex
 from quorum.samples.sample import ListedSample, Sample
-from quorum.screening.lungs.segmentation import find_lungs
 
 
 def make_sample(config: PastingSettings, listed: ListedSample, images: ScanIndex) -> Sample:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import numpy as np
 from scipy import ndimage
 
+from quorum.chest.lungs import AIR_HU
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.datasets import TISSUE_HU
 from quorum.datasets._nodule_boxes import SPACING_MM, VOXEL_MM, NoduleBoxes
@@ -18,7 +19,6 @@ from quorum.datasets.pasted_nodules.donors import Donor
 from quorum.images.geometry import Geometry, equivalent_ball_box, tight_box
 from quorum.images.image_files import read_image
 from quorum.images.resampling import resample_all
-from quorum.screening.lungs.segmentation import AIR_HU
 
 # ASSUME: a nodule fades out from 1 to 3 mm around its readers' masks (choice).
 _FADE_RANGE_MM = (1.0, 3.0)

@@ -7,6 +7,7 @@ from typing import NamedTuple
 import numpy as np
 from scipy.special import expit
 
+from quorum.chest.lungs import find_lungs
 from quorum.core.arrays import FloatArray
 from quorum.core.seeding import seeded_rng
 from quorum.datasets._nodule_boxes import SPACING_MM, VOXEL_MM, NoduleBoxes
@@ -19,7 +20,6 @@ from quorum.datasets.phantom.slab import Slab
 from quorum.datasets.phantom.vessels import grow_vessels
 from quorum.images.geometry import Geometry, equivalent_ball_box
 from quorum.samples.sample import ImageSize, ListedSample, Sample
-from quorum.screening.lungs.segmentation import find_lungs
 
 # ASSUME: 8 HU of white noise are left of 25 HU per voxel after averaging to 2 mm (choice).
 NOISE_HU = 8.0

@@ -9,7 +9,7 @@ from itertools import combinations, takewhile
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError
-from quorum.images.dicom_masks import read_author
+from quorum.images.dicom_masks.reading import read_author
 from quorum.images.folder.cases import ONLY_READER, Case, FolderQuery, MaskSource
 from quorum.images.folder.names import (
     SEPARATORS,

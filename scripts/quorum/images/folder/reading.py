@@ -11,7 +11,7 @@ import pandas as pd
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import Dropped
-from quorum.images.dicom_masks import read_segments
+from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.grids import channels_on_grid, enclosing_grid, has_spacing, labels_on_grid
 from quorum.images.folder.label_files import distinct_values, read_labels

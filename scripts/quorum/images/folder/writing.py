@@ -12,7 +12,7 @@ from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.errors import InputError
 from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
-from quorum.images.dicom_sources import scan_headers
+from quorum.images.dicom_masks.sources import scan_headers
 from quorum.images.folder.label_files import write_labels
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, as_itk, write_volume
@@ -147,7 +147,7 @@ class MaskWriter:
         self, path: Path, masks: Sequence[NewMask], method: str, *, is_soft: bool = False
     ) -> None:
         # highdicom is slow to import, and other formats don't need it.
-        from quorum.images.dicom_structures import NamedMask, write_rtstruct, write_seg
+        from quorum.images.dicom_masks.structures import NamedMask, write_rtstruct, write_seg
 
         named = [
             NamedMask(

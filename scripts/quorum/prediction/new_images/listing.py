@@ -10,7 +10,7 @@ import pandas as pd
 
 from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
-from quorum.images.dicom_files import STACK_MODALITIES, read_identity
+from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.folder.cases import Case
 from quorum.images.folder.label_files import looks_like_mask
 from quorum.images.folder.layouts.dicom import index_folder, unreadable_cases

@@ -7,13 +7,13 @@ from typing import NamedTuple
 import numpy as np
 from scipy import ndimage
 
+from quorum.chest.lungs import LungCrop, read_lungs
+from quorum.chest.mass_components import Component, mass_components
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.scans import Scan
 from quorum.screening.candidates.aorta import segment_aorta
-from quorum.screening.candidates.mass_components import Component, mass_components
-from quorum.screening.lungs.segmentation import LungCrop, read_lungs
 from quorum.screening.models.metadata import MassMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.points import Point, rounded_point

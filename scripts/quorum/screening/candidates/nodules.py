@@ -10,11 +10,11 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.chest.lungs import read_lungs
+from quorum.chest.peaks import find_peaks
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
 from quorum.images.scans import Scan, read_grid
-from quorum.screening.candidates.peaks import find_peaks
-from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.points import Point

@@ -15,17 +15,17 @@ from typing import Self
 import numpy as np
 from numpy.typing import ArrayLike
 
+from quorum.chest.lungs import read_whole
 from quorum.core.arrays import Array
 from quorum.core.errors import reading
 from quorum.core.files import atomic_file
 from quorum.core.settings import Settings
-from quorum.images.exported_masks import Kind
+from quorum.images.dicom_masks.exported_masks import Kind
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.scans import Scan
 from quorum.screening.follow_up.volumes import Reconstruction, Volume
 from quorum.screening.lungs.extent import SPACING_MM, Lungs, Side
-from quorum.screening.lungs.segmentation import read_whole
 from quorum.screening.measurements.lesions import Lesion
 from quorum.screening.measurements.size import Measurements
 from quorum.screening.points import Point

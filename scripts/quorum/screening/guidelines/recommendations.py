@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from quorum.chest.rating_scales import TEXTURES
 from quorum.core.errors import InputError
 from quorum.screening.guidelines.schema import (
     Course,
@@ -14,7 +15,6 @@ from quorum.screening.guidelines.schema import (
     GuidelineRule,
     SizeRange,
 )
-from quorum.screening.measurements.rating_scales import TEXTURES
 
 GUIDELINES = ("lung_rads", "fleischner")
 """The names of their files, and of their columns in the table of findings."""

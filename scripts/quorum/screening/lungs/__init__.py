@@ -1,1 +1,1 @@
-"""Where the lungs are, and what limits their reading."""
+"""What limits the reading of the lungs. `quorum.chest.lungs` finds them."""

@@ -6,13 +6,13 @@ from typing import Literal, TypeAlias
 import numpy as np
 from numpy.typing import ArrayLike
 
+from quorum.chest.lungs import body_middle, read_lung_masks, read_whole
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.morphology import dilate
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan
-from quorum.screening.lungs.segmentation import body_middle, read_lung_masks, read_whole
 
 Side: TypeAlias = Literal["left", "right", "unknown"]
 

@@ -6,13 +6,8 @@ from typing import Self
 import numpy as np
 from scipy import ndimage
 
-from quorum.core.arrays import Array, BoolArray, FloatArray
-from quorum.images.geometry import Geometry
-from quorum.images.scans import Scan, read_grid
-from quorum.screening.candidates.masses import Mass
-from quorum.screening.lungs.extent import Lungs
-from quorum.screening.lungs.segmentation import SOFT_HU
-from quorum.screening.masks.postprocessing import (
+from quorum.chest.lungs import SOFT_HU
+from quorum.chest.nodule_masks import (
     clean_mask,
     conform_to_mask,
     fill_holes,
@@ -20,8 +15,13 @@ from quorum.screening.masks.postprocessing import (
     nearest_component,
     threshold_mask,
 )
+from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.images.geometry import Geometry
+from quorum.images.scans import Scan, read_grid
+from quorum.images.sliding_windows import LARGE_IMAGE_WINDOW_OVERLAP, blend_windows
+from quorum.screening.candidates.masses import Mass
+from quorum.screening.lungs.extent import Lungs
 from quorum.screening.masks.regions import Region, point_region
-from quorum.screening.masks.sliding_windows import LARGE_IMAGE_WINDOW_OVERLAP, blend_windows
 from quorum.screening.models.metadata import SegmentationMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.points import Point, rounded_point

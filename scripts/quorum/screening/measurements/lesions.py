@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from quorum.images.exported_masks import Kind
+from quorum.images.dicom_masks.exported_masks import Kind
 from quorum.screening.lungs.extent import Side
 from quorum.screening.measurements.ratings import Ratings
 from quorum.screening.measurements.size import MeasuredNodule

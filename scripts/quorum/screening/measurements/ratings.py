@@ -4,19 +4,19 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from quorum.chest.ordinal import SUSPICIOUS_STEP, moments, most_frequent_level
+from quorum.chest.rating_scales import (
+    CATEGORIES,
+    RATINGS,
+    SCALE_ENDS,
+    texture_name,
+)
 from quorum.core.arrays import Array, paste
 from quorum.images.geometry import Geometry
 from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import NoduleMask
-from quorum.screening.measurements.ordinal import SUSPICIOUS_STEP, moments, most_frequent_level
-from quorum.screening.measurements.rating_scales import (
-    CATEGORIES,
-    RATINGS,
-    SCALE_ENDS,
-    texture_name,
-)
 from quorum.screening.measurements.similar_nodules import SimilarNodules, most_similar
 from quorum.screening.models.metadata import RatingMetadata
 from quorum.screening.models.network import Network

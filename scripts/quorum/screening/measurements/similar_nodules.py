@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.screening.models.metadata import RatedNodule
+from quorum.chest.rating_scales import RatedNodule
 
 # ASSUME: three examples say more than one and still fit in a sentence (choice).
 _NUM_SIMILAR = 3

@@ -5,10 +5,11 @@ The metadata are JSON, under the file's property `METADATA_KEY`. A graph has one
 camel case; see page/constants.d.ts.
 """
 
-from typing import Annotated, ClassVar, Literal, NamedTuple, TypeAlias
+from typing import Annotated, ClassVar, Literal, TypeAlias
 
 from pydantic import Field
 
+from quorum.chest.rating_scales import RatedNodule
 from quorum.core.settings import Settings
 
 METADATA_KEY = "quorum"
@@ -100,18 +101,8 @@ class SegmentationMetadata(ChestMetadata):
     """Whether enclosed holes are filled."""
 
 
-class RatedNodule(NamedTuple):
-    """A nodule that a rating model learned from."""
-
-    sample_id: str
-    mean_ratings: Annotated[tuple[float, ...], Field(min_length=9, max_length=9)]
-    volume_mm3: float
-    suspicion: str
-    """Its readers' ratings of malignancy, such as `4,5,4`."""
-
-
 class RatingMetadata(ChestMetadata):
-    """From a crop and its mask of 0 and 1 to the shares of readers in `measurements.ordinal`."""
+    """From a crop and its mask of 0 and 1 to the shares of readers in `chest.ordinal`."""
 
     role = "rating"
 

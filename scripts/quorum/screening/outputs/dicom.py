@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.core.data_kinds import label_of
-from quorum.images.dicom_seg import write_dicom
-from quorum.images.dicom_sources import scan_headers
-from quorum.images.exported_masks import (
+from quorum.images.dicom_masks.exported_masks import (
     MAX_LABEL_LENGTH,
     MaskSize,
     NoduleMasks,
     Subject,
 )
+from quorum.images.dicom_masks.seg import write_dicom
+from quorum.images.dicom_masks.sources import scan_headers
 from quorum.images.scans import Scan
 from quorum.images.series_masks import join_boxes, to_series
 from quorum.screening.caveats import KNOWN_MISSES

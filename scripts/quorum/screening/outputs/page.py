@@ -23,6 +23,7 @@ from pydantic.alias_generators import to_camel
 from pydicom.datadict import keyword_dict
 
 from quorum import __version__
+from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
@@ -40,7 +41,6 @@ from quorum.screening.caveats import KNOWN_MISSES
 from quorum.screening.findings import Finding
 from quorum.screening.guidelines.recommendations import read_guidelines
 from quorum.screening.lungs.extent import Lungs
-from quorum.screening.measurements.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.screening.models.metadata import Metadata, WholeImageMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.outputs.key_images import key_image, overview_image

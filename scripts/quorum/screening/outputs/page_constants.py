@@ -6,22 +6,16 @@ and meanings are declared in screening/page/constants.d.ts, under the names on t
 
 from pydantic.alias_generators import to_camel
 
-from quorum.images import padding, resampling
-from quorum.screening.candidates import aorta, mass_components, masses, peaks
+from quorum.chest import lungs as lung_masks
+from quorum.chest import mass_components, nodule_masks, ordinal, peaks, rating_scales
+from quorum.images import padding, resampling, sliding_windows
+from quorum.screening.candidates import aorta, masses
 from quorum.screening.caveats import TOO_MANY_CANDIDATES
 from quorum.screening.guidelines import ordering
 from quorum.screening.guidelines import recommendations as guidelines
 from quorum.screening.lungs import extent as lung_checks
-from quorum.screening.lungs import segmentation as lung_masks
-from quorum.screening.masks import postprocessing, segmenter, sliding_windows
-from quorum.screening.measurements import (
-    calipers,
-    collecting,
-    lesions,
-    ordinal,
-    rating_scales,
-    size,
-)
+from quorum.screening.masks import segmenter
+from quorum.screening.measurements import calipers, collecting, lesions, size
 from quorum.screening.outputs.page_input_constants import input_constants
 
 
@@ -83,8 +77,8 @@ def shared_constants() -> dict[str, object]:
         "CALIPER_EDGE_VOX": calipers.EDGE_VOX,
         "MAX_MULTIPLANAR_SLICES_MM": size.MAX_MULTIPLANAR_SLICES_MM,
         "CROP_ENLARGEMENTS": segmenter.CROP_ENLARGEMENTS,
-        "CLICK_RADIUS_VOX": postprocessing.CLICK_RADIUS_VOX,
-        "MIN_PEAK_PROBABILITY": postprocessing.MIN_PEAK_PROBABILITY,
+        "CLICK_RADIUS_VOX": nodule_masks.CLICK_RADIUS_VOX,
+        "MIN_PEAK_PROBABILITY": nodule_masks.MIN_PEAK_PROBABILITY,
         "TIGHT_MASK_THRESHOLD": segmenter.TIGHT_THRESHOLD,
         # Segmentation of whole images
         "WINDOW_OVERLAP": sliding_windows.WINDOW_OVERLAP,

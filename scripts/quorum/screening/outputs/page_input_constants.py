@@ -1,19 +1,16 @@
 """The constants with which the page opens a scan as Python does; see `page_constants`."""
 
 from quorum.core import archives
-from quorum.images import (
+from quorum.images import geometry, padding, regular_volume, volume_files
+from quorum.images.dicom import (
     acquisitions,
-    dicom_files,
-    dicom_pixels,
-    geometry,
     image_kinds,
-    padding,
-    regular_volume,
     series_geometry,
     series_info,
     slice_selection,
-    volume_files,
 )
+from quorum.images.dicom import files as dicom_files
+from quorum.images.dicom import pixels as dicom_pixels
 from quorum.screening.series import (
     anatomy,
     choice,

@@ -1,4 +1,4 @@
-// Keep one acquisition among parallel slices, as quorum.images.acquisitions does.
+// Keep one acquisition among parallel slices, as quorum.images.dicom.acquisitions does.
 /** @import { SliceHeader } from "./dicom_slices.js" */
 /** @import { Assets } from "./types.js" */
 import {

@@ -1,4 +1,4 @@
-// The values of DICOM slices, as in quorum.images.dicom_pixels.
+// The values of DICOM slices, as in quorum.images.dicom.pixels.
 /** @import { SliceHeader } from "./dicom_slices.js" */
 /** @import { CompressedFrame, Request } from "./dicom_worker.js" */
 /** @import { Assets, Bytes } from "./types.js" */

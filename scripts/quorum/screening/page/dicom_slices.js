@@ -1,4 +1,4 @@
-// The slices in a DICOM file, without their pixels, as in quorum.images.dicom_files.
+// The slices in a DICOM file, without their pixels, as in quorum.images.dicom.files.
 /** @import { Keyword } from "./dicom_dictionary.js" */
 /** @import { Attributes, DicomFile } from "./dicom_reader.js" */
 /** @import { Assets, Lps } from "./types.js" */

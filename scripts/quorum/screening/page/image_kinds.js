@@ -1,4 +1,4 @@
-// Tell from its header what a DICOM image is, as quorum.images.image_kinds does.
+// Tell from its header what a DICOM image is, as quorum.images.dicom.image_kinds does.
 /** @import { SliceHeader } from "./dicom_slices.js" */
 import { ORTHONORMAL_TOLERANCE, SERIES_WORDS } from "./constants.js";
 import { dot } from "./numbers.js";

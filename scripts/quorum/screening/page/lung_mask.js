@@ -1,4 +1,4 @@
-// Segment the lungs in a CT by thresholding, as in quorum.screening.lungs.segmentation.
+// Segment the lungs in a CT by thresholding, as in quorum.chest.lungs.
 //
 // Lung is air inside the body that has the density of parenchyma. It may be open to the air
 // outside, through an airway or where the field of view cuts it.

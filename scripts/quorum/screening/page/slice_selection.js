@@ -1,4 +1,5 @@
-// Select the slices to measure among the images of a series, as quorum.images.slice_selection does.
+// Select the slices to measure among the images of a series, as
+// quorum.images.dicom.slice_selection does.
 /** @import { SliceHeader } from "./dicom_slices.js" */
 /** @import { Assets } from "./types.js" */
 import { oneAcquisition } from "./acquisitions.js";

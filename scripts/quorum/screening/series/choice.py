@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorum.images.dicom_pixels import read_whole_slices
-from quorum.images.image_kinds import is_average, searchable
-from quorum.images.series_info import SeriesInfo
-from quorum.images.slice_selection import SliceSelection
+from quorum.images.dicom.image_kinds import is_average, searchable
+from quorum.images.dicom.pixels import read_whole_slices
+from quorum.images.dicom.series_info import SeriesInfo
+from quorum.images.dicom.slice_selection import SliceSelection
 from quorum.screening.series.anatomy import MIN_LUNG_ML, air_in_body
 from quorum.screening.series.plausibility import SAMPLE_STEP_VOX
 

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from quorum.core.arrays import Array, FloatArray
-from quorum.images.image_kinds import ORTHONORMAL_TOLERANCE
+from quorum.images.dicom.image_kinds import ORTHONORMAL_TOLERANCE
+from quorum.images.dicom.series_geometry import perpendicular_directions
 from quorum.images.limits import BadFile, unreadable
 from quorum.images.padding import whole_hu
 from quorum.images.regular_volume import SliceStack
-from quorum.images.series_geometry import perpendicular_directions
 from quorum.images.volume_files import (
     check_size,
     has_one_byte_per_voxel,

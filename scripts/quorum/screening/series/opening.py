@@ -9,13 +9,13 @@ import pandas as pd
 
 from quorum.core.archives import LocatedFile, locate
 from quorum.core.errors import InputError
-from quorum.images.dicom_files import count_expected_images
+from quorum.images.dicom.files import count_expected_images
+from quorum.images.dicom.series_info import SeriesInfo, count_patients
 from quorum.images.issues import Decision
 from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.local_files import DAMAGE_REASONS
 from quorum.images.regular_volume import RegularVolume, regular_volume
 from quorum.images.scans import Raster, Scan
-from quorum.images.series_info import SeriesInfo, count_patients
 from quorum.images.volume_files import is_volume
 from quorum.screening.series.anatomy import SHAPE_IN_DOUBT, TURNED_AROUND, RoughChest
 from quorum.screening.series.choice import lacks_lungs

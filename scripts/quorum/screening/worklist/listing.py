@@ -13,10 +13,10 @@ from quorum.core.archives import SUFFIXES as ARCHIVE_SUFFIXES
 from quorum.core.archives import locate
 from quorum.core.errors import InputError, reading
 from quorum.core.tables import Row
-from quorum.images.dicom_pixels import pixel_digest
+from quorum.images.dicom.pixels import pixel_digest
+from quorum.images.dicom.series_info import numbered_uids, patient_labels, stored_uid
 from quorum.images.limits import BadFile
 from quorum.images.local_files import DAMAGE_REASONS
-from quorum.images.series_info import numbered_uids, patient_labels, stored_uid
 from quorum.screening.series.files import UNSUPPORTED_ARCHIVES, images_in
 from quorum.screening.series.survey import SurveyedSeries
 from quorum.screening.worklist.folder_survey import FolderSurvey, files_digest

@@ -5,11 +5,11 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.samples.shards import SampleSet
-from quorum.screening.measurements.rating_scales import RATINGS
 
 _FIX = "correct task.label"
 

@@ -4,7 +4,7 @@ import numpy as np
 from pydantic import Field, PositiveFloat
 from scipy.special import expit, logit
 
-from quorum.screening.candidates.peaks import MAX_LOGIT
+from quorum.chest.peaks import MAX_LOGIT
 from quorum.tasks.detection.froc import Matches
 from quorum.tasks.detection.measures import threshold_at
 from quorum.training.records import CalibrationSummary

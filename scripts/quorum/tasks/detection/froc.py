@@ -13,10 +13,10 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorum.chest.peaks import MAX_CANDIDATES
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, number_patients
 from quorum.datasets.luna16.tables import COORDINATES, UNKNOWN_DIAMETER_MM
-from quorum.screening.candidates.peaks import MAX_CANDIDATES
 
 FALSE_POSITIVE_RATES = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0)
 """False positives per scan at which the sensitivity is reported. Its mean over them is the CPM."""

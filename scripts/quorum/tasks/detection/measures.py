@@ -10,10 +10,10 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import BoolArray
 from quorum.datasets import MIN_READERS
 from quorum.datasets.luna16.tables import COORDINATES
-from quorum.screening.measurements.rating_scales import texture_name
 from quorum.tasks.detection.froc import (
     Luna16Tables,
     Matches,

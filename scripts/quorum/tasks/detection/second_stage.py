@@ -15,6 +15,7 @@ from scipy.spatial.transform import Rotation
 from torch import Tensor
 from torch.nn.functional import binary_cross_entropy_with_logits
 
+from quorum.chest.peaks import find_peaks
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
@@ -26,7 +27,6 @@ from quorum.networks.two_stage_detector.model import (
     patch_offsets_vox,
     sample_patches,
 )
-from quorum.screening.candidates.peaks import find_peaks
 from quorum.tasks.detection import DetectionConfig
 from quorum.tasks.detection.candidates import heat_map
 from quorum.tasks.detection.task import (

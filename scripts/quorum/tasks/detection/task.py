@@ -15,15 +15,15 @@ import torch
 from torch import Tensor, nn
 from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits
 
+from quorum.chest.lungs import MARGIN_MM
+from quorum.chest.peaks import find_peaks
+from quorum.chest.rating_scales import TEXTURES
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError
 from quorum.datasets import IS_CUBE, MIN_READERS, ONLY_TRAINED
 from quorum.images.geometry import Geometry, tight_box
 from quorum.networks import HasDetectionLoss
 from quorum.samples.shards import SampleSet
-from quorum.screening.candidates.peaks import find_peaks
-from quorum.screening.lungs.segmentation import MARGIN_MM
-from quorum.screening.measurements.rating_scales import TEXTURES
 from quorum.tasks.detection import DetectionConfig, measures
 from quorum.tasks.detection.calibration import DetectionCalibration, fit_calibration
 from quorum.tasks.detection.candidates import blob_map, heat_map

@@ -15,9 +15,9 @@ from scipy import ndimage
 from torch import Tensor
 from torch.nn import functional
 
+from quorum.chest.lungs import AIR_HU
 from quorum.core.arrays import Array, BoolArray
 from quorum.networks.blocks.warping import affine_sources, voxel_coordinates, warp
-from quorum.screening.lungs.segmentation import AIR_HU
 from quorum.tasks.masses.segmentation import COARSENING, coarsen
 
 # ASSUME: a crop has up to two masses, of 16 to 96 mm (log-uniform) and -50 to 100 HU. They only

@@ -9,12 +9,12 @@ import torch
 from torch import Tensor
 from torch.nn.functional import binary_cross_entropy_with_logits
 
+from quorum.chest.mass_components import MASS_THRESHOLD, mass_components
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError
 from quorum.datasets import MARGIN_VOX
 from quorum.images.geometry import near_boxes
 from quorum.samples.shards import SampleSet
-from quorum.screening.candidates.mass_components import MASS_THRESHOLD, mass_components
 from quorum.tasks.masses import MassesConfig
 from quorum.tasks.masses.segmentation import COARSENING, NUM_WINDOWS, in_windows, mass_map
 from quorum.tasks.masses.synthesis import (

@@ -6,10 +6,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from quorum.chest.ordinal import SUSPICION_ROW, moments
+from quorum.chest.rating_scales import RATINGS, RatedNodule
 from quorum.core.arrays import FloatArray
-from quorum.screening.measurements.ordinal import SUSPICION_ROW, moments
-from quorum.screening.measurements.rating_scales import RATINGS
-from quorum.screening.models.metadata import RatedNodule
 from quorum.tasks.rating.ordinal import shares_over
 from quorum.training.task import Calibration
 

@@ -14,11 +14,11 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
+from quorum.chest.rating_scales import MIDDLE
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
-from quorum.screening.measurements.rating_scales import MIDDLE
 from quorum.tasks.classification.measures import NUM_BINS, bins_of
 
 SUSPICION = "malignancy"

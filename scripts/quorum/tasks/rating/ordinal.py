@@ -1,10 +1,10 @@
-"""The targets and the loss for ratings, in the encoding of `screening.measurements.ordinal`."""
+"""The targets and the loss for ratings, in the encoding of `chest.ordinal`."""
 
 import torch
 from torch import Tensor
 from torch.nn.functional import binary_cross_entropy_with_logits
 
-from quorum.screening.measurements.ordinal import ROW_OF_STEP, STEPS
+from quorum.chest.ordinal import ROW_OF_STEP, STEPS
 
 _LEVEL_OF_STEP = torch.tensor([level for _, level in STEPS])
 

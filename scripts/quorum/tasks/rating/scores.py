@@ -8,10 +8,10 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
+from quorum.chest.ordinal import SUSPICION_ROW, SUSPICIOUS_STEP, moments
+from quorum.chest.rating_scales import RATINGS
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.samples.sample import MAX_READERS
-from quorum.screening.measurements.ordinal import SUSPICION_ROW, SUSPICIOUS_STEP, moments
-from quorum.screening.measurements.rating_scales import RATINGS
 from quorum.tasks.rating.calibration import suspicion_from_concepts
 
 RATING_COLUMNS = ("ratings", "diameter_mm", "volume_native_mm3", "consensus_native_mm3")

@@ -7,8 +7,8 @@ import pandas as pd
 import torch
 from torch import Tensor
 
+from quorum.chest.ordinal import STEPS, SUSPICION_ROW, SUSPICIOUS_STEP, moments
 from quorum.core.arrays import FloatArray
-from quorum.screening.measurements.ordinal import STEPS, SUSPICION_ROW, SUSPICIOUS_STEP, moments
 from quorum.tasks.rating import RatingConfig, measures
 from quorum.tasks.rating.calibration import KnownNodules, RatingCalibration, fit_concepts
 from quorum.tasks.rating.ordinal import ordinal_loss, shares_over

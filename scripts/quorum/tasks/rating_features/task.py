@@ -11,9 +11,9 @@ import numpy as np
 import pandas as pd
 from torch import Tensor
 
+from quorum.chest.ordinal import SUSPICION_ROW
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.samples.shards import SampleSet
-from quorum.screening.measurements.ordinal import SUSPICION_ROW
 from quorum.tasks.features.probing import LinearModel, ProbingTask
 from quorum.tasks.rating.measures import auroc_like_volume
 from quorum.tasks.rating_features import RatingFeaturesConfig

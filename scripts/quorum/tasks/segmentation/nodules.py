@@ -10,10 +10,10 @@ import torch
 from torch import Tensor
 
 from quorum.agreement.consensus import consensus_mask, leave_one_out_mask
+from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.arrays import IntArray
-from quorum.screening.masks.postprocessing import threshold_mask
 from quorum.tasks.segmentation.crf import crf_probability
 from quorum.tasks.segmentation.postprocessing import postprocess_mask
 from quorum.training.batches import plain_draw

@@ -14,12 +14,12 @@ from itertools import combinations
 
 from numpy.typing import ArrayLike
 
-from quorum.core.arrays import BoolArray, FloatArray
-from quorum.screening.masks.postprocessing import (
+from quorum.chest.nodule_masks import (
     clean_mask,
     conform_to_mask,
     threshold_mask,
 )
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.tasks.segmentation.crf import crf_probability
 
 STEPS = ("crf", "component", "holes")

@@ -7,11 +7,11 @@ import torch
 from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
+from quorum.chest.rating_scales import RATINGS, TEXTURES
 from quorum.core.errors import InputError
 from quorum.networks import HasSegmentationLoss
 from quorum.networks.compact_unet.model import CompactUNet
 from quorum.samples.shards import SampleSet
-from quorum.screening.measurements.rating_scales import RATINGS, TEXTURES
 from quorum.tasks.segmentation import SegmentationConfig, nodules, whole_images
 from quorum.tasks.segmentation.calibration import (
     NoduleCalibration,

@@ -13,7 +13,7 @@ from torch import Tensor
 from quorum.agreement.consensus import drawn_consensus
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import FloatArray, IntArray
-from quorum.screening.masks.sliding_windows import (
+from quorum.images.sliding_windows import (
     LARGE_IMAGE_NUM_CROPS,
     LARGE_IMAGE_WINDOW_OVERLAP,
     WINDOW_OVERLAP,

@@ -16,8 +16,8 @@ from pydicom.dataset import Dataset
 from quorum.core.data_kinds import DataKind, label_of
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import LOG
-from quorum.images.dicom_files import MASK_MODALITIES, STACK_MODALITIES, read_identity
-from quorum.images.dicom_masks import Segment, list_segments
+from quorum.images.dicom.files import MASK_MODALITIES, STACK_MODALITIES, read_identity
+from quorum.images.dicom_masks.reading import Segment, list_segments
 from quorum.images.folder.cases import Case, FolderQuery, MaskSource
 from quorum.images.folder.label_files import looks_like_mask
 from quorum.images.folder.names import (

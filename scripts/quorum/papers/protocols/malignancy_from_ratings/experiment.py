@@ -9,6 +9,7 @@ from sklearn.ensemble import RandomForestClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GroupShuffleSplit
 
+from quorum.chest.rating_scales import MIDDLE, RATINGS
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import INTERVAL
 from quorum.core.logs import log_counts, progress
@@ -20,7 +21,6 @@ from quorum.papers.protocols.malignancy_from_ratings.settings import (
     FeatureSet,
     RatingStudySettings,
 )
-from quorum.screening.measurements.rating_scales import MIDDLE, RATINGS
 
 _OTHER_RATINGS = [rating for rating in RATINGS if rating != "malignancy"]
 _COLUMNS: dict[FeatureSet, list[str]] = {

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import torch
 from torch import Tensor
 
-from quorum.screening.measurements.rating_scales import MIDDLE, RATINGS
+from quorum.chest.rating_scales import MIDDLE, RATINGS
 from quorum.training.store import Store
 
 ATTRIBUTES = ("diameter_mm", "texture", "margin", "spiculation", "lobulation", "calcification")

@@ -8,10 +8,10 @@ import numpy as np
 import torch
 from scipy import ndimage
 
+from quorum.chest.ordinal import SUSPICION_ROW
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.prediction.judge import RatingJudge
-from quorum.screening.measurements.ordinal import SUSPICION_ROW
 from quorum.training.augmentation import normalize
 from quorum.training.model_files import load_model
 

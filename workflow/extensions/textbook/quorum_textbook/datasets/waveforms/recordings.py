@@ -11,7 +11,7 @@ from pydicom.data import get_testdata_file
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
-from quorum.images.dicom_files import read_dicom
+from quorum.images.dicom.files import read_dicom
 from quorum.images.folder.names import plain_name
 from quorum.images.limits import PARSE_ERRORS, BadFile
 from quorum.samples.sample import ListedSample

@@ -16,14 +16,14 @@ from pydicom.uid import UID, generate_uid
 from quorum import __version__
 from quorum.core.arrays import BoolArray
 from quorum.core.data_kinds import prefix_in
-from quorum.images.dicom_sources import on_stored_slice, refer_to_frames, stored_files
-from quorum.images.exported_masks import (
+from quorum.images.dicom_masks.exported_masks import (
     MAX_LABEL_LENGTH,
     Kind,
     MaskSize,
     NoduleMasks,
     Subject,
 )
+from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, stored_files
 
 # highdicom logs every module that it copies.
 logging.getLogger("highdicom").setLevel(logging.WARNING)

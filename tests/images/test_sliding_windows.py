@@ -4,7 +4,7 @@ import pytest
 import torch
 from monai.inferers import SlidingWindowInferer
 
-from quorum.screening.masks.sliding_windows import blend_windows
+from quorum.images.sliding_windows import blend_windows
 
 WINDOW_VOX = (8, 12, 9)
 

@@ -22,11 +22,11 @@ from scipy.ndimage import affine_transform
 
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError, reading
-from quorum.images.dicom_files import open_header
+from quorum.images.dicom.files import open_header
+from quorum.images.dicom.series_geometry import perpendicular_directions
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, is_uid
 from quorum.images.scans import Scan
-from quorum.images.series_geometry import perpendicular_directions
 
 # They tie derived objects to their study, and can't be empty.
 _UID_KEYWORDS = (

@@ -4,6 +4,9 @@ Source: Armato et al. 2011 (doi 10.1118/1.3528204) and the LIDC-IDRI XML schema.
 """
 
 import math
+from typing import Annotated, NamedTuple
+
+from pydantic import Field
 
 # ASSUME: lobulation and spiculation are used as stored, although about 100 of the first 399 cases
 # have inverted scales, because it isn't known which ones (TCIA's LIDC-IDRI page)
@@ -43,6 +46,16 @@ MIDDLE = 3
 # half-way between the levels 2, 3 and 4 (choice)
 TEXTURES = ((2.5, "ground glass"), (3.5, "part-solid"), (math.inf, "solid"))
 """The upper limit of the mean texture rating, and the name, of each kind of nodule."""
+
+
+class RatedNodule(NamedTuple):
+    """A nodule that a rating model learned from."""
+
+    sample_id: str
+    mean_ratings: Annotated[tuple[float, ...], Field(min_length=9, max_length=9)]
+    volume_mm3: float
+    suspicion: str
+    """Its readers' ratings of malignancy, such as `4,5,4`."""
 
 
 def texture_name(rating: float) -> str:

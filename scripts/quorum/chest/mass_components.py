@@ -5,9 +5,9 @@ from typing import NamedTuple
 import numpy as np
 from scipy import ndimage
 
+from quorum.chest.lungs import bridge_gaps
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.geometry import tight_box
-from quorum.screening.lungs.segmentation import bridge_gaps
 
 # ASSUME: a mass is where the probability exceeds a half. It has the volume of a ball of 15 mm, and
 # 30 % of it are within the lungs' convex hulls, or between them along z. These choices are from

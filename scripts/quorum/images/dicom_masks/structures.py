@@ -13,9 +13,9 @@ from pydicom.uid import ImplicitVRLittleEndian, RTStructureSetStorage
 
 from quorum import __version__
 from quorum.core.arrays import Array, BoolArray
-from quorum.images.dicom_seg import MANUFACTURER, new_uid
-from quorum.images.dicom_sources import on_stored_slice, refer_to_frames, slice_reference
-from quorum.images.exported_masks import MAX_LABEL_LENGTH
+from quorum.images.dicom_masks.exported_masks import MAX_LABEL_LENGTH
+from quorum.images.dicom_masks.seg import MANUFACTURER, new_uid
+from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, slice_reference
 from quorum.images.geometry import Geometry
 
 _SERIES_NUMBER = 9300

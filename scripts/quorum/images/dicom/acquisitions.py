@@ -14,10 +14,10 @@ from typing import NamedTuple, TypeAlias
 import numpy as np
 
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.images.dicom_files import ACQUISITION_ELEMENTS, SliceHeader
-from quorum.images.image_kinds import is_average
+from quorum.images.dicom.files import ACQUISITION_ELEMENTS, SliceHeader
+from quorum.images.dicom.image_kinds import is_average
+from quorum.images.dicom.series_geometry import SAME_POSITION_MM, positions_along_normal
 from quorum.images.limits import BadFile
-from quorum.images.series_geometry import SAME_POSITION_MM, positions_along_normal
 
 PixelDigest: TypeAlias = Callable[[SliceHeader], bytes]
 """Returns the same for two slices only if they have the same values."""

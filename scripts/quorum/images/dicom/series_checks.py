@@ -14,16 +14,14 @@ from pydicom.uid import UID
 from quorum.core.arrays import FloatArray
 from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
-from quorum.images.dicom_files import (
+from quorum.images.dicom.files import (
     STACK_MODALITIES,
     SliceHeader,
     count_expected_images,
     read_headers,
 )
-from quorum.images.dicom_pixels import local_path, pixel_digest
-from quorum.images.issues import CheckedSeries, CheckResult, Decision, excluded
-from quorum.images.limits import BadFile
-from quorum.images.series_geometry import (
+from quorum.images.dicom.pixels import local_path, pixel_digest
+from quorum.images.dicom.series_geometry import (
     GAP_SHARE,
     MAX_OFF_AXIS_DEG,
     Stack,
@@ -33,9 +31,11 @@ from quorum.images.series_geometry import (
     perpendicular_directions,
     why_not_axial,
 )
-from quorum.images.series_info import stored_uid
+from quorum.images.dicom.series_info import stored_uid
+from quorum.images.dicom.slice_selection import SliceSelection, select_slices
+from quorum.images.issues import CheckedSeries, CheckResult, Decision, excluded
+from quorum.images.limits import BadFile
 from quorum.images.settings import ImageChecksConfig
-from quorum.images.slice_selection import SliceSelection, select_slices
 
 LATENT_NAME = "latent.h5"
 """The file beside simulated slices that holds their true surfaces."""

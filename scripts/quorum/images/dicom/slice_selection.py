@@ -13,16 +13,16 @@ from statistics import mode
 
 import numpy as np
 
-from quorum.images.acquisitions import PixelDigest, one_acquisition
-from quorum.images.dicom_files import SliceHeader
-from quorum.images.image_kinds import is_average, why_no_slice
-from quorum.images.limits import BadFile
-from quorum.images.series_geometry import (
+from quorum.images.dicom.acquisitions import PixelDigest, one_acquisition
+from quorum.images.dicom.files import SliceHeader
+from quorum.images.dicom.image_kinds import is_average, why_no_slice
+from quorum.images.dicom.series_geometry import (
     MAX_OFF_AXIS_DEG,
     off_axis_deg,
     positions_along_normal,
 )
-from quorum.images.series_info import patient_labels
+from quorum.images.dicom.series_info import patient_labels
+from quorum.images.limits import BadFile
 
 # ASSUME: derived slices of at least 7 mm that overlap by half or more are a sliding projection,
 # even if nothing names it (choice: lung MIPs have 8 to 10 mm, diagnostic slices at most 5 mm).

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
+from quorum.chest.lungs import fill_sides, find_lungs
 from quorum.core.errors import InputError
-from quorum.screening.lungs.segmentation import fill_sides, find_lungs
 
 
 def test_a_scan_without_lungs_is_refused():

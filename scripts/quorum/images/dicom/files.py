@@ -18,7 +18,8 @@ from pydicom.dataset import Dataset, FileDataset
 from pydicom.filereader import read_dataset
 
 from quorum.core.data_kinds import DataKind, label_of
-from quorum.images.jpeg_decoder import register_jpeg_decoder
+from quorum.images.dicom.jpeg_decoder import register_jpeg_decoder
+from quorum.images.dicom.series_info import INFO_KEYWORDS, SeriesInfo, series_info
 from quorum.images.limits import (
     PARSE_ERRORS,
     BadFile,
@@ -28,7 +29,6 @@ from quorum.images.limits import (
     count_frames,
     unreadable,
 )
-from quorum.images.series_info import INFO_KEYWORDS, SeriesInfo, series_info
 
 # Here, because whatever decodes pixels has opened the file with this module.
 register_jpeg_decoder()

@@ -10,7 +10,7 @@ from pydicom import uid
 from pydicom.encaps import encapsulate
 from pydicom.pixels import get_decoder, pixel_array
 
-from quorum.images.dicom_pixels import missing_decoder
+from quorum.images.dicom.pixels import missing_decoder
 
 RAMP = np.add.outer(np.arange(40), np.arange(24)).astype(np.uint16)
 

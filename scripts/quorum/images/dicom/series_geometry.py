@@ -13,7 +13,7 @@ from typing import TypeAlias
 import numpy as np
 
 from quorum.core.arrays import FloatArray
-from quorum.images.dicom_files import SliceHeader
+from quorum.images.dicom.files import SliceHeader
 
 Orientation: TypeAlias = Sequence[float]
 """ImageOrientationPatient: the LPS unit vector along a row, then that along a column."""

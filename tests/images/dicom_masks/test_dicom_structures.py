@@ -10,9 +10,9 @@ import pydicom
 import pytest
 from dicom_factory import write_series
 
-from quorum.images.dicom_masks import read_segments
-from quorum.images.dicom_sources import scan_headers
-from quorum.images.dicom_structures import NamedMask, write_rtstruct, write_seg
+from quorum.images.dicom_masks.reading import read_segments
+from quorum.images.dicom_masks.sources import scan_headers
+from quorum.images.dicom_masks.structures import NamedMask, write_rtstruct, write_seg
 from quorum.images.scans import ScanIndex
 
 # Noise has holes, islands, and pixels at the image's edge.

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from quorum.images.dicom_files import SliceHeader
-from quorum.images.dicom_pixels import missing_decoder
+from quorum.images.dicom.files import SliceHeader
+from quorum.images.dicom.pixels import missing_decoder
 from quorum.images.limits import BadFile
 
 # The patterns are searched in the text of `searchable`.

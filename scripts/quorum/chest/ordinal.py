@@ -12,8 +12,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
+from quorum.chest.rating_scales import MIDDLE, RATINGS, SCALES
 from quorum.core.arrays import FloatArray
-from quorum.screening.measurements.rating_scales import MIDDLE, RATINGS, SCALES
 
 STEPS = [(row, level) for row, name in enumerate(RATINGS) for level in SCALES[name][:-1]]
 """The network's outputs: the rating's place in `RATINGS`, and the level that it exceeds."""

@@ -20,7 +20,7 @@ from pydicom.uid import DeflatedExplicitVRLittleEndian
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError, reading
-from quorum.images.dicom_files import (
+from quorum.images.dicom.files import (
     SliceHeader,
     StoredPixels,
     open_header,

@@ -14,10 +14,10 @@ from pydicom.dataset import Dataset
 
 from quorum.core.table_schemas import column_names
 from quorum.core.yaml_files import Block
-from quorum.images.dicom_files import read_elements
-from quorum.images.dicom_pixels import local_path
+from quorum.images.dicom.files import read_elements
+from quorum.images.dicom.pixels import local_path
+from quorum.images.dicom.series_info import SEXES, age_years, names_contrast_agent
 from quorum.images.limits import UNDEFINED_LENGTH
-from quorum.images.series_info import SEXES, age_years, names_contrast_agent
 
 UNKNOWN = "not known"
 

@@ -14,7 +14,7 @@ from pydicom.pixels.utils import iter_pixels
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped
-from quorum.images.dicom_files import frame_value, open_header, read_dicom
+from quorum.images.dicom.files import frame_value, open_header, read_dicom
 from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile, check_bounds, count_frames
 from quorum.images.mask import Mask
