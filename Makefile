@@ -10,6 +10,7 @@ WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
 # Memory is kept for the next array, as in scripts/quorum/jobs/hooks.py.
 PYTEST = PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 MALLOC_MMAP_THRESHOLD_=33554432 \
   MALLOC_TRIM_THRESHOLD_=268435456 $(BIN)/python -m pytest
+REHEARSE = PYTHONPATH=scripts:tests/helpers:tests/slurm $(BIN)/python tests/rehearsal/rehearse.py
 # The command `quorum` of this clone.
 QUORUM = QUORUM_STARTED_BY=make PYTHONPATH="$(CURDIR)/scripts" $(BIN)/python -m quorum
 # Where npm is installed, the viewers come from its registry.
@@ -19,14 +20,18 @@ DATA ?=
 SCAN ?=
 OUT ?=
 MODELS ?=
+# pip's arguments for another build of torch; see docs/install.md. The environment remembers them.
+SAVED_TORCH := $(shell cat $(VENV)/torch-build.txt 2> /dev/null)
+TORCH := $(SAVED_TORCH)
+PINS := $(if $(TORCH),$(VENV)/constraints.txt,envs/constraints.txt)
 export QUORUM_REAL_DATA ?= $(CURDIR)/data/tests
 quoted = '$(subst ','\'',$(1))'
 OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # make's own variables must not reach the jobs' shells; and unless Python may keep what it compiled,
 # each of a run's jobs compiles the library anew.
-unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
+unexport MAKEFLAGS MFLAGS ARGS TORCH PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-data test-full coverage check-gpu rehearsal lint lint-js viewer docs pictures clean help test-env env-export system-packages
+.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-data test-full release-check coverage check-gpu rehearsal lint lint-js viewer docs pictures clean help test-env env-export system-packages FORCE
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
@@ -35,31 +40,36 @@ include $(wildcard workflow/extensions/*/targets.mk)
 help:  ## list all commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-15s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-env: $(VENV)/.installed  ## create .venv and install the pinned packages
+env: $(VENV)/.installed  ## create .venv and install the pinned packages; TORCH="..." for another build of torch
 
 run: env  ## run the pipeline and print the report's path; DATA=folder for your own images
 	@$(QUORUM) train $(OWN) $(ARGS)
 
 test: test-env  ## run the quick tests, with a whole tiny study
-	$(PYTEST) -m "not slow and not integration" $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
+	$(PYTEST) -m "not (slow or integration or release)" $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
 
-test-integration: test-env system-packages  ## run the tests with servers, browsers, real data and more workflows
-	$(PYTEST) -m "integration and not slow" $(WORKERS) $(ARGS)
+test-integration: test-env  ## run the rest of test-full: whole runs, servers, browsers and real data
+	$(PYTEST) -m "(slow or integration) and not release" $(WORKERS) $(ARGS)
+
+test-full: test-env  ## run all tests that CI runs: those of test and of test-integration
+	$(PYTEST) -m "not release" $(WORKERS) $(ARGS)
 
 test-data: test-env  ## download public files for the tests on real data (1.5 GB)
 	PYTHONPATH=scripts:tests/helpers $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
-test-full: test-env env-nnunet env-radiomics $(EXTENSION_ENVS) system-packages  ## run all tests
-	$(PYTEST) $(WORKERS) --timeout 3600 $(ARGS)
+# With CI set, a test whose requirement is missing fails instead of being skipped.
+release-check: test-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all environments, run the tests that CI leaves out, and the rehearsal
+	CI=true $(PYTEST) -m release $(WORKERS) --timeout 3600 --durations 25
+	@$(REHEARSE)
 
-coverage: test-env system-packages  ## run all but the slow tests, and write which lines they reach to build/coverage
-	$(PYTEST) -m "not slow" $(WORKERS) --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
+coverage: test-env  ## run test-full, and write which lines it reaches to build/coverage
+	$(PYTEST) -m "not release" $(WORKERS) --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
 
 check-gpu: test-env  ## run each task and network, and a tiny study, on this machine's GPU
 	@PYTHONPATH=scripts:tests/helpers $(BIN)/python tests/check_gpu.py
 
-rehearsal: test-env system-packages  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short
-	@PYTHONPATH=scripts:tests/helpers:tests/slurm $(BIN)/python tests/rehearsal/rehearse.py $(ARGS)
+rehearsal: test-env  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short
+	@$(REHEARSE) $(ARGS)
 
 read: env  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=folder of `quorum export onnx`
 	@$(QUORUM) read --image $(call quoted,$(SCAN)) \
@@ -105,28 +115,42 @@ clean:  ## remove checkpoints, partial downloads, temporary files
 	@[ ! -x $(BIN)/python ] || $(QUORUM) clean $(ARGS)
 	rm -rf build/site build/coverage build/lib .pytest_cache .ruff_cache .hypothesis
 
+# Installs the chosen torch, and pins it in place of the tested one, so that pip never replaces it.
+ifneq ($(TORCH),$(SAVED_TORCH))
+$(VENV)/constraints.txt: FORCE
+endif
+$(VENV)/constraints.txt: envs/constraints.txt | $(BIN)/python
+	@echo 'installing the chosen build of torch'
+	@rm -f $@ $(VENV)/.installed
+	@$(BIN)/python -m pip uninstall -qq --yes torch
+	@$(BIN)/python -m pip install -qq $(TORCH)
+	@$(BIN)/python -m pip list --format freeze | grep '^torch==' > $@.tmp
+	@grep -v '^torch==' envs/constraints.txt >> $@.tmp
+	@echo $(call quoted,$(TORCH)) > $(VENV)/torch-build.txt
+	@mv $@.tmp $@
+
 # One stamp per environment, created when everything is installed, so that a second call does nothing.
-$(VENV)/.installed: envs/requirements-read.txt envs/requirements.txt envs/constraints.txt | $(BIN)/python
+$(VENV)/.installed: envs/requirements-read.txt envs/requirements.txt $(PINS) | $(BIN)/python
 	@echo 'installing the pinned packages (a few minutes)'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-read.txt -r envs/requirements.txt -c envs/constraints.txt
-	@$(BIN)/python -m pip install -qq --no-deps highdicom -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq -r envs/requirements-read.txt -r envs/requirements.txt -c $(PINS)
+	@$(BIN)/python -m pip install -qq --no-deps highdicom -c $(PINS)
 	@$(BIN)/python -m pip install -qq --no-deps --no-build-isolation -e .
 	@$(FETCH) || true
 	@touch $@
 
 $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
 	@echo 'installing packages for the tests'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-test.txt -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq -r envs/requirements-test.txt -c $(PINS)
 	@touch $@
 
 $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@echo 'installing packages for exports'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-export.txt -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq -r envs/requirements-export.txt -c $(PINS)
 	@touch $@
 
 $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed
 	@echo 'installing what radiomics needs (1.5 GB)'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-radiomics.txt -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq -r envs/requirements-radiomics.txt -c $(PINS)
 	@touch $@
 
 test-env: $(VENV)/.installed-test $(VENV)/.installed-export
@@ -134,12 +158,12 @@ test-env: $(VENV)/.installed-test $(VENV)/.installed-export
 env-nnunet: $(NNUNET)/.installed  ## install nnU-Net, for train_nnunet
 
 # torch with its dependencies, which differ by build; the rest without: see the file.
-$(NNUNET)/.installed: envs/requirements-nnunet.txt envs/constraints.txt
+$(NNUNET)/.installed: envs/requirements-nnunet.txt $(PINS)
 	@echo 'installing nnU-Net in a separate environment (a few minutes)'
-	@[ -x $(NNUNET)/bin/python ] || $(PYTHON) -m venv $(NNUNET)
-	@$(NNUNET)/bin/python -m pip install -qq torch -c envs/constraints.txt
+	@$(PYTHON) -m venv --clear $(NNUNET)
+	@$(NNUNET)/bin/python -m pip install -qq $(or $(TORCH),torch -c $(PINS))
 	@$(NNUNET)/bin/python -m pip install -qq \
-	  --no-deps -r envs/requirements-nnunet.txt -c envs/constraints.txt
+	  --no-deps -r envs/requirements-nnunet.txt -c $(PINS)
 	@touch $@
 
 env-export: $(VENV)/.installed-export  ## install packages for exports
@@ -155,13 +179,12 @@ $(BIN)/python:
 	    "to fix it, run: apt-get install python3-venv"; exit 1; }
 	$(PYTHON) -m venv $(VENV)
 
-# Without these, tests of DICOM files, of the report in a browser and of SLURM are skipped.
-system-packages:
-	@if [ "$$(id -u)" = 0 ] && command -v apt-get > /dev/null && \
-	    ! { command -v dciodvfy && command -v chromium && command -v firefox-esr && command -v slurmdbd && \
-	        command -v slurmctld && command -v slurmd && command -v mariadbd && command -v ip; } > /dev/null; then \
-	  { apt-get update -q && DEBIAN_FRONTEND=noninteractive \
-	    apt-get install -q -y --no-install-recommends dicom3tools chromium firefox-esr munge \
-	      slurm-wlm slurmctld slurmd slurmdbd mariadb-server iproute2; } > /dev/null || \
-	  echo "dicom3tools, browsers or SLURM could not be installed: their tests are skipped"; \
+# No other target calls this. Without these packages, the tests that need them are skipped.
+SYSTEM_PACKAGES := dicom3tools chromium firefox-esr munge slurm-wlm slurmctld slurmd iproute2
+system-packages:  ## as root on Debian: install the DICOM validator, browsers and SLURM, for the tests
+	@if [ "$$(id -u)" != 0 ] || ! command -v apt-get > /dev/null; then \
+	  echo "error: this needs root and apt-get; to fix it, run it with sudo," \
+	    "or install these yourself: $(SYSTEM_PACKAGES)"; exit 1; \
 	fi
+	@dpkg --status $(SYSTEM_PACKAGES) > /dev/null 2>&1 || { apt-get update -qq && \
+	  DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends $(SYSTEM_PACKAGES) > /dev/null; }

@@ -13,7 +13,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    # Debian, as root: `make` then installs the browsers, SLURM and the DICOM validator itself.
+    # Debian, as root: the tests start a SLURM cluster of their own.
     container: python:${{ matrix.python }}-bookworm
     timeout-minutes: 90
     strategy:
@@ -22,10 +22,11 @@ jobs:
         python: ["3.11", "3.14"]
     steps:
       - uses: actions/checkout@v4
+      - run: make system-packages
       - run: make lint
       - run: make docs
       # Without CI, tests that need real images are skipped instead of failing.
-      - run: env -u CI make coverage
+      - run: env -u CI make coverage ARGS="--durations 50"
       - uses: actions/upload-artifact@v4
         with:
           name: coverage-${{ matrix.python }}

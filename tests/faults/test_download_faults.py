@@ -233,7 +233,7 @@ def test_an_unknown_host_is_a_one_line_error(network, tmp_path):
     assert_one_line_error(run_download(shard, attempts=1), "no-such-host.invalid")
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_server_that_restarts_is_waited_for(network, tmp_path):
     proxy, _, sound, expected = network
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"

@@ -172,18 +172,18 @@ def remove_shards(copy):
         shutil.rmtree(copy / "results" / name)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_random_kills_end_with_the_same_cubes(finished, tmp_path):
     kill_and_compare(finished, tmp_path, num_kills=4, seed=30)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_only_one_shards_images_are_on_the_disk_at_a_time_and_none_at_the_end(finished):
     assert not list((finished.project / "results").rglob("*.dcm"))
     assert max(finished.shards_on_disk) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_planning_the_same_shards_again_downloads_none_of_them(finished, tmp_path):
     """shards.csv, with the estimated disk space, is an input of downloads but triggers none."""
     shutil.copytree(finished.project, tmp_path / "project", symlinks=True)

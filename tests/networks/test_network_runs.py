@@ -20,8 +20,6 @@ from quorum.training.records import load_record
 SEGMENTERS = names_of_kind("segmenter")
 # Its gradients are compared in `make test`, and all others' in `make test-full`.
 QUICK = "strided_unet"
-# It also needs a table of slices: test_positions.py trains it.
-WITH_POSITION = "position_unet"
 
 
 @pytest.fixture(scope="module")
@@ -84,8 +82,9 @@ def test_only_a_kernel_longer_than_its_input_falls_back_to_fp32(side, dtype):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in SEGMENTERS if name != WITH_POSITION])
-def test_an_experiment_of_each_network_trains_and_predicts(cohort, tmp_path, name):
+@pytest.mark.parametrize("name", ["prob_unet", "unetr"])
+def test_an_experiment_with_an_unusual_network_trains_and_predicts(cohort, tmp_path, name):
+    """One has a loss of its own, and the other is built for a single size of crop."""
     # Processors without instructions for bf16 emulate it, which takes a hundred times as long.
     precision = "bf16" if has_fast_bf16("cpu") else "fp32"
     short = {

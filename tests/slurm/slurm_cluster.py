@@ -1,7 +1,5 @@
 """A real SLURM on this machine, for tests: munge, slurmctld and one slurmd per node.
 
-With accounting, also slurmdbd on its own MariaDB; both use the cluster's folder.
-
 All nodes are slurmd processes on one machine (`NodeName=n1 NodeHostname=<host> Port=...`), which
 needs Debian's `--enable-multiple-slurmd` build unless there is only one. A GPU is only declared for
 scheduling (`File=/dev/null`). The configuration is also linked at SLURM's default location, because
@@ -21,11 +19,8 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-import psutil
-
 DEFAULT_CONF = Path("/etc/slurm/slurm.conf")
 PROGRAMS = ("munged", "slurmctld", "slurmd", "sbatch", "squeue", "sinfo", "scontrol")
-DATABASE_PROGRAMS = (*PROGRAMS, "slurmdbd", "sacct", "mariadbd", "mariadb-install-db")
 CPUS = 2
 MEMORY_MB = 8000
 MARK = "quorum_slurm"  # part of the name of each test cluster's folder
@@ -56,7 +51,7 @@ SelectTypeParameters=CR_Core_Memory
 JobAcctGatherType=jobacct_gather/linux
 JobAcctGatherFrequency=task=2
 JobAcctGatherParams=OverMemoryKill
-{accounting_lines}
+AccountingStorageType=accounting_storage/none
 ReturnToService=2
 SlurmctldTimeout=10
 SlurmdTimeout=20
@@ -73,35 +68,13 @@ PartitionName=urgent Nodes=ALL MaxTime=INFINITE PriorityTier=10 State=UP
 PreemptType=preempt/partition_prio
 PreemptMode=REQUEUE
 """
-WITHOUT_ACCOUNTING = "AccountingStorageType=accounting_storage/none"
-WITH_ACCOUNTING = """\
-AccountingStorageType=accounting_storage/slurmdbd
-AccountingStorageHost=127.0.0.1
-AccountingStoragePort={port}
-AccountingStoragePass={folder}/munge/socket"""
-DATABASE_CONF = """\
-AuthType=auth/munge
-AuthInfo=socket={folder}/munge/socket
-DbdHost={host}
-DbdAddr=127.0.0.1
-DbdPort={dbd_port}
-SlurmUser=root
-PidFile={folder}/slurmdbd.pid
-LogFile={folder}/slurmdbd.log
-StorageType=accounting_storage/mysql
-StorageHost=127.0.0.1
-StoragePort={sql_port}
-StorageUser=root
-StorageLoc=slurm_acct_db
-"""
-ACCOUNT = "science"
 
 
-def missing_reason(programs: tuple[str, ...] = PROGRAMS) -> str:
+def missing_reason() -> str:
     """Return why no cluster can be started here; empty if one can."""
     if os.geteuid() != 0:
         return "a test cluster needs root"
-    lacking = [name for name in programs if shutil.which(name, path=search_path()) is None]
+    lacking = [name for name in PROGRAMS if shutil.which(name, path=search_path()) is None]
     if lacking:
         return f"not installed: {', '.join(lacking)}"
     if DEFAULT_CONF.exists() and not is_ours():
@@ -131,14 +104,7 @@ class Job(NamedTuple):
 class Cluster:
     """A running cluster in its own folder; use `start_cluster`."""
 
-    def __init__(
-        self,
-        folder: Path,
-        num_nodes: int = 1,
-        has_accounting: bool = False,
-        *,
-        is_offline: bool = False,
-    ):
+    def __init__(self, folder: Path, num_nodes: int = 1, *, is_offline: bool = False):
         self.folder = Path(folder)
         self.is_offline = is_offline
         self.num_nodes = num_nodes
@@ -146,7 +112,6 @@ class Cluster:
         self.processes: dict[str, subprocess.Popen] = {}
         self.ctld_port = free_port()
         self.slurmd_port = free_port()
-        self.dbd_port = free_port() if has_accounting else None
         self.environment = {
             **os.environ,
             "SLURM_CONF": str(self.folder / "slurm.conf"),
@@ -169,9 +134,6 @@ class Cluster:
             nodes = f"node[1-{self.num_nodes}]"
             last_port = self.slurmd_port + self.num_nodes - 1
             ports = f"Port=[{self.slurmd_port}-{last_port}]"
-        accounting_lines = WITHOUT_ACCOUNTING
-        if self.dbd_port:
-            accounting_lines = WITH_ACCOUNTING.format(port=self.dbd_port, folder=self.folder)
         text = SLURM_CONF.format(
             host=self.host,
             folder=self.folder,
@@ -179,7 +141,6 @@ class Cluster:
             node_address=NODE_ADDRESS if self.is_offline else LOOPBACK,
             ctld_port=self.ctld_port,
             slurmd_port=self.slurmd_port,
-            accounting_lines=accounting_lines,
             nodes=nodes,
             ports=ports,
             cpus=CPUS,
@@ -242,35 +203,6 @@ class Cluster:
         self.spawn("munged", *argv)
         wait_for(lambda: (folder / "socket").exists(), 20, "munge did not start")
 
-    def start_database(self):
-        """Start MariaDB and slurmdbd, and register the cluster, an account and its user."""
-        data = self.folder / "mariadb"
-        sql_port = free_port()
-        argv = ["--no-defaults", "--user=root", f"--datadir={data}"]
-        self.run("mariadb-install-db", *argv, "--skip-test-db", timeout_s=120)
-        argv += [f"--port={sql_port}", "--bind-address=127.0.0.1", "--skip-grant-tables"]
-        argv += [f"--socket={data}/socket", f"--pid-file={data}/pid"]
-        self.spawn("mariadbd", "mariadbd", *argv)
-        wait_for((data / "socket").exists, 60, f"MariaDB did not start; see {self.folder}")
-        conf = self.folder / "slurmdbd.conf"
-        conf.write_text(
-            DATABASE_CONF.format(
-                folder=self.folder, host=self.host, dbd_port=self.dbd_port, sql_port=sql_port
-            )
-        )
-        conf.chmod(0o600)
-        self.spawn("slurmdbd", "slurmdbd", "-D")
-
-        def has_answered():
-            argv = ("sacctmgr", "-i", "add", "cluster", "quorumtest")
-            return self.run(*argv, check=False).returncode == 0
-
-        wait_for(has_answered, 60, f"slurmdbd did not start; see {self.folder}")
-        self.run("sacctmgr", "-i", "add", "account", ACCOUNT)
-        self.run("sacctmgr", "-i", "add", "user", "root", f"account={ACCOUNT}")
-        argv = ("modify", "user", "where", "name=root", "set", f"DefaultAccount={ACCOUNT}")
-        self.run("sacctmgr", "-i", *argv)
-
     def start_controller(self):
         """Start slurmctld."""
         self.spawn("slurmctld", "slurmctld", "-D", "-i")
@@ -285,18 +217,6 @@ class Cluster:
             argv = ["nsenter", f"--net=/run/netns/{MARK}", *argv]
         self.spawn(node, *argv)
 
-    def crash_node(self, node: str):
-        """Kill a node's slurmd and all its jobs, as in a power failure."""
-        ids = self.run("squeue", "-h", "-w", node, "-o", "%A").stdout.split()
-        self.kill(node)
-        for process in psutil.process_iter():
-            # A process may end while we look at it.
-            with contextlib.suppress(psutil.Error):
-                title = " ".join(process.cmdline())
-                if title.startswith(tuple(f"slurmstepd: [{job}." for job in ids)):
-                    for child in (*process.children(recursive=True), process):
-                        child.kill()
-
     def start(self):
         """Start everything; return when all nodes are idle."""
         self.write_files()
@@ -304,8 +224,6 @@ class Cluster:
         if self.is_offline:
             self.create_node_network()
         self.start_munge()
-        if self.dbd_port:
-            self.start_database()
         self.start_controller()
         for node in self.nodes:
             self.start_node(node)
@@ -345,12 +263,6 @@ class Cluster:
             os.killpg(process.pid, signal.SIGKILL)
         process.wait()
 
-    def end(self, name: str):
-        """Stop one daemon as an administrator would before restarting it."""
-        process = self.processes.pop(name)
-        process.terminate()
-        process.wait()
-
     def stop(self):
         """Cancel all jobs and stop every daemon."""
         with contextlib.suppress(subprocess.SubprocessError, OSError):
@@ -381,11 +293,9 @@ def wait_for(condition, timeout_s: float, message: str):
 
 
 @contextlib.contextmanager
-def start_cluster(
-    folder: Path, num_nodes: int = 1, has_accounting: bool = False, *, is_offline: bool = False
-):
+def start_cluster(folder: Path, num_nodes: int = 1, *, is_offline: bool = False):
     """Run a cluster during the block; wait if another one is running on this machine."""
-    cluster = Cluster(folder, num_nodes, has_accounting, is_offline=is_offline)
+    cluster = Cluster(folder, num_nodes, is_offline=is_offline)
     with open("/var/lock/quorum_slurm", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         try:

@@ -13,7 +13,6 @@ PROFILE = "workflow/profiles/slurm"
 # Check a job's state early, to keep tests short.
 QUICK = ("--slurm-init-seconds-before-status-checks", "3", "--latency-wait", "5")
 WITHOUT_ACCOUNTING = ("--slurm-no-account",)
-WITH_ACCOUNTING = ("--slurm-status-command", "sacct")
 ACCEPTED = "results/accept_samples/accepted.csv"
 TRAINED = "results/train_model/unet/fold0_seed0/model.pt"
 TRAINING_LOG = "results/logs/train_model/unet/fold0_seed0.log"
@@ -27,15 +26,15 @@ PATIENCE_S = 600
 ON_CPU = {"QUORUM_DEVICE": "cpu"}
 
 
-def submit(folder: Path, *flags, has_accounting: bool = False, **variables):
+def submit(folder: Path, *flags, **variables):
     """Run the tiny configuration with the project's SLURM profile."""
-    return call(folder, *submit_argv(has_accounting), *flags, **(ON_CPU | variables))
+    return call(folder, *submit_argv(), *flags, **(ON_CPU | variables))
 
 
-def submit_argv(has_accounting: bool = False) -> tuple[str, ...]:
-    """Return Snakemake's command line for the tiny study, on SLURM with or without accounting."""
+def submit_argv() -> tuple[str, ...]:
+    """Return Snakemake's command line for the tiny study, on SLURM."""
     argv = ("snakemake", "--workflow-profile", PROFILE, "--configfile", "config/tiny.yaml")
-    return (*argv, *QUICK, *(WITH_ACCOUNTING if has_accounting else WITHOUT_ACCOUNTING))
+    return (*argv, *QUICK, *WITHOUT_ACCOUNTING)
 
 
 def fresh_project(folder: Path) -> Path:
@@ -65,12 +64,12 @@ def training_flags(max_steps: int) -> tuple[str, ...]:
 
 
 @contextlib.contextmanager
-def submitting(folder: Path, *flags, has_accounting: bool = False, **variables):
+def submitting(folder: Path, *flags, **variables):
     """Run `submit` during the block; if it is still running at the end, stop it like Ctrl-C."""
     environment = environment_of(ON_CPU | variables)
     with open(folder / "submit.txt", "w") as stream:
         process = subprocess.Popen(
-            [str(argument) for argument in (*submit_argv(has_accounting), *flags)],
+            [str(argument) for argument in (*submit_argv(), *flags)],
             cwd=folder,
             env=environment,
             stdout=stream,

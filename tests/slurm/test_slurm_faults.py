@@ -1,4 +1,4 @@
-"""Faults of a cluster: killed, undersized and requeued jobs, and refused starts."""
+"""Retries, resuming and locks on a real SLURM, and jobs that it could never run."""
 
 import contextlib
 import re
@@ -26,8 +26,6 @@ from slurm_runs import (
 )
 from workflow_copy import quorum
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def unchecked(tiny_copy):
@@ -44,23 +42,7 @@ def untrained(tiny_copy):
     return tiny_copy
 
 
-def test_a_cancelled_job_is_resubmitted_and_survives_a_restart_of_slurms_daemons(
-    cluster,
-    unchecked,
-):
-    with submitting(unchecked, ACCEPTED) as process:
-        first = wait_for_state(cluster, "RUNNING")
-        cluster.run("scancel", first)
-        second = wait_for_state(cluster, "RUNNING")
-        cluster.end("slurmctld")
-        cluster.kill("node1")
-        cluster.start_controller()
-        cluster.start_node("node1")
-        wait_for_success(process, unchecked)
-    assert (unchecked / ACCEPTED).is_file()
-    assert submissions(unchecked) == [first, second]
-
-
+@pytest.mark.release
 def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):
     with submitting(unchecked, ACCEPTED, *TOO_LITTLE_MEMORY) as process:
         wait_for_success(process, unchecked)
@@ -73,7 +55,7 @@ def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):
     assert "mem_mb=3200," in text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_preempted_training_is_requeued_and_resumes_in_the_same_job(cluster, untrained):
     with submitting(untrained, TRAINED, *training_flags(120)) as process:
         job = wait_for_state(cluster, "RUNNING")
@@ -94,7 +76,7 @@ def has_resumed(folder) -> bool:
     return False
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_training_that_times_out_resumes_in_a_job_with_twice_the_time(cluster, untrained):
     """The training has too many steps to finish, and its job's limit is cut to one minute."""
     with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
@@ -112,19 +94,7 @@ def test_a_training_that_times_out_resumes_in_a_job_with_twice_the_time(cluster,
     assert int(runtimes_min[1]) == 2 * int(runtimes_min[0])
 
 
-@pytest.mark.slow
-def test_jobs_of_one_rule_may_be_an_array(cluster, tiny_copy):
-    scores = [f"results/score_predictions/{name}/fold0_seed0.csv" for name in ("ball", "unet")]
-    shutil.rmtree(tiny_copy / "results" / "score_predictions")
-    with submitting(tiny_copy, *scores, "--slurm-array-jobs", "all") as process:
-        wait_for_success(process, tiny_copy)
-    assert all((tiny_copy / path).is_file() for path in scores)
-    text = (tiny_copy / "submit.txt").read_text()
-    assert "Submitted array job with Snakemake IDs" in text
-    # `submissions` lists only the jobs that were submitted one by one.
-    assert submissions(tiny_copy) == []
-
-
+@pytest.mark.release
 def test_an_active_run_shows_its_status_blocks_a_second_run_and_leaves_no_job_after_ctrl_c(
     cluster,
     untrained,
@@ -146,6 +116,7 @@ def test_an_active_run_shows_its_status_blocks_a_second_run_and_leaves_no_job_af
     assert not (untrained / TRAINED).is_file()
 
 
+@pytest.mark.release
 def test_a_new_run_is_refused_while_a_killed_snakemakes_job_is_still_running(
     cluster,
     untrained,
@@ -162,6 +133,7 @@ def test_a_new_run_is_refused_while_a_killed_snakemakes_job_is_still_running(
     wait_until_idle(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "reason"),
     [

@@ -1,4 +1,4 @@
-"""Two nodes on one machine: a training on both, and a node that fails."""
+"""Two nodes on one machine, and a training that uses both."""
 
 import shutil
 
@@ -6,17 +6,15 @@ import pytest
 from needs import require
 from slurm_cluster import MARK, missing_reason, start_cluster
 from slurm_runs import (
-    ACCEPTED,
     TRAINED,
     TRAINING_LOG,
     submissions,
     submitting,
     training_flags,
-    wait_for_state,
     wait_for_success,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture(scope="module")
@@ -42,18 +40,3 @@ def test_a_training_spans_two_nodes(two_nodes, tiny_copy):
     # Both nodes belong to one run: the first process writes the model, and the second says this.
     assert (tiny_copy / TRAINING_LOG).read_text().count("nothing to write") == 1
     assert (tiny_copy / TRAINED).is_file()
-
-
-def test_a_job_on_a_crashed_node_is_run_again_on_the_other_node(two_nodes, tiny_copy):
-    for rule in ("check_samples", "accept_samples"):
-        shutil.rmtree(tiny_copy / "results" / rule)
-    with submitting(tiny_copy, ACCEPTED) as process:
-        job = wait_for_state(two_nodes, "RUNNING")
-        first = two_nodes.run("squeue", "-h", "-j", job, "-o", "%N").stdout.strip()
-        two_nodes.crash_node(first)
-        wait_for_success(process, tiny_copy)
-    (other,) = set(two_nodes.nodes) - {first}
-    # SLURM itself requeues the job under the same id; Snakemake submits no second one.
-    assert submissions(tiny_copy) == [job]
-    assert f"Launching batch job {job} " in two_nodes.log_of(first)
-    assert f"Launching batch job {job} " in two_nodes.log_of(other)

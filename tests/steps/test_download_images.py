@@ -129,7 +129,7 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypa
     assert len(shard.digests()) == NUM_FILES
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_killed_job_leaves_no_process_and_the_next_job_completes_the_shard(shard):
     command = shard.command()
     for wait_s in (0.9, 1.3, 1.7):

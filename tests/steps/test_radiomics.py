@@ -39,7 +39,7 @@ def mirp():
     require(importlib.util.find_spec("mirp") is not None, "MIRP: run `make env-radiomics`")
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.usefixtures("mirp")
 def test_features_have_the_values_that_pyradiomics_published(real_data):
     folder = real_data / "pyradiomics"
@@ -64,7 +64,7 @@ def test_features_have_the_values_that_pyradiomics_published(real_data):
         assert np.isclose(published, value, rtol=1e-4).any(), name
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.usefixtures("mirp")
 def test_every_mask_is_measured_or_counted(tmp_path, caplog):
     """Two readers drew two nodules. The masks of the one with a radius of 1 mm are too small."""

@@ -457,7 +457,7 @@ def killed_once(command, log: Path, is_moment) -> str:
     return log.read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.usefixtures("nnunet")
 def test_nnunet_itself_trains_resumes_and_predicts(tmp_path):
     """It is killed after its first checkpoint, and again while predicting. The third job ends."""
@@ -493,7 +493,7 @@ def in_its_python(code: str, *argv):
     return subprocess.run(command, cwd=folder, capture_output=True, text=True)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.usefixtures("nnunet")
 def test_an_interrupted_checkpoint_of_nnunet_leaves_the_previous_one_intact(tmp_path):
     kept = tmp_path / "checkpoint_latest.pth"
@@ -503,7 +503,7 @@ def test_an_interrupted_checkpoint_of_nnunet_leaves_the_previous_one_intact(tmp_
     assert kept.read_text() == "whole"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.usefixtures("nnunet")
 def test_a_checkpoint_of_nnunet_that_holds_code_is_not_read(tmp_path):
     ended = in_its_python(EVIL, tmp_path / "checkpoint_latest.pth", tmp_path / "made")
@@ -513,7 +513,7 @@ def test_a_checkpoint_of_nnunet_that_holds_code_is_not_read(tmp_path):
     assert not (tmp_path / "made").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.usefixtures("nnunet")
 def test_nnunet_itself_plans_for_the_series_own_spacing(tmp_path):
     train_nnunet(**native_cohort(tmp_path, shape_vox=(20, 40, 40)), python=NNUNET_PYTHON)

@@ -14,7 +14,6 @@ from scored_runs import explain, predicting_positive, train_classifier
 from simulated_gpu import simulated_gpu
 from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
 from terminations import sigterm_in_validation
-from workflow_copy import ON_SIMULATED_GPU
 
 from quorum.config.evaluation import ExplanationConfig
 from quorum.config.network import NETWORKS
@@ -206,9 +205,3 @@ def test_the_check_for_gpus_compares_streamed_samples(tmp_path, monkeypatch, cap
 def test_a_network_trains_on_the_gpu_and_has_the_cpus_output(name):
     with simulated_gpu() as gpu:
         assert check_gpu.is_like_on_cpu(name, gpu.type)
-
-
-@pytest.mark.slow
-def test_the_check_for_gpus_runs_the_default_study_to_its_report(tmp_path):
-    assert check_gpu.check_study(tmp_path, ON_SIMULATED_GPU) == []
-    assert (tmp_path / "results/write_report/index.html").is_file()

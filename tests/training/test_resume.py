@@ -166,7 +166,7 @@ def run_interrupted(flags: list[str], out: Path, signals_by_step: dict[int, int]
     return codes
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_job_with_workers_ends_cleanly_on_sigterm_to_its_process_group_and_resumes(
     cohort, tmp_path
 ):
@@ -178,7 +178,7 @@ def test_a_job_with_workers_ends_cleanly_on_sigterm_to_its_process_group_and_res
     assert "resuming after step" in (tmp_path / "job1.log").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_run_killed_at_random_moments_equals_an_uninterrupted_one(cohort, tmp_path):
     seed = int(os.environ.get("QUORUM_KILL_SEED", time.time_ns() % 10**6))
     print(f"QUORUM_KILL_SEED={seed}")
@@ -211,7 +211,7 @@ def test_a_run_killed_at_random_moments_equals_an_uninterrupted_one(cohort, tmp_
     assert_same_run(calm, killed)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_run_of_two_processes_resumes_exactly_after_sigkill_and_sigterm(cohort, tmp_path):
     experiment = cohort.write_experiment(
         max_steps=160, validate_every_steps=40, checkpoint_every_steps=3
@@ -238,7 +238,7 @@ def assert_tensorboard_shows_the_history(folder: Path, history: pd.DataFrame) ->
     assert [event.step for event in board.Scalars("validation_dice")] == validated_steps
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_run_killed_and_resumed_has_the_outputs_of_an_uninterrupted_one(cohort, tmp_path):
     experiment = cohort.write_experiment(
         max_steps=100, validate_every_steps=25, checkpoint_every_steps=3

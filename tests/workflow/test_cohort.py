@@ -93,6 +93,7 @@ def test_a_second_run_reads_only_the_new_scan_and_shows_names_only_on_request(pr
     assert "Doe, Jane (ID-B)" in page_text(project)
 
 
+@pytest.mark.release
 def test_a_killed_run_goes_on_with_the_scans_that_are_left(project):
     for number in range(3):
         folder = project / "scans" / str(number)

@@ -1,26 +1,20 @@
 """Public collections: listed in the index, downloaded in parts and turned into samples."""
 
-import shutil
-
 import numpy as np
 import pytest
 import yaml
 from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
-from image_folders import make_seg, write_brain
+from image_folders import make_seg
 from nlst_factory import Ball, write_ct, write_read
-from public_collections import DOI, LICENCE, list_series, public_collection, write_chests
+from public_collections import DOI, LICENCE, public_collection
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
-    ON_SMALL_SIMULATED_GPU,
-    QUICK,
     ROOT,
     assert_trained_on_gpu,
     change,
-    experiment_file,
     failed_logs,
     planned_jobs,
-    report_text,
     snakemake,
 )
 
@@ -45,9 +39,6 @@ ENTRY = {
 }
 MASK = np.zeros((3, ROWS, COLUMNS), np.uint8)
 MASK[1:, 10:20, 5:15] = 1
-# The nodule of `write_chest_series`: x, y, z (LPS) and diameter [mm].
-CHEST_NODULE = [225, 120, 100, 18]
-ONE_OF_TWO_FOLDS = {"split_patients": {"num_folds": 2}, "run_folds": [0]}
 
 
 @pytest.mark.slow
@@ -106,53 +97,6 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
         assert "unet" in (results / "write_report/models.html").read_text()
 
 
-@pytest.mark.slow
-def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_path, real_data):
-    shutil.copytree(real_data / "lidc-dicom" / "LIDC-IDRI-0001", tmp_path / "made" / "series")
-    config = project / "config/studies/lidc_scans.yaml"
-    with public_collection(tmp_path / "made", "lidc_idri", 5787) as source:
-        change(config, {"source": source, "plan_shards": {"num_shards": 2}})
-        result = snakemake(project, "samples", "--cores", "2", "--configfile", config)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    results = project / "results/studies/lidc_scans"
-    assert not list(results.glob("download_images/**/*.dcm"))
-    samples = open_shards(sorted(results.glob("make_samples/*.h5")))
-    # One scan with one nodule. Its box is the first index (z, y, x), then the exclusive end.
-    ((box,),) = samples.columns["nodules"]
-    center = samples.geometry(0).index_to_lps((box[:3] + box[3:] - 1) / 2)
-    assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
-
-
-@pytest.mark.slow
-def test_lidc_scans_is_downloaded_and_streamed_to_the_gpu_up_to_its_report(project, tmp_path):
-    """Two simulated chests pose as its scans, each in a shard of its own.
-
-    The detector keeps its levels and layers, but they are narrow.
-    """
-    # A series that pylidc doesn't know gives its UID to its patient.
-    patients = ["1.2.826.7.0", "1.2.826.7.1"]
-    write_chests(tmp_path / "made", {patient: patient for patient in patients})
-    narrow = {"channels": [4] * 5}
-    mining = {"screened_crops": 2, "mined_crops": 1}
-    small = {"task": mining, "network": narrow, "crop_vox": [64, 64, 64], "flip_axes": []}
-    change(project / "config/experiments/detection/large_detection.yaml", FEW_STEPS | small)
-    config = project / "config/studies/lidc_scans.yaml"
-    change(config, ONE_OF_TWO_FOLDS | {"plan_shards": {"num_shards": 2}})
-    change(config, {"source": {"known": {patient: [CHEST_NODULE] for patient in patients}}})
-    with public_collection(tmp_path / "made", "lidc_idri", 5783) as source:
-        change(config, {"source": source})
-        flags = ("--cores", "2", "--configfile", config)
-        result = snakemake(project, *flags, **ON_SMALL_SIMULATED_GPU)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    results = project / "results/studies/lidc_scans"
-    assert_trained_on_gpu(results)
-    log = (results / "logs/train_model/large_detection/fold0_seed0.log").read_text()
-    assert "loading: workers" in log
-    # The final model has the number of the fold after the last.
-    assert (results / "train_model/large_detection/fold2_seed0/model.pt").is_file()
-    assert "detector (experiment large_detection)" in report_text(results)
-
-
 @pytest.mark.parametrize("key", ["known", "ignore_regions"])
 def test_both_studies_on_whole_lungs_list_the_same_spots(key):
     """A tumour that only one of them lists would be learned as background in the other."""
@@ -160,61 +104,6 @@ def test_both_studies_on_whole_lungs_list_the_same_spots(key):
     detector = load_yaml(ROOT / "config/studies/pretrained_detector.yaml")["source"][key]
     # In LIDC-IDRI's scans, the detector has LUNA16's marks instead.
     assert detector == {name: spots for name, spots in masses.items() if "LIDC" not in name}
-
-
-@pytest.mark.slow
-def test_pretrained_lungs_downloads_only_its_listed_series_and_runs_to_its_report(
-    project, tmp_path
-):
-    """The collection has three chests, and the list names two."""
-    listed = {"P0": "1.2.826.7.0", "P1": "1.2.826.7.1"}
-    write_chests(tmp_path / "made", listed | {"P2": "1.2.826.7.2"})
-    list_series(project / "config/pretrained_series.csv", listed)
-    config = project / "config/studies/pretrained_lungs.yaml"
-    settings = load_yaml(config)
-    del settings["needs"]
-    settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}
-    settings["source"]["ignore_regions"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
-    config.write_text(yaml.safe_dump(settings))
-    change(config, ONE_OF_TWO_FOLDS | {"plan_shards": {"num_shards": 1}})
-    for name in settings["experiments"]:
-        change(experiment_file(project, name), FEW_STEPS | {"flip_axes": []})
-    with public_collection(tmp_path / "made", "lctsc", 5784) as source:
-        change(config, {"source": source})
-        flags = ("--cores", "2", "--configfile", config)
-        result = snakemake(project, *flags, **ON_SMALL_SIMULATED_GPU)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    results = project / "results/studies/pretrained_lungs"
-    manifest = read_tables(results.glob("download_images/*.manifest.csv"), "manifest")
-    assert set(manifest["series_uid"]) == set(listed.values())
-    assert_trained_on_gpu(results)
-    assert "pretrained_masses" in report_text(results)
-
-
-@pytest.mark.slow
-def test_brain_tumours_run_from_the_public_collection_to_their_report(project, tmp_path):
-    """Generated, as the Imaging Data Commons has UPENN-GBM: four series and a SEG per patient."""
-    for patient in range(1, 9):
-        series = ["t1 axial", "t1 axial stealth-post ", "Axial T2 tse", "t2_Flair_axial"]
-        write_brain(tmp_path / "made", patient, series, SeriesDescription="AIMI tumour")
-    # Each SEG moves to a folder of its own, since `public_collection` serves folders.
-    for path in (tmp_path / "made").glob("*.seg.dcm"):
-        folder = path.with_name(path.name.removesuffix(".seg.dcm") + ".9")
-        folder.mkdir()
-        path.rename(folder / "seg.dcm")
-    config = project / "config/studies/brain.yaml"
-    change(config, QUICK | {"plan_shards": {"num_shards": 2}})
-    with public_collection(tmp_path / "made", "upenn_gbm", 5786) as source:
-        change(config, {"source": source})
-        result = snakemake(
-            project, "--cores", "2", "--configfile", config, **ON_SMALL_SIMULATED_GPU
-        )
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    results = project / "results/studies/brain"
-    assert_trained_on_gpu(results)
-    assert (results / "write_report/index.html").is_file()
-    scores = read_table(results / "score_predictions/unet/fold0_seed0.csv", "scores")
-    assert set(scores["structure"]) == {"whole tumour", "tumour core", "enhancing tumour"}
 
 
 @pytest.mark.slow

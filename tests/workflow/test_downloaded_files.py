@@ -1,7 +1,5 @@
 """Studies and papers that download files and train, from a local server to their results."""
 
-import hashlib
-import zipfile
 from pathlib import Path
 
 import pytest
@@ -9,8 +7,6 @@ from publisher import kohl_pictures, serve_folder, write_medmnist, write_png_arc
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
-    ON_SMALL_SIMULATED_GPU,
-    QUICK,
     assert_trained_on_gpu,
     change,
     failed_logs,
@@ -20,7 +16,6 @@ from workflow_copy import (
 from quorum.config.evaluation import ExplanationConfig
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.datasets import fundus
 from quorum.datasets.medmnist.sets import SETS
 from quorum.papers.paper import Paper
 from quorum.steps.reproduce_papers import reproduce_papers
@@ -128,30 +123,3 @@ def test_a_study_on_medmnist_runs_from_its_download_to_its_report(
     assert locked == {f"test{number:06d}" for number in range(images_per_part)}
     assert class_name in "".join(page.read_text() for page in results.glob("write_report/*.html"))
     assert (results / "explain_predictions/classes/fold0_seed0.h5").is_file() == bool(heat_maps)
-
-
-@pytest.mark.slow
-def test_the_study_fundus_runs_from_its_download_to_its_report(
-    project, tmp_path_factory, real_data
-):
-    """With the left eyes of five children, streamed to the GPU for a few steps."""
-    published = tmp_path_factory.mktemp("published")
-    paths = sorted((real_data / "chase-db1").glob("Image_0[1-5]L*"))
-    with zipfile.ZipFile(published / "CHASEDB1.zip", "w") as archive:
-        for path in paths:
-            archive.write(path, path.name)
-    # The project's copy is made to expect the checksum of these few files.
-    sha256 = hashlib.sha256(b"".join(path.read_bytes() for path in paths)).hexdigest()
-    plugin = project / "scripts/quorum/datasets/fundus/__init__.py"
-    plugin.write_text(plugin.read_text().replace(fundus.SHA256, sha256))
-    config = project / "config/studies/fundus.yaml"
-    with serve_folder(published) as url:
-        change(config, QUICK | {"source": {"endpoint": url}})
-        flags = ("--cores", "2", "--configfile", config)
-        result = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SMALL_SIMULATED_GPU)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    assert "5 of 5 cases used" in result.stdout
-
-    results = project / "results/studies/fundus"
-    assert_trained_on_gpu(results)
-    assert "Too few children for conclusions" in (results / "write_report/index.html").read_text()

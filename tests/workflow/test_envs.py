@@ -119,8 +119,9 @@ def test_every_required_package_is_pinned():
 
 
 def test_what_is_installed_is_what_is_pinned():
-    for name in with_dependencies(required(*WORKFLOW_LISTS)):
-        installed = importlib.metadata.version(name).split("+")[0]  # without a suffix like +cpu
+    # `make env TORCH=...` may choose another version of torch.
+    for name in with_dependencies(required(*WORKFLOW_LISTS)) - {"torch"}:
+        installed = importlib.metadata.version(name)
         assert installed == CONSTRAINTS[name], name
 
 
@@ -210,7 +211,7 @@ def installed(tmp_path_factory):
     return folder / "site"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_pip_install_brings_the_library_with_its_schemas_and_weights(installed, tmp_path):
     program = (
         "import quorum\n"
@@ -225,7 +226,7 @@ def test_pip_install_brings_the_library_with_its_schemas_and_weights(installed, 
     assert str(installed) in result.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_installed_command_runs_the_workflow_in_any_folder(installed, tmp_path):
     command = (sys.executable, installed / "bin" / "quorum", "train")
     target = "results/split_patients/splits.csv"
@@ -243,7 +244,7 @@ def test_the_environment_of_nnunet_is_pinned_and_leaves_torchvision_out():
     assert {"nnunetv2", "torch"} <= needed
     assert "torchvision" not in needed
     recipe = (ROOT / "Makefile").read_text().split("$(NNUNET)/.installed:")[1]
-    assert "--no-deps -r envs/requirements-nnunet.txt -c envs/constraints.txt" in recipe
+    assert "--no-deps -r envs/requirements-nnunet.txt -c $(PINS)" in recipe
 
 
 def test_nnunets_environment_installs_torch_with_its_own_gpu_libraries():
@@ -270,7 +271,7 @@ PLATFORMS = ("x86_64-manylinux_2_28", "aarch64-apple-darwin", "x86_64-pc-windows
 PURE_SOURCES = ("connection-pool",)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14"])
 @pytest.mark.parametrize("platform", PLATFORMS)
 def test_the_pins_resolve_to_wheels(platform, python):

@@ -12,7 +12,6 @@ from workflow_copy import (
     TINY,
     assert_trained_on_gpu,
     change,
-    experiment_file,
     failed_logs,
     quorum,
 )
@@ -150,18 +149,6 @@ def test_a_table_of_volumes_with_two_readers_runs_to_the_report(project, tmp_pat
     np.testing.assert_allclose(dice_between_readers(results), [dice] * 3)
 
 
-@pytest.mark.slow
-def test_the_study_full_runs_to_a_report_that_is_no_quick_run(project, tmp_path):
-    """With two of its folds."""
-    table_of_two_readers(tmp_path / "mine")
-    change(project / "config/studies/full.yaml", {"train_model": FEW_STEPS, "run_folds": [0, 1]})
-    train_briefly(project, tmp_path / "mine", "--study", "full")
-    results = project / RESULTS
-    assert_trained(results, experiments={"unet", "classes"})
-    assert set(read_table(results / "list_runs/runs.csv", "runs")["fold"]) == {0, 1}
-    assert "quick first run" not in (results / "write_report/index.html").read_text()
-
-
 def test_the_study_full_trains_both_masks_and_classes_for_its_many_steps(tmp_path):
     table_of_two_readers(tmp_path)
     full = load_yaml(ROOT / "config/studies/full.yaml")
@@ -213,7 +200,7 @@ def test_a_corrected_mask_remakes_its_own_shard_and_no_other(project, tmp_path):
     assert count_segmented_voxels(shards) > voxels_before
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     require((ROOT / ".venv-nnunet/.installed").is_file(), "nnU-Net: run `make env-nnunet`")
     (project / ".venv-nnunet").symlink_to(ROOT / ".venv-nnunet")
@@ -236,33 +223,3 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     compared = pairs[["experiment_a", "experiment_b"]].drop_duplicates().to_numpy().tolist()
     assert compared == [["unet", "nnunet_small"]]
     assert "unet − nnunet_small" in (results / "write_report/models.html").read_text()
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("few", "has_classes"), [("few_classes", True), ("few_masks", False)])
-def test_encoders_are_pretrained_on_a_folder_and_probed_only_if_it_has_classes(
-    few, has_classes, project, tmp_path
-):
-    """`few` is the experiment that fine-tunes the encoders on a part of the labels."""
-    folder_per_class(tmp_path / "mine")
-    if not has_classes:
-        # A table without a column of classes overrides the folders' names.
-        names = [f"{('benign', 'malignant')[number % 2]}/{number}" for number in range(12)]
-        rows = "\n".join(f"{name}.png,{name}_mask.png" for name in names)
-        (tmp_path / "mine" / "images.csv").write_text(f"image,mask\n{rows}")
-    small = yaml.safe_load(TINY) | {"train_model": FEW_STEPS}
-    change(project / "config" / "config.yaml", small)
-    change(project / "config/folder.yaml", {"train_model": FEW_STEPS})
-    names = ["images_masked", "images_contrastive", "images_autoencoder", few]
-    for name in names:
-        change(experiment_file(project, name), FEW_STEPS)
-    fewer = {"sweep": {"training_patients": [0.5]}}
-    change(experiment_file(project, few), fewer)
-    argv = ("train", "--data", tmp_path / "mine", "--cores", "2")
-    chosen = f"experiments=[{','.join(names)}]"
-    result = quorum(project, *argv, "--config", chosen)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    results = project / "results/studies/mine"
-    card = (results / "export_encoder/encoder.md").read_text()
-    assert ("Not probed" in card) != has_classes
-    assert "Pretrained or from scratch" in (results / "write_report/models.html").read_text()

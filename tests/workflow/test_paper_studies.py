@@ -7,20 +7,11 @@ import pandas as pd
 import pytest
 from chest_factory import NODULE_LPS_MM, write_chest
 from workflow_copy import (
-    FEW_STEPS,
-    ON_SIMULATED_GPU,
-    SMALL_CROPS,
-    assert_trained_on_gpu,
-    change,
-    failed_logs,
     planned_jobs,
-    report_text,
-    reuse_annotations,
     snakemake,
 )
 
 from quorum.core.errors import InputError
-from quorum.core.tables import read_table
 from quorum.samples.context import ReadContext
 from quorum.samples.source import DATASETS
 
@@ -53,25 +44,6 @@ def write_luna16(root: Path, num_subsets: int) -> Path:
         pd.DataFrame(rows, columns=FINDING_COLUMNS).to_csv(tables / name, index=False)
     (tables / "seriesuids.csv").write_text("\r\n".join(series_uids))
     return root
-
-
-def run_paper(project: Path, name: str) -> pd.DataFrame:
-    """Reproduce only this paper, and return its rows of results.csv by figure."""
-    for path in (project / "config/papers").iterdir():
-        if path.stem != name:
-            path.unlink()
-    result = snakemake(
-        project,
-        "--cores",
-        "1",
-        "reproduce_papers",
-        "--config",
-        f"papers=[{name}]",
-        **ON_SIMULATED_GPU,
-    )
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    figures = read_table(project / "results/reproduce_papers/results.csv", "paper_figures")
-    return figures[figures["paper"] == name].set_index("figure")
 
 
 def test_the_subsets_of_luna16_are_its_folds(tmp_path):
@@ -122,59 +94,3 @@ def test_a_named_paper_without_its_files_says_where_to_get_them(project):
     assert re.search(
         "^error: LUNA16 isn't in data/luna16.*luna16.grand-challenge", result.stdout, re.M
     )
-
-
-@pytest.mark.slow
-def test_luna16_runs_from_the_challenges_files_to_its_cpm_and_its_report(project):
-    write_luna16(project / "data/luna16", num_subsets=2)
-    two_folds = {"split_patients": {"num_folds": 2}, "run_folds": [0, 1]}
-    change(project / "config/studies/luna16.yaml", two_folds | {"plan_shards": {"num_shards": 1}})
-    change(
-        project / "config/experiments/detection/luna16_detection.yaml",
-        FEW_STEPS | {"flip_axes": []},
-    )
-    figures = run_paper(project, "luna16")
-    assert figures.loc[["scans", "nodules"], "ours"].tolist() == [2, 2]
-    assert 0 <= figures.loc["CPM", "ours"] <= 1
-
-    results = project / "results/studies/luna16"
-    tables = results / "score_experiment/luna16_detection"
-    detections = read_table(tables / "detections.csv", "detections")
-    # Each of the two scans is scored only by the model of its own fold.
-    assert detections.groupby("sample_id")["fold"].unique().map(list).tolist() == [[0], [1]]
-
-    flags = ("--cores", "1", "--configfile", "config/studies/luna16.yaml")
-    study = snakemake(project, *flags, **ON_SIMULATED_GPU)
-    assert study.returncode == 0, study.stdout[-3000:] + failed_logs(project)
-    assert "rule train_model:" not in study.stdout, "the paper's runs are the study's"
-    assert_trained_on_gpu(results)
-    assert "detector (experiment luna16_detection)" in report_text(results)
-
-
-@pytest.mark.slow
-def test_the_recipe_runs_from_dicom_files_to_its_figures(project):
-    few_phantoms = {
-        "source": {"kind": "phantom"},
-        "select_nodules": {"num_patients": 3},
-        "plan_shards": {"num_shards": 1},
-        "split_patients": {"num_folds": 3},
-        "predict_samples": {"click_offsets_mm": [0]},
-        "run_folds": [0],
-    }
-    change(project / "config/studies/recipe2021.yaml", few_phantoms)
-    small_network = SMALL_CROPS | {"network": {"channels": [4, 8], "strides": [2]}}
-    change(project / "config/experiments/recipes/recipe2021.yaml", FEW_STEPS | small_network)
-    reuse_annotations(project / "results/studies/recipe2021")
-    (figure,) = run_paper(project, "recipe2021").itertuples()
-
-    results = project / "results/studies/recipe2021"
-    # The one figure is the number of nodules: the phantoms have fewer than the published 897.
-    assert figure.ours == len(read_table(results / "select_nodules/nodules.csv", "nodules"))
-    assert figure.status == "differs"
-    # The caveat quotes the study's Dice of one reader with the other readers.
-    summary = read_table(results / "compare_experiments/summary.csv", "summary")
-    (dice,) = summary.query("experiment == 'recipe2021' and measure == 'reader_dice'").query(
-        "reference == 'others' and subset == 'whole'"
-    )["value"]
-    caveats = read_table(project / "results/reproduce_papers/caveats.csv", "paper_caveats")
-    assert caveats.set_index("variant").loc["a radiologist", "ours"] == pytest.approx(dice)

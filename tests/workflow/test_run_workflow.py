@@ -183,7 +183,7 @@ def test_a_run_after_a_crash_goes_on(folder):
     assert num_starts(folder) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
     kill_in_the_middle(folder, job_too=False)
     assert live_jobs(folder)
@@ -199,7 +199,7 @@ def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_leftover_job_that_does_not_end_is_an_error_that_says_how_to_kill_it(folder):
     kill_in_the_middle(folder, job_too=False)
     pids = " ".join(str(job.pid) for job in live_jobs(folder))
@@ -227,7 +227,7 @@ def test_a_second_run_is_refused_and_leaves_the_active_one_alone(folder):
     assert num_starts(folder) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_snakemake_started_by_hand_blocks_a_second_run_and_is_shown_by_status(folder):
     with open(folder / "output.txt", "w") as stream:
         by_hand = subprocess.Popen(
@@ -274,7 +274,7 @@ logging.getLogger("snakemake.logging").addHandler(Ending())
 
 
 @pytest.mark.parametrize("is_group", [True, False])
-@pytest.mark.slow
+@pytest.mark.release
 def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_group):
     """With `is_group`, `ENDING` signals the process group; otherwise only `quorum` gets it."""
     if is_group:
@@ -294,7 +294,7 @@ def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_gr
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_two_clones_dont_write_to_one_results_folder(folder, tmp_path_factory):
     clone = tmp_path_factory.mktemp("clone") / "here"
     shutil.copytree(folder, clone)
@@ -366,7 +366,7 @@ def attach_terminal():
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_in_a_terminal_progress_is_redrawn_and_ctrl_c_ends_a_run_that_can_be_continued(folder):
     terminal, child_terminal = pty.openpty()
     starter = subprocess.Popen(

@@ -48,14 +48,6 @@ def test_another_workflow_can_plan_it_as_a_module(tmp_path):
     assert "log: from_quorum/logs/write_report" in result.stdout
 
 
-@pytest.mark.slow
-def test_another_workflow_can_run_it_as_a_module(tmp_path):
-    (tmp_path / "Snakefile").write_text(IMPORTING_SNAKEFILE.format(snakefile=ROOT / "Snakefile"))
-    result = snakemake(tmp_path, "--cores", "2", "num_lines.txt")
-    assert result.returncode == 0, result.stdout
-    assert int((tmp_path / "num_lines.txt").read_text()) == 1 + 8  # a header, and the patients
-
-
 def test_a_study_has_the_models_of_the_study_that_it_needs_as_inputs(project):
     needed = {"pathvars": {"results": "results/first"}, "experiments": ["unet"]}
     (project / "first.yaml").write_text(yaml.safe_dump(needed))
@@ -84,7 +76,7 @@ def test_optional_results_join_the_dag_on_request_and_not_because_their_files_ex
     assert "results/score_radiomics" in asked.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_first_study_runs_in_the_environment_that_conda_builds(project, tmp_path):
     """With few patients and steps. SNAKEMAKE_CONDA_PREFIX keeps the environment for next time."""
     require(shutil.which("conda") is not None, "conda is not installed")

@@ -35,6 +35,7 @@ def test_the_make_and_snakemake_targets_of_the_preparation_exist(tmp_path):
     subprocess.run(dry_run, cwd=ROOT, check=True)
 
 
+@pytest.mark.release
 def test_the_recipe_trains_a_model(cohort, tmp_path):
     require_flower()
     study = yaml.safe_load((EXTENSION / "config/experiments/sites_federated.yaml").read_text())

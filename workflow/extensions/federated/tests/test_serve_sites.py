@@ -112,7 +112,7 @@ def train(keys, behaviours: dict[str, str], *, invited=None, minutes=5.0) -> Tra
     return Training(None, server.stderr.splitlines()[-1].removeprefix("error: "), sites)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_sites_end_with_the_same_mean(keys):
     training = train(keys, {"a": "adds_one", "b": "adds_two"})
     # The weights start at 10, and each of four rounds adds the mean, 1.5.
@@ -121,13 +121,13 @@ def test_sites_end_with_the_same_mean(keys):
     assert len(training.record["rounds"]) == 4
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_weights_can_be_larger_than_a_request(keys):
     # The weights start at 10, and each of four rounds adds 1.
     assert train(keys, {"a": "has_a_large_network"}).sites == {"a": [14.0]}
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("behaviour", "reason"),
     [
@@ -150,7 +150,7 @@ def training_with_faults(keys) -> Training:
     return train(keys, {**faulty, "a": "adds_one"}, minutes=SHORT_LIMIT_MINUTES)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize(("site", "reason"), FAULTS.items())
 def test_a_site_that_fails_later_is_left_out_and_knows_why(training_with_faults, site, reason):
     # The sound site finishes: its weights start at 10, and each of four rounds adds 1.
@@ -159,31 +159,31 @@ def test_a_site_that_fails_later_is_left_out_and_knows_why(training_with_faults,
     assert reason in training_with_faults.sites[site]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_text_of_an_error_stays_at_its_site(training_with_faults):
     assert "the disk is full" in training_with_faults.sites["fails"]
     assert "disk" not in training_with_faults.record["left_out"]["fails"]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_site_refuses_a_server_with_other_sites_than_agreed(keys):
     training = train(keys, {"a": "adds_one", "b": "elsewhere"}, invited=["a"])
     assert "other sites or numbers of samples than were agreed" in training.sites["a"]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_parts_are_counted_before_their_tree_is_built():
     require_flower()
     with running(EXTENSION / "tests" / "doubling_tree.py") as process:
         assert "parts, more than 200" in outcome(process).stdout
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_site_that_is_told_to_end_says_so(training_with_faults):
     assert "it was told to end" in training_with_faults.record["left_out"]["is_preempted"]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_killed_site_is_left_out_long_before_the_time_limit(keys, tmp_path):
     address = free_address()
     with (
@@ -197,7 +197,7 @@ def test_a_killed_site_is_left_out_long_before_the_time_limit(keys, tmp_path):
     assert list(json.loads((tmp_path / "record.json").read_text())["left_out"]) == ["b"]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_site_that_loses_its_server_ends_without_a_traceback(keys, tmp_path):
     address = free_address()
     with (
@@ -209,12 +209,12 @@ def test_a_site_that_loses_its_server_ends_without_a_traceback(keys, tmp_path):
         assert re.search("the connection ended|can't be joined", outcome(site).stdout)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_server_ends_if_no_site_is_left(keys):
     assert train(keys, {"a": "fails"}).server_error.startswith("no site is left")
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_only_the_sites_named_beforehand_can_join(keys):
     # The certificate of "signed" was signed by site a. The invited site b never starts.
     behaviours = dict.fromkeys(["a", "stranger", "signed"], "adds_one")
@@ -226,7 +226,7 @@ def test_only_the_sites_named_beforehand_can_join(keys):
     assert training.sites["a"] == training.server_error
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_server_opens_only_the_fleet_api_to_small_requests_over_tls(keys, tmp_path):
     """HTTP's 401 is "unauthorized", 413 "content too large", and 404 "not found"."""
     address = free_address()
@@ -279,7 +279,7 @@ def impostor(keys, certificate):
             yield lambda: context.wrap_socket(listener.accept()[0], server_side=True), site
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_site_refuses_another_server(keys):
     with impostor(keys, "stranger") as (accept, site):
         with pytest.raises(ssl.SSLError):
@@ -287,7 +287,7 @@ def test_a_site_refuses_another_server(keys):
         assert "certificate verify failed" in outcome(site).stdout
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_site_refuses_a_response_that_is_too_large(keys):
     with impostor(keys, "server") as (accept, site), accept() as connection:
         connection.recv(1 << 16)  # waits for the site's request
@@ -295,7 +295,7 @@ def test_a_site_refuses_a_response_that_is_too_large(keys):
         assert "the server's response is too large" in outcome(site).stdout
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_flower_sends_no_telemetry_even_if_it_is_switched_on():
     require_flower()
     program = (
@@ -306,7 +306,7 @@ def test_flower_sends_no_telemetry_even_if_it_is_switched_on():
     assert subprocess.check_output([FLOWER_PYTHON, "-c", program], env=variables) == b"0\n"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize(
     "strategy", [{"proximal": 0.1}, {"in_turn": True}], ids=["mean", "in_turn"]
 )
