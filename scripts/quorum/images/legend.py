@@ -1,6 +1,6 @@
 """What the numbers in images and masks stand for. Samples and trained models carry this along."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 UNNAMED_STRUCTURE = "roi"
 """The name of the only structure of a data set that doesn't name it."""
@@ -58,12 +58,15 @@ class Legend:
     channels: tuple[Channel, ...] = ()
     structures: tuple[Structure, ...] = ()
     readers: tuple[str, ...] = ()
+    """One name per reading. A reader who drew the cases twice has two, such as `ann, repeat 2`."""
     background: tuple[int, ...] = (0,)
     """The masks' values outside of all structures."""
     ignored: tuple[int, ...] = ()
     """The masks' values where nothing is known."""
     has_spacing: bool | None = None
     """Whether the size of the images' pixels is known."""
+    repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
+    """The reader and the repeat behind each name in `readers` that is a repeated reading."""
 
     def reader_name(self, index: int) -> str:
         """Return the name of a reader, counted from 0; `reader 1` and so on without one."""

@@ -49,6 +49,8 @@ class MaskSource:
     layer: int = 0
     coding: Literal["labels", "colours", "SEG", "RTSTRUCT"] = "labels"
     """With `colours`, a palette's colours count instead of its indices."""
+    repeat: str = ""
+    """Which of a reader's several drawings it is; see `Legend.repeats`."""
 
     @property
     def is_dicom(self) -> bool:

@@ -203,10 +203,12 @@ class _Draft:
         self.cases, origin = readers.name_dicom_readers(self.cases)
         if origin:
             self.origins["readers"] = origin
+        self.cases, repeats = readers.name_repeats(self.cases)
         if self.is_missing_absent:
             self.cases = [segments.fill_absent(case, self.legend.structures) for case in self.cases]
         names = {source.reader for case in self.cases for source in case.masks}
-        self.legend = replace(self.legend, readers=tuple(sorted(names, key=natural_order)))
+        in_order = tuple(sorted(names, key=natural_order))
+        self.legend = replace(self.legend, readers=in_order, repeats=repeats)
 
     def decide_spacing(self) -> None:
         unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]

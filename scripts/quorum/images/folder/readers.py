@@ -39,6 +39,7 @@ _MAX_STRAY_SHARE = 0.02
 _MAX_NESTED_DICE = 0.75
 _MAX_COMPARED_CASES = 5
 _MAX_NAMED = 4
+_REPEATED_RUN = re.compile(r"(?P<reader>.+) (?:run|repeat) ?(?P<repeat>\d+)", re.IGNORECASE)
 _WORD = re.compile(r"[^\W\d_]+\d*|\d+")
 
 
@@ -218,13 +219,29 @@ def name_dicom_readers(cases: Sequence[Case]) -> tuple[list[Case], str | None]:
         number = sorted(rivals[case.name, source.structure]).index(source.path) + 1
         return names.get(source.path, f"{ONLY_READER} {number}")
 
-    named = [
-        replace(case, masks=tuple(replace(one, reader=reader_of(one, case)) for one in case.masks))
-        for case in cases
-    ]
+    def name(source: MaskSource, case: Case) -> MaskSource:
+        if run := _REPEATED_RUN.fullmatch(names.get(source.path, "")):
+            return replace(source, reader=run["reader"], repeat=run["repeat"])
+        return replace(source, reader=reader_of(source, case))
+
+    named = [replace(case, masks=tuple(name(one, case) for one in case.masks)) for case in cases]
     if names:
         return named, "what differs in the files' creators, descriptions or names"
     return named, "assumed: the order of each series' files" if has_rivals else None
+
+
+def name_repeats(cases: Sequence[Case]) -> tuple[list[Case], dict[str, tuple[str, str]]]:
+    """Give each repeated reading a name of its own, and return `Legend.repeats` too."""
+    repeats = {}
+
+    def rename(source: MaskSource) -> list[MaskSource]:
+        if not source.repeat:
+            return [source]
+        name = f"{source.reader}, repeat {source.repeat}"
+        repeats[name] = (source.reader, source.repeat)
+        return [replace(source, reader=name)]
+
+    return change_masks(cases, rename), repeats
 
 
 def _overlapping_structures(cases: Sequence[Case], query: FolderQuery) -> set[str]:
