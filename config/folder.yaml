@@ -7,7 +7,13 @@ make_samples:
   max_megavoxels: 100
   shape_vox: null
 
+# As in nnU-Net, a run trains on all folds but its own, whose score chooses nothing. There is no locked
+# test set, unless the folder has one, or you set test_fraction.
+split_patients:
+  test_fraction: 0
+
 train_model:
+  has_validation_fold: false
   network: {name: compact_unet, channels: [16, 32, 48, 64], strides: auto}
   flip_axes: [y, x]
   crop_vox: auto

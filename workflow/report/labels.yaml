@@ -49,6 +49,7 @@ codes:
     all: all {patients}
     test: locked test set
     folds: all folds
+    train: only trained on
   endpoint:
     others: Dice with the majority of the other readers
     readers: Dice with each single reader

@@ -110,10 +110,11 @@ class SplitConfig(Settings):
 
     test_fraction: float = Field(default=0.2, ge=0, lt=1)
     """Share of the patients in the locked test set."""
-    num_folds: int = Field(default=5, ge=2)
+    num_folds: int = Field(default=5, ge=1)
     """Number of folds for the other patients.
 
-    Run k is scored on fold k and validates on the next one, which takes at least three.
+    Run k is scored on fold k. With `train_model.has_validation_fold` it validates on the next
+    one, which takes at least three.
     """
     site: str | None = None
     """Column that says where or how a patient was scanned; empty for none.

@@ -251,7 +251,13 @@ def listing_digest(folder: str | Path) -> str:
 
 
 def list_files(folder: str | Path) -> list[ListedFile]:
-    """Return all files below a folder, sorted. Links are followed, but not in circles."""
+    """Return all files below a folder, sorted. Links are followed, but not in circles.
+
+    If `folder` is a file, that file is returned.
+    """
+    if os.path.isfile(folder):
+        status = os.stat(folder)
+        return [ListedFile(os.path.basename(folder), status.st_size, status.st_mtime_ns)]
     files = []
     visited_folders = set()
     for parent, subfolders, names in os.walk(folder, followlinks=True):

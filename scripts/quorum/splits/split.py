@@ -1,6 +1,7 @@
 """Select the samples that a run trains on, validates on and is scored on, by patient.
 
-The table `splits` puts each patient into one *part*: `test`, `fold0`, `fold1` and so on.
+The table `splits` puts each patient into one *part*: `test`, `fold0`, `fold1` and so on. A split
+that the user gives can also have the part `train`, which every run trains on.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -19,6 +20,7 @@ from quorum.core.logs import LOG
 from quorum.samples.shards import SampleSet
 
 TEST_PART = "test"
+TRAINING_PART = "train"
 # ASSUME: without a validation fold, 100 training samples are enough to choose a threshold (choice).
 MAX_VALIDATION_SAMPLES = 100
 
@@ -65,11 +67,11 @@ def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunP
     if fold == num_folds:
         all_folds = [fold_name(k) for k in range(num_folds)]
         return RunParts(train=all_folds, validate=all_folds, score=[])
-    min_folds = 3 if has_validation else 2
+    min_folds = 3 if has_validation else 1
     if num_folds < min_folds or not 0 <= fold < num_folds:
         raise InputError(
             f"the fold is {fold} and the number of folds {num_folds}",
-            f"at least {min_folds} folds, counted from 0; 2 are enough without a validation fold",
+            f"at least {min_folds} folds, counted from 0",
             "correct run_folds, split_patients.num_folds or train_model.has_validation_fold",
         )
     validation_fold = (fold + 1) % num_folds
@@ -92,7 +94,8 @@ def samples_of(
         samples: All samples.
         splits: Table `splits`.
         parts: Such as `["fold0", "fold1"]`.
-        is_training: Whether to include samples with `only_trained`, which are never scored.
+        is_training: Whether to include the samples that are never scored: those of the part
+            `train`, and those with `only_trained`.
 
     Raises:
         InputError: If a patient isn't in the split, or the parts have no sample.
@@ -106,14 +109,17 @@ def samples_of(
             "a split of the same cohort",
             "recreate the split with split_patients",
         )
-    indices = [k for k, patient_id in enumerate(patient_ids) if part_of[patient_id] in parts]
+    wanted = {*parts, TRAINING_PART} if is_training else set(parts)
+    indices = [k for k, patient_id in enumerate(patient_ids) if part_of[patient_id] in wanted]
     if "only_trained" in samples.columns and not is_training:
         indices = [k for k in indices if not samples.columns["only_trained"][k]]
     if not indices:
         raise InputError(
-            f"{' and '.join(parts)} have no samples",
-            "at least one sample in every fold that a run uses",
-            "use fewer folds, or more patients",
+            f"{_describe(parts)} have no samples",
+            "at least one sample in every part that a run uses",
+            "set split_patients.test_fraction to hold out a test set"
+            if TEST_PART in parts
+            else "change split_patients.num_folds, or add patients",
         )
     return sorted(indices, key=samples.stable_id)
 
@@ -148,7 +154,7 @@ def run_samples(
 
     def usable(part_names: list[str], indices: list[int]) -> list[int]:
         """Return the indices that the task can use. The parts' names are for its messages."""
-        return select(samples, indices, " and ".join(part_names))
+        return select(samples, indices, _describe(part_names))
 
     score = usable(parts.score, samples_of(samples, splits, parts.score)) if parts.score else []
 
@@ -228,6 +234,11 @@ def among_first(order: IntArray, amount: float | None) -> BoolArray:
         return order < amount
     num_patients = int(order.max()) + 1
     return order < max(1, round(amount * num_patients))
+
+
+def _describe(parts: Sequence[str]) -> str:
+    """Return the parts' names for a message. With a single fold, no other is left to train on."""
+    return " and ".join(parts) or "the training cases"
 
 
 def _add_sites(samples: SampleSet, splits: pd.DataFrame) -> None:

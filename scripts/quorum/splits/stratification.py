@@ -11,10 +11,9 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.splits.criteria import shuffle_patients
-from quorum.splits.split import TEST_PART, fold_name
+from quorum.splits.split import TEST_PART, TRAINING_PART, fold_name
 
-# Other names in a published split, such as "train", leave the patient to be assigned here.
-_KEPT_PART = re.compile(rf"{TEST_PART}|fold\d+")
+_FOLD = re.compile(r"fold\d+")
 _MAX_PATIENTS_IN_MESSAGE = 40
 
 
@@ -103,6 +102,9 @@ def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -
 def published_parts(samples: pd.DataFrame, num_folds: int) -> dict[str, str]:
     """Return the part of each patient who is in a published test set or fold.
 
+    Next to published folds, the part `train` is kept too. Without any, its patients are left to be
+    divided into folds.
+
     Raises:
         InputError: If a patient is in several parts, or the folds aren't the study's.
     """
@@ -118,18 +120,15 @@ def published_parts(samples: pd.DataFrame, num_folds: int) -> dict[str, str]:
             "each patient in one part, so that test patients are unseen in training",
             "set source.published_split: false to split the patients here",
         )
-    # By now, each patient has a single part. Only `test` and folds are kept, not `train`.
-    part_of = {
-        patient: part for patient, (part,) in parts_by_patient.items() if _KEPT_PART.fullmatch(part)
-    }
-    folds = set(part_of.values()) - {TEST_PART}
+    folds = set(filter(_FOLD.fullmatch, published["published_part"]))
     if folds and folds != {fold_name(k) for k in range(num_folds)}:
         raise InputError(
             f"the published folds are {', '.join(sorted(folds))}",
             f"fold0 to {fold_name(num_folds - 1)}, as in split_patients.num_folds",
             "correct split_patients.num_folds, or rename the folds",
         )
-    return part_of
+    kept = {TEST_PART, TRAINING_PART, *folds} if folds else {TEST_PART}
+    return {patient: part for patient, (part,) in parts_by_patient.items() if part in kept}
 
 
 def patient_sites(values: pd.Series, patient_ids: Sequence[str]) -> pd.Series:

@@ -13,7 +13,7 @@ from quorum.core.tables import read_table, read_tables
 from quorum.pages.formatting import python_rows
 from quorum.report.cards import card_templates
 from quorum.splits.seen_patients import patient_digest
-from quorum.splits.split import run_parts
+from quorum.splits.split import TRAINING_PART, run_parts
 from quorum.tasks.features import GAIN, LEARNED
 from quorum.training.model_files import TrainedModel, load_model
 
@@ -47,7 +47,8 @@ def export_encoder(
 
     split_table = read_table(splits, "splits")
     parts = run_parts(run.fold, run.num_folds, has_validation=run.settings.has_validation_fold)
-    training_patients = split_table[split_table["part"].isin(parts.train)]
+    training_parts = {*parts.train, TRAINING_PART}
+    training_patients = split_table[split_table["part"].isin(training_parts)]
     digests = tuple(
         patient_digest(str(patient_id)) for patient_id in training_patients["patient_id"]
     )
@@ -61,7 +62,7 @@ def export_encoder(
         digest=sha256_file(out_weights),
         num_patients=len(training_patients),
         num_samples=training_patients["num_nodules"].sum(),
-        held_out=sorted(set(split_table["part"]) - set(parts.train)),
+        held_out=sorted(set(split_table["part"]) - training_parts),
         learned=python_rows(learned[learned["experiment"] == name]),
         gains=python_rows(gains[gains["experiment"] == name]),
         is_better=name in _experiments_with_clear_gain(gains),

@@ -71,6 +71,7 @@ def train_nnunet(
     experiment: str,
     fold: int,
     num_folds: int,
+    has_validation_fold: bool = True,
     consensus: Consensus,
     crop_vox: tuple[int, int, int] | None = None,
     nnunet: Annotated[NnUNetConfig, _NNUNET_FLAG],
@@ -79,7 +80,7 @@ def train_nnunet(
 ) -> None:
     """Train nnU-Net on the same samples and folds, and predict the held-out fold.
 
-    Run k is scored on fold k, validates on fold k + 1 and trains on the others, as in train_model.
+    Run k is scored on fold k, and trains on the same folds as in train_model.
     The inputs are our samples with the consensus as label or, for the `native` variants, the
     nodules' fields of view on their series' own grid (unevenly spaced slices are interpolated
     linearly to equal steps) with the consensus of the contours drawn there. Regions without data
@@ -110,6 +111,7 @@ def train_nnunet(
         experiment: The variant: nnunet, nnunet_small, nnunet_native or nnunet_native_small.
         fold: The held-out fold, from 0.
         num_folds: The number of folds.
+        has_validation_fold: Whether fold k + 1 is only validated on, and not trained on.
         consensus: How the readers' masks are combined.
         crop_vox: Size of the crop around a click, along z, y, x. Whole images need none.
         nnunet: The block `train_nnunet`, with the reduced budget.
@@ -129,7 +131,8 @@ def train_nnunet(
     inputs = SampleInputs(samples, consensus)
     if input_kind == "native":
         inputs = _native_inputs(samples, consensus, nodules, slices, contours, root or Path())
-    chosen = _choose_samples(samples, read_table(splits, "splits"), run_parts(fold, num_folds))
+    parts = run_parts(fold, num_folds, has_validation=has_validation_fold)
+    chosen = _choose_samples(samples, read_table(splits, "splits"), parts)
     targets = _Targets(inputs, chosen.score, prediction, crop_vox)
     training = _training(samples, chosen, schedule, nnunet)
 
@@ -137,7 +140,9 @@ def train_nnunet(
     # The folder is named after all that determines the training, so only the same job resumes it.
     key = {**training, "consensus": consensus, "inputs": input_kind, "made_by": digests}
     job_folder = make_folder(folder, key)
-    write_dataset(raw_folder(job_folder), inputs, chosen.train + chosen.validate)
+    write_dataset(
+        raw_folder(job_folder), inputs, list(dict.fromkeys(chosen.train + chosen.validate))
+    )
     result = run_job(
         python,
         job_folder,
@@ -312,7 +317,8 @@ def _choose_samples(samples: SampleSet, splits: pd.DataFrame, parts: RunParts) -
         is_usable = np.asarray(
             samples.drawn_by.any(axis=1) if role == "score" else samples.drawn_by.all(axis=1)
         )
-        indices = [index for index in samples_of(samples, splits, names) if is_usable[index]]
+        members = samples_of(samples, splits, names, is_training=role == "train")
+        indices = [index for index in members if is_usable[index]]
         LOG.info("%s: %d samples (%s)", role, len(indices), ", ".join(names))
         return indices
 

@@ -7,7 +7,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from quorum.config.types import expand_path
 from quorum.core.yaml_files import Block
+from quorum.datasets.folder.splits_file import SplitsFile, find_splits_file
 from quorum.images.folder.settings import FolderSettings
 from quorum.images.legend import Legend
 from quorum.samples.fields import SampleField
@@ -60,6 +62,11 @@ class FolderSource(FolderSettings, CaseSource):
 
     allows_losses: bool = False
     """Whether to go on if a structure vanishes or merges, or a channel loses its values."""
+    splits: str | None = "auto"
+    """A splits_final.json of nnU-Net, whose folds are kept; empty to split the patients here.
+
+    `auto` looks for it in the folder, and in `nnUNet_preprocessed` under the folder's name.
+    """
 
     @property
     def refuses_losses(self) -> bool:
@@ -73,13 +80,19 @@ class FolderSource(FolderSettings, CaseSource):
         """
         from quorum.datasets.folder.study import study_defaults
 
-        return study_defaults(self.require_root(), self)
+        return study_defaults(self.require_root(), self, self._splits_file)
+
+    def watched_folders(self) -> list[Path]:
+        """Return the folder, and the splits_final.json if there is one."""
+        splits = [self._splits_file.path] if self._splits_file else []
+        return super().watched_folders() + splits
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per image."""
         from quorum.datasets.folder.samples import list_folder
 
-        return list_folder(self._description)
+        samples = list_folder(self._description)
+        return self._splits_file.assign(samples) if self._splits_file else samples
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's images and masks."""
@@ -113,6 +126,14 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.datasets.folder.samples import case_fields
 
         return case_fields(self._description.cases[0])
+
+    @functools.cached_property
+    def _splits_file(self) -> SplitsFile | None:
+        if self.splits == "auto":
+            path = find_splits_file(self.require_root())
+        else:
+            path = expand_path(self.splits, "source.splits") if self.splits else None
+        return SplitsFile.read(path) if path else None
 
     @functools.cached_property
     def _description(self) -> FolderDescription:

@@ -6,6 +6,7 @@ from pathlib import Path
 from quorum.core.files import list_files
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, load_yaml, merge
+from quorum.datasets.folder.splits_file import SplitsFile
 from quorum.images.folder.cases import FolderQuery
 from quorum.images.folder.declarations import read_dataset_json
 from quorum.images.folder.layouts import dicom, pairs
@@ -20,10 +21,11 @@ _MIN_FOLDS = 2
 _MAX_FOLDS = 5
 
 
-def study_defaults(root: Path, folder_settings: FolderSettings) -> Block:
+def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFile | None) -> Block:
     """Return default settings for a study of a folder: config/folder.yaml, and some that suit it.
 
-    The results folder, the number of shards and the experiments are chosen from its files.
+    The results folder, the number of shards and the experiments are chosen from its files. The
+    number of folds is that of `splits`, if the user has such a file.
 
     Raises:
         InputError: If the folder has no known layout.
@@ -44,6 +46,8 @@ def study_defaults(root: Path, folder_settings: FolderSettings) -> Block:
         settings["experiments"] = ["from_pretrained"]
         settings["split_patients"] = {"num_folds": min(max(num_cases, _MIN_FOLDS), _MAX_FOLDS)}
         settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
+    if splits:
+        settings["split_patients"] = {"num_folds": splits.num_folds}
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
 

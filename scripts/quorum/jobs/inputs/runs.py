@@ -218,6 +218,7 @@ class RunInputs:
             prediction=self._config.predict_samples,
             root=optional_path(self._config.source.root, "source.root"),
             num_folds=self._config.split_patients.num_folds,
+            has_validation_fold=self._config.train_model.has_validation_fold,
             consensus=self._config.consensus,
             crop_vox=self._config.train_model.crop_vox if self._is_cut_out else None,
             python=project_file(".venv-nnunet/bin/python"),

@@ -3,6 +3,7 @@
 from quorum.pages.formatting import format_count
 from quorum.report import SECTIONS
 from quorum.report.section import Content, Section
+from quorum.splits.split import TEST_PART
 
 
 @SECTIONS.register
@@ -27,5 +28,8 @@ class Splits(Section):
             title=f"Split by {self.terms.patient}",
             gist=f"{format_count(len(splits), self.terms.patient)} in {len(counts)} parts",
             tables=tables,
-            values={"is_test_set_open": self.inputs.study.compare_with_readers.opens_test_set},
+            values={
+                "has_test_set": TEST_PART in set(splits["part"]),
+                "is_test_set_open": self.inputs.study.compare_with_readers.opens_test_set,
+            },
         )
