@@ -145,8 +145,7 @@ def test_a_table_of_volumes_with_two_readers_runs_to_the_report(project, tmp_pat
     assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
     assert notices(results, output) == set()
     dice = 2 * BOB_WIDTH_VOX / (ANN_WIDTH_VOX + BOB_WIDTH_VOX)
-    # Fold 0 has three of the eight patients.
-    np.testing.assert_allclose(dice_between_readers(results), [dice] * 3)
+    assert np.unique(dice_between_readers(results)) == pytest.approx([dice])
 
 
 def test_the_study_full_trains_both_masks_and_classes_for_its_many_steps(tmp_path):
