@@ -9,7 +9,8 @@ from pydantic import BaseModel, Field, TypeAdapter
 
 from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
-from quorum.images.folder.names import plain_name
+from quorum.images.folder.cases import Case
+from quorum.images.folder.names import image_stem, plain_name
 from quorum.samples.sample import ListedSample
 
 SPLITS_FILE = "splits_final.json"
@@ -61,7 +62,7 @@ class SplitsFile:
         return cls(path, len(folds), {plain_name(name): part for name, part in part_of.items()})
 
     def assign(self, samples: Sequence[ListedSample]) -> list[ListedSample]:
-        """Return the samples, each with its part. The file may name cases or patients.
+        """Return the samples, each with its part. The file may name cases, images or patients.
 
         Like nnU-Net, this leaves out a case that the file doesn't name, unless it is in the
         folder's test set.
@@ -73,15 +74,16 @@ class SplitsFile:
         usable = [sample for sample in assigned if not sample.dropped]
         self._require_all_folds(assigned, example=samples[0].sample_id)
         self._require_whole_patients(usable)
-        known = {name for sample in samples for name in (sample.sample_id, sample.patient_id)}
+        known = {name for sample in samples for name in _names_of(sample)}
         if absent := sorted(self.part_of.keys() - known):
             message = "warning: %d cases of %s aren't in the folder, such as %s"
             LOG.warning(message, len(absent), self.path.name, absent[0])
         return assigned
 
     def _assign(self, sample: ListedSample) -> ListedSample:
-        if part := self.part_of.get(sample.sample_id) or self.part_of.get(sample.patient_id):
-            return replace(sample, published_part=part)
+        for name in _names_of(sample):
+            if name in self.part_of:
+                return replace(sample, published_part=self.part_of[name])
         if sample.dropped or sample.published_part == "test":
             return sample
         return replace(sample, dropped=DropReason("not in the split", f"{self.path.name} lacks it"))
@@ -116,3 +118,9 @@ def find_splits_file(root: Path) -> Path | None:
     preprocessed = Path(os.environ.get("nnUNet_preprocessed") or next_to_raw)  # noqa: SIM112
     candidates = (folder / SPLITS_FILE, preprocessed / folder.name / SPLITS_FILE)
     return next((path for path in candidates if path.is_file()), None)
+
+
+def _names_of(sample: ListedSample) -> list[str]:
+    """Return what a file may call a sample: by its case, its first image file, or its patient."""
+    stems = [image_stem(Path(path)) for path in sample.recipe_as(Case).images[:1]]
+    return [sample.sample_id, *(plain_name(stem) for stem in stems if stem), sample.patient_id]

@@ -1,0 +1,289 @@
+"""Remake the README's table of public sets: accuracy and CPU time of `quorum train --data`.
+
+    python tests/bench/bench_public_sets.py SETS_FOLDER --fold 2 --budget 1 --make-run-s 120
+
+SETS_FOLDER has one folder per set, as its publisher gives it:
+
+    hippocampus  imagesTr, labelsTr and dataset.json of Task04, http://medicaldecathlon.com
+    acdc         Train/001/001_ED.nii, 001_ED_seg.nii, .., https://www.creatis.insa-lyon.fr/Challenge/acdc
+    kvasir       images and masks, https://datasets.simula.no/kvasir-seg
+    busi         benign, malignant and normal, https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
+    drive        training and test, https://drive.grand-challenge.org
+
+Quorum gets no setting but the layout, the split and the budget. The held-out images then go through
+`quorum predict`, and are scored here, without Quorum's code, on the masks' own grids. A figure is
+the mean over cases of the mean Dice over structures.
+
+The hippocampus and ACDC have nnU-Net's folds. The other sets are split by nnU-Net's rule, with the
+copies of an image in one fold. Develop on fold 0, and report fold 2; for DRIVE, fold 2 stands for
+its test set, which is scored against the first observer.
+"""
+
+import argparse
+import json
+import os
+import resource
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import nibabel
+import numpy as np
+import pandas as pd
+from PIL import Image
+from sklearn.model_selection import KFold
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "scripts"))
+
+from quorum.images.folder.copies import find_copies, fingerprint  # noqa: E402
+
+NUM_FOLDS = 5
+REPORTED_FOLD = 2
+ACDC_PATIENTS = 100
+
+
+@dataclass(frozen=True)
+class Case:
+    """An image, with the files whose union is its mask, and its class if it has one."""
+
+    image: Path
+    masks: Sequence[Path]
+    category: str | None = None
+
+    @property
+    def name(self) -> str:
+        """The image's name without its extensions, as in nnU-Net's splits."""
+        return self.image.name.partition(".")[0]
+
+
+@dataclass(frozen=True)
+class PublicSet:
+    """How to list a set's cases, which of them a fold holds out, and what Quorum is told."""
+
+    list_cases: Callable[[Path], list[Case]]
+    hold_out: Callable[[list[Case], int], list[Case]]
+    layout: dict[str, object] = field(default_factory=dict)
+
+
+def decathlon_cases(root: Path) -> list[Case]:
+    masks = sorted(root.glob("labelsTr/[!.]*"))
+    return [Case(root / "imagesTr" / mask.name, [mask]) for mask in masks]
+
+
+def acdc_cases(root: Path) -> list[Case]:
+    masks = sorted(root.glob("Train/*/*_seg.nii"))
+    return [Case(mask.with_name(mask.name.replace("_seg", "")), [mask]) for mask in masks]
+
+
+def kvasir_cases(root: Path) -> list[Case]:
+    images = sorted(root.glob("images/*.jpg"))
+    return [Case(image, [root / "masks" / image.name]) for image in images]
+
+
+def busi_cases(root: Path) -> list[Case]:
+    return [
+        Case(image, sorted(image.parent.glob(f"{image.stem}_mask*")), image.parent.name)
+        for image in sorted(root.glob("*/*).png"))
+    ]
+
+
+def drive_cases(root: Path) -> list[Case]:
+    return [
+        Case(image, [image.parents[1] / "1st_manual" / f"{image.name[:2]}_manual1.gif"])
+        for image in sorted(root.glob("*/images/*.tif"))
+    ]
+
+
+def nnunet_fold(cases: list[Case], fold: int) -> list[Case]:
+    """Return a fold of nnU-Net's default split. The cases are sorted by name."""
+    folds = list(KFold(NUM_FOLDS, shuffle=True, random_state=12345).split(cases))
+    return [cases[index] for index in folds[fold][1]]
+
+
+def acdc_fold(cases: list[Case], fold: int) -> list[Case]:
+    """Return a fold of nnU-Net's split of ACDC, which is by patient."""
+    patients = np.arange(1, ACDC_PATIENTS + 1)
+    np.random.RandomState(1234).shuffle(patients)
+    return [case for case in cases if int(case.image.parent.name) in patients[fold::NUM_FOLDS]]
+
+
+def fold_with_copies(cases: list[Case], fold: int) -> list[Case]:
+    """Return `nnunet_fold`, after each copy of an image has joined the fold of the first."""
+    fingerprints = {}
+    for case in cases:
+        pixels = np.moveaxis(np.array(Image.open(case.image).convert("RGB")), -1, 0)[:, None]
+        fingerprints[case.name] = fingerprint(pixels, whole=pixels[0])
+    first_of = {name: group[0] for group in find_copies(fingerprints) for name in group}
+    held_out = {case.name for case in nnunet_fold(cases, fold)}
+    return [case for case in cases if first_of.get(case.name, case.name) in held_out]
+
+
+def drive_fold(cases: list[Case], fold: int) -> list[Case]:
+    """Return the test set for the reported fold, and else a fold of the training images."""
+    if fold == REPORTED_FOLD:
+        return [case for case in cases if is_drive_test(case)]
+    return nnunet_fold([case for case in cases if not is_drive_test(case)], fold)
+
+
+def is_drive_test(case: Case) -> bool:
+    return case.name.endswith("_test")
+
+
+SETS = {
+    "hippocampus": PublicSet(decathlon_cases, nnunet_fold),
+    "acdc": PublicSet(acdc_cases, acdc_fold),
+    "kvasir": PublicSet(kvasir_cases, fold_with_copies),
+    "busi": PublicSet(busi_cases, fold_with_copies),
+    "drive": PublicSet(drive_cases, drive_fold),
+}
+
+
+def split(public_set: PublicSet, root: Path, fold: int, path: Path) -> list[Case]:
+    """Write a splits_final.json with one fold, unless it exists, and return the held-out cases."""
+    cases = public_set.list_cases(root)
+    if not cases:
+        sys.exit(f"{root} has no cases; --help says what it should hold")
+    if not path.exists():
+        held_out = public_set.hold_out(cases, fold)
+        train = [case.name for case in cases if case not in held_out and not is_drive_test(case)]
+        path.write_text(json.dumps([{"train": train, "val": [case.name for case in held_out]}]))
+    (written,) = json.loads(path.read_text())
+    return [case for case in cases if case.name in written["val"]]
+
+
+def cpu_seconds(command: Sequence[object], folder: Path, **variables: str) -> float:
+    """Run a command in a folder, and return the CPU time of all its processes [s]."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    subprocess.run(list(map(str, command)), cwd=folder, env=os.environ | variables, check=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def quorum(folder: Path, *arguments: object) -> float:
+    """Run this clone's command `quorum` in a folder, and return its CPU time [s]."""
+    paths = os.pathsep.join(filter(None, [str(ROOT / "scripts"), os.environ.get("PYTHONPATH")]))
+    return cpu_seconds([sys.executable, "-m", "quorum", *arguments], folder, PYTHONPATH=paths)
+
+
+def predict(cases: Sequence[Case], results: Path, folder: Path) -> Path:
+    """Predict copies of the images, named case0 and so on, and return the output folder."""
+    images = folder / "held_out"
+    shutil.rmtree(images, ignore_errors=True)
+    images.mkdir()
+    for number, case in enumerate(cases):
+        shutil.copy(case.image, images / f"case{number}{''.join(case.image.suffixes)}")
+    out = folder / "predictions"
+    quorum(folder, "predict", images, "--models", results, "--out-folder", out, "--max-cases", 0)
+    return out
+
+
+def read_truth(case: Case) -> np.ndarray:
+    """Return a case's label map. Pictures have one structure, and JPEG blurs its edge."""
+    if ".nii" in case.image.suffixes:
+        return np.asarray(nibabel.load(case.masks[0]).dataobj).round()
+    return np.any([np.array(Image.open(path).convert("L")) > 127 for path in case.masks], axis=0)
+
+
+def read_prediction(predictions: Path, number: int) -> np.ndarray:
+    (path,) = predictions.glob(f"masks/case{number}.*")
+    if ".nii" in path.suffixes:
+        return np.asarray(nibabel.load(path).dataobj)
+    return np.array(Image.open(path)) > 0
+
+
+def dice(first: np.ndarray, second: np.ndarray) -> float:
+    return 2 * np.sum(first & second) / (first.sum() + second.sum())
+
+
+def score(cases: Sequence[Case], predictions: Path) -> dict[str, object]:
+    """Return the Dice on the cases with a mask, what is found in the others, and the accuracy."""
+    rows = []
+    is_left_empty = []
+    for number, case in enumerate(cases):
+        truth = read_truth(case)
+        found = read_prediction(predictions, number)
+        if found.shape != truth.shape:
+            sys.exit(f"the mask of {case.name} is {found.shape}, not {truth.shape}")
+        if labels := np.unique(truth[truth > 0]).tolist():
+            rows.append({label: dice(truth == label, found == label) for label in labels})
+        else:
+            is_left_empty.append(not found.any())
+    table = pd.DataFrame(rows)
+    scores = {"cases": len(table), "Dice": f"{table.mean(axis=1).mean():.3f}"}
+    if table.shape[1] > 1:
+        scores["by structure"] = ", ".join(f"{value:.3f}" for value in table.mean())
+    if is_left_empty:
+        scores["rightly empty"] = f"{sum(is_left_empty)} of {len(is_left_empty)}"
+    if cases[0].category:
+        classes = pd.read_csv(predictions / "classes.csv")
+        called = classes[classes["is_called"]].set_index("image")["class"]
+        is_right = [called[f"case{k}"] == case.category for k, case in enumerate(cases)]
+        scores["accuracy"] = f"{np.mean(is_right):.1%} of {len(cases)}"
+    return scores
+
+
+def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, object]:
+    """Train on a set, and return its row of the table."""
+    root = options.sets_folder.resolve() / name
+    splits = work / f"{name}_fold{options.fold}.json"
+    folder = work / f"{name}_fold{options.fold}_budget{options.budget:g}"
+    results = folder / "results" / "studies" / name
+    is_resumed = results.exists()
+    folder.mkdir(parents=True, exist_ok=True)
+    held_out = split(SETS[name], root, options.fold, splits)
+
+    settings = [f"source={json.dumps(SETS[name].layout | {'splits': str(splits)})}"]
+    if options.budget != 1:
+        settings.append(f"train_model={{budget: {options.budget:g}}}")
+    flags = ["--cores", options.cores, "--config", *settings, *options.config]
+    cpu_s = quorum(folder, "train", "--data", root, *flags)
+    cpu_s /= len(list(results.glob("train_model/*/*/model.pt")))
+
+    row = {"set": name, **score(held_out, predict(held_out, results, folder))}
+    row["CPU s per model"] = f"{cpu_s:.0f}{' (resumed)' if is_resumed else ''}"
+    if options.make_run_s and not is_resumed:
+        row["over make run"] = f"{cpu_s / options.make_run_s:.2f}"
+    print(row, flush=True)
+    return row
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("sets_folder", type=Path)
+    parser.add_argument("--sets", nargs="+", choices=list(SETS), default=list(SETS))
+    parser.add_argument("--fold", type=int, choices=range(NUM_FOLDS), default=REPORTED_FOLD)
+    parser.add_argument("--budget", type=float, default=1)
+    parser.add_argument("--cores", default="1")
+    parser.add_argument("--work", type=Path, help="keep the runs here; one that exists is resumed")
+    parser.add_argument("--config", nargs="+", default=[], help="more settings, for experiments")
+    reference = parser.add_mutually_exclusive_group()
+    reference.add_argument(
+        "--make-run-s", type=float, help="CPU time of `make run` on this machine"
+    )
+    reference.add_argument("--make-run-in", type=Path, help="a fresh clone in which to measure it")
+    return parser.parse_args()
+
+
+def main() -> None:
+    options = parse_options()
+    if options.make_run_in:
+        cpu_seconds(["make", "env"], options.make_run_in)
+        options.make_run_s = cpu_seconds(["make", "run"], options.make_run_in)
+    with tempfile.TemporaryDirectory() as temporary:
+        work = (options.work or Path(temporary)).resolve()
+        rows = [measure(name, options, work) for name in options.sets]
+    print(f"\nfold {options.fold}, budget {options.budget:g}", *options.config)
+    if options.make_run_s:
+        print(f"make run: {options.make_run_s:.0f} CPU s")
+    print(pd.DataFrame(rows).fillna("").to_string(index=False))
+
+
+if __name__ == "__main__":
+    main()
