@@ -12,6 +12,7 @@ from prediction_factory import write_predicted_masks
 from quorum.cli import export_masks as command
 from quorum.core.tables import read_table
 from quorum.datasets.lung_tumours import LungTumoursSource
+from quorum.images.label_map import LabelMap
 from quorum.images.scans import scans_of
 from quorum.samples.grid import to_grid
 from quorum.samples.sample import Sample
@@ -31,7 +32,14 @@ def test_masks_return_to_their_place_in_a_deleted_series(tmp_path, monkeypatch):
     (scan,) = scans_of(slices[slices["series_uid"] == uid], "")
     drawn = np.zeros((1, *scan.geometry.shape), np.uint8)
     drawn[0, 2:8, 100:180, 300:340] = 1
-    sample = Sample(uid, TURNED, drawn, readers=drawn, num_readers=1, geometry=scan.geometry)
+    sample = Sample(
+        uid,
+        TURNED,
+        drawn,
+        masks=LabelMap.from_readers(drawn),
+        num_readers=1,
+        geometry=scan.geometry,
+    )
     shard = results / "make_samples/shard00.h5"
     spacing_mm = (2.5, 2.8, 2.8)
     with ShardWriter(shard, spacing_mm=spacing_mm, structures=["nodule"]) as writer:

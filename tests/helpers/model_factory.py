@@ -21,6 +21,7 @@ from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
 from quorum.samples.grid import PLACES, marked_places
 from quorum.samples.sample import Sample
 from quorum.samples.shard_writer import ShardWriter
@@ -109,7 +110,7 @@ def made_store(
     count, *shape = readers.shape
     arrays = {
         "image": image.astype(np.int16)[:, None],
-        "readers": readers.astype(np.uint8)[:, None],
+        "label_map": readers.astype(np.uint8),
         "coverage": np.broadcast_to(coverage, readers.shape).astype(np.uint8),
     }
     columns = {
@@ -258,10 +259,10 @@ def _write_images(
                 sample_id=f"case{number}",
                 patient_id=patient,
                 image=image.astype(dtype),
-                readers=readers,
+                masks=LabelMap.from_readers(readers),
                 num_readers=2,
                 geometry=Geometry.regular(shape, spacing_mm),
-                labels={"places": marked_places(readers)},
+                labels={"places": marked_places(LabelMap.from_readers(readers))},
             )
             writer.add(sample)
     parts = [f"fold{number}" for number in range(NUM_FOLDS)]

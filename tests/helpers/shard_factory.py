@@ -19,6 +19,7 @@ import numpy as np
 from quorum.agreement.consensus import MAJORITY_LEVEL, TIE_RULE, level_mask
 from quorum.chest.rating_scales import RATINGS
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
 from quorum.samples.fields import SampleField
 from quorum.samples.sample import MAX_READERS, Sample
 from quorum.samples.shard_writer import ShardWriter
@@ -124,7 +125,7 @@ def make_cube(number: int, spec: CubeSpec, radius_mm: float | None = None) -> Sa
         sample_id=f"{digest[:8]}-{digest[8:16]}",
         patient_id=f"TEST-{number // 2:04d}",
         image=np.round(image).astype(np.int16)[None],
-        readers=readers[None],
+        masks=LabelMap.from_readers(readers[None]),
         num_readers=spec.num_readers,
         coverage=coverage,
         geometry=Geometry.regular(spec.shape, (1.0, 1.0, 1.0), origin_lps_mm),

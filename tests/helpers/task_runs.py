@@ -67,7 +67,7 @@ class TaskWithStore(NamedTuple):
 def make_scans(count: int) -> MemoryStore:
     """Return `count` scans of 40³ voxels of lung, each with one ball at a random place.
 
-    As in a detection data set, `readers` is the mask of the lungs: here, all voxels. The columns
+    As in a detection data set, `label_map` is the mask of the lungs: here, all voxels. The columns
     are `DETECTION_FIELDS`, `PLACES` and the common ones. A box is z0 y0 x0 z1 y1 x1 [voxels].
     """
     rng = np.random.default_rng(0)
@@ -86,7 +86,7 @@ def make_scans(count: int) -> MemoryStore:
     lungs = torch.ones((count, 1, *shape), dtype=torch.uint8)
     arrays = {
         "image": torch.tensor(np.array(images)).to(torch.int16)[:, None],
-        "readers": lungs,
+        "label_map": lungs[:, 0],
         "coverage": lungs[:, 0],
     }
     columns = {
@@ -110,6 +110,10 @@ class ScanShards:
         self.shape_vox = store.shape_vox
         self.columns = {name: values.numpy() for name, values in store.columns.items()}
         self._arrays = {name: values.numpy() for name, values in store.arrays.items()}
+
+    def is_in_memory(self, names: Sequence[str], indices: Sequence[int]) -> bool:
+        """Return False, as for files."""
+        return False
 
     def array(self, name: str, index: int) -> np.ndarray:
         """Return a scan's whole array."""

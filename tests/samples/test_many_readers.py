@@ -17,7 +17,7 @@ from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
 from quorum.study_config import StudyConfig
 from quorum.tasks.segmentation.targets import make_targets
-from quorum.training.store import STAPLE_TABLES, load_store, look_up_staple
+from quorum.training.store import STAPLE_TABLE, LabelCrops, load_store
 
 
 @pytest.mark.parametrize("num_readers", [8, 9, 16, 63])
@@ -40,7 +40,8 @@ def test_every_reader_counts_in_every_target(tmp_path, num_readers):
     others = leave_one_out_mask(samples.readers(0), num_readers, num_readers - 1)
     np.testing.assert_array_equal(others.squeeze(), masks[:-1].mean(axis=0) >= 0.5)
 
-    store = load_store(samples, [0], columns=[STAPLE_TABLES])
+    store = load_store(samples, [0], columns=[STAPLE_TABLE])
+    labels = LabelCrops(store.arrays["label_map"], store.columns["label_table"])
     expected = {
         "majority": masks.mean(axis=0) >= 0.5,
         "soft": masks.mean(axis=0),
@@ -51,10 +52,10 @@ def test_every_reader_counts_in_every_target(tmp_path, num_readers):
     for name, values in expected.items():
         targets = make_targets(
             name,
-            store.arrays["readers"][:, 0],
+            store.readers[:, 0],
             present=store.drawn_by[:, 0],
             drawn_reader=torch.tensor([num_readers - 1]),
-            staple=look_up_staple(store, torch.tensor([0]), store.arrays["readers"])[:, 0],
+            staple=labels.look_up(store.columns[STAPLE_TABLE])[:, 0],
             num_readers=num_readers,
         )
         np.testing.assert_allclose(targets.values.squeeze(), values, atol=1e-5, err_msg=name)

@@ -18,6 +18,7 @@ from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.images.geometry import Geometry, flip_array
+from quorum.images.label_map import LabelMap
 from quorum.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
 from quorum.samples.sample import MAX_READERS, Sample
 from quorum.samples.shard_writer import ShardWriter
@@ -55,7 +56,9 @@ def sample_lists(draw):
             sample_id=f"s{number}",
             patient_id=f"p{number}",
             image=(rng.random((num_channels, *shape)) * 100).astype(dtype),
-            readers=rng.integers(0, 2**num_readers, (num_structures, *shape), np.uint8),
+            masks=LabelMap.from_readers(
+                rng.integers(0, 2**num_readers, (num_structures, *shape), np.uint8)
+            ),
             num_readers=num_readers,
             coverage=rng.integers(0, 2, shape) if draw(st.booleans()) else None,
             geometry=Geometry.regular(shape, SPACING_MM, rng.random(3), direction),
@@ -72,8 +75,9 @@ def sample_lists(draw):
 
 def write_samples(path, samples, spacing_mm=SPACING_MM, shape_vox=None):
     """Write a shard of samples from `sample_lists`, and return its path."""
+    structures = "abc"[: samples[0].masks.num_structures] if samples else ""
     with ShardWriter(
-        path, spacing_mm=spacing_mm, shape_vox=shape_vox, fields=EXTRA_FIELDS
+        path, spacing_mm=spacing_mm, shape_vox=shape_vox, structures=structures, fields=EXTRA_FIELDS
     ) as writer:
         for sample in samples:
             writer.add(sample)
@@ -82,7 +86,7 @@ def write_samples(path, samples, spacing_mm=SPACING_MM, shape_vox=None):
 
 def assert_same_arrays(stored, index, sample):
     """Check that a `SampleSet` has a sample's arrays at `index`: flipped, centred, and no more."""
-    start = np.subtract(stored.shape_vox, sample.shape_vox) // 2
+    start = np.subtract(stored.size_vox[index], sample.shape_vox) // 2
     box = tuple(map(slice, start, start + sample.shape_vox))
 
     def as_given(array):
@@ -148,16 +152,22 @@ def test_what_is_written_is_read(tmp_path):
         expected = {
             **vars(cube),
             **cube.labels,
+            "label_map": cube.masks.values,
+            "label_table": cube.masks.table,
             "coverage_box": [0, 0, 0, *SMALL],
             "size_vox": SMALL,
             "origin_lps_mm": cube.geometry.origin_lps_mm,
             "direction": np.eye(3).ravel(),
         }
         arrays = [expected[name] for name, field in PHANTOM_FIELDS.items() if field.is_array]
-        expected["sha256"] = list(hashlib.sha256(b"".join(map(bytes, arrays))).digest())
+        expected["sha256"] = list(
+            hashlib.sha256(b"".join(map(bytes, [*arrays, cube.masks.table]))).digest()
+        )
         for name, field in PHANTOM_FIELDS.items():
             stored = cubes.array(name, index) if field.is_array else cubes.columns[name][index]
-            if isinstance(expected[name], str):
+            if name == "label_table":
+                assert np.array_equal(np.trim_zeros(stored[:, 0], "b"), expected[name][:, 0])
+            elif isinstance(expected[name], str):
                 assert stored == expected[name]
             else:
                 assert np.array_equal(stored, expected[name], equal_nan=True), name
@@ -237,12 +247,10 @@ def test_a_crop_is_that_part_of_the_whole_and_repeats_its_edges(uneven, index):
     samples, paths = uneven
     sample = samples[index]
     stored = open_shards(paths)
-    # Expected: the sample centred in the largest size, plus a margin for crops beyond that.
-    margin = 30
-    spare = np.subtract(stored.shape_vox, sample.shape_vox)
-    widths = [(count // 2 + margin, count - count // 2 + margin) for count in spare]
-    image = np.pad(sample.image, [(0, 0), *widths], mode="edge")
-    coverage = np.pad(np.ones(sample.shape_vox), widths)
+    # Expected: the sample with a margin, for crops beyond it.
+    margin = 100
+    image = np.pad(sample.image, [(0, 0), *[(margin, margin)] * 3], mode="edge")
+    coverage = np.pad(np.ones(sample.shape_vox, np.uint8), margin)
     for start, stop in [
         ((0, 0, 0), stored.shape_vox),
         ((0, 0, 0), (3, 4, 5)),
@@ -255,12 +263,54 @@ def test_a_crop_is_that_part_of_the_whole_and_repeats_its_edges(uneven, index):
 
 
 @pytest.mark.parametrize("index", range(3))
-def test_centring_a_sample_keeps_its_box_at_the_same_place_in_lps(uneven, index):
-    """Each sample's box starts at its first voxel, which lies at 0 mm. Voxels have 1 mm."""
-    _, paths = uneven
+def test_no_sample_is_padded_to_the_largest(uneven, index):
+    samples, paths = uneven
     stored = open_shards(paths)
-    z, y, x = stored.columns["places"][index][0, :3]
-    assert stored.origin_lps_mm[index] + (x, y, z) == pytest.approx(0)
+    assert np.array_equal(stored.image(index), samples[index].image)
+    assert stored.geometry(index).shape == samples[index].shape_vox
+    assert stored.origin_lps_mm[index] == pytest.approx(0)
+    assert stored.columns["places"][index].tolist() == [[0, 0, 0, 1, 1, 1]]
+
+
+def write_label_maps(path, labels_of_samples, num_structures):
+    """Write a shard with a sample for each label map (z, y, x) of one reader."""
+    names = [f"s{number}" for number in range(num_structures)]
+    with ShardWriter(path, spacing_mm=(1, 1, 1), structures=names) as writer:
+        for number, labels in enumerate(labels_of_samples):
+            masks = LabelMap.from_readers(
+                labels == np.arange(1, num_structures + 1)[:, None, None, None]
+            )
+            image = labels[None].astype(np.int16)
+            writer.add(Sample(f"{path.stem}{number}", "p", image, masks, num_readers=1))
+    return path
+
+
+def test_a_sample_may_have_more_labels_than_those_before_it(tmp_path):
+    few = np.arange(24).reshape(2, 3, 4) % 3
+    many = np.arange(320).reshape(4, 8, 10) % 301
+    first = write_label_maps(tmp_path / "a.h5", [few], 300)
+    second = write_label_maps(tmp_path / "b.h5", [few, many, few], 300)
+    stored = open_shards([first, second])
+    for index, labels in enumerate([few, few, many, few]):
+        assert np.array_equal(np.tensordot(np.arange(1, 301), stored.readers(index), 1), labels)
+        assert stored.array("label_map", index).dtype == np.int16
+    assert stored.has_exclusive_labels
+
+
+def test_a_structures_size_and_box_are_known_without_its_array(tmp_path):
+    labels = np.zeros((4, 5, 6), int)
+    labels[1:3, 2:5, 0:4] = 2
+    stored = open_shards(write_label_maps(tmp_path / "a.h5", [labels], 2))
+    assert stored.columns["structure_vox"].tolist() == [[0, 24]]
+    assert stored.columns["structure_box"].tolist() == [[[0] * 6, [1, 2, 0, 3, 5, 4]]]
+
+
+def test_a_label_beyond_its_table_is_refused(tmp_path):
+    path = write_label_maps(tmp_path / "a.h5", [np.ones((2, 2, 2), int)], 1)
+    with h5py.File(path, "r+") as shard:
+        shard["label_map"][0, 0] = 9
+    with pytest.raises(InputError, match="its table lacks"):
+        open_shards(path).label_map(0)
 
 
 def test_plain_h5py_finds_every_field_and_one_compressed_chunk_per_nodule(tmp_path):

@@ -131,12 +131,12 @@ def test_a_patient_in_no_part_fails(tmp_path):
 
 def empty_readers(shard):
     """Erase all masks of one sample of an open shard."""
-    shard["readers"][2] = 0
+    shard["label_map"][2] = 0
 
 
 def stray_bit(shard):
     """Give one sample a mask by a seventh reader, whom it doesn't have."""
-    shard["readers"][0] = shard["readers"][0] | np.uint8(1 << 6)
+    shard["label_table"][0, 1] |= np.uint8(1 << 6)
 
 
 def missing_rescale(shard):
@@ -166,7 +166,7 @@ def shrunken_masks(shard):
 
 def exchanged_masks(shard):
     """Roll all masks along x, off their nodules."""
-    shard["readers"][...] = np.roll(shard["readers"][...], 25, axis=4)
+    shard["label_map"][...] = np.roll(shard["label_map"][...], 25, axis=3)
 
 
 @pytest.mark.parametrize(

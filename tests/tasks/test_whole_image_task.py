@@ -37,7 +37,7 @@ def test_sliding_windows_segment_every_structure_in_the_whole_image(store):
     probability = sliding_window_probability(
         see_liver_and_tumour, store.part(first=0, stop=1), run.settings
     )
-    truth = store.arrays["readers"][0].numpy() > 0
+    truth = store.readers[0].numpy() > 0
     assert probability.shape == truth.shape
     assert ((probability > 0.5) == truth).mean() > 0.97
 
@@ -49,4 +49,4 @@ def test_a_third_of_the_crops_lies_on_the_foreground(store):
     is_moved = (draw.start > 0).any(1)
     assert is_moved.tolist() == [True, True, False, False, False, False]
     for start in draw.start[:2].numpy():
-        assert store.arrays["readers"][0, :, *map(slice, start, start + crop_vox)].any()
+        assert store.readers[0, :, *map(slice, start, start + crop_vox)].any()

@@ -47,7 +47,7 @@ def test_a_quarter_turn_moves_the_image_and_every_readers_mask():
     before = crop_batch(store, plain, (4, 6, 6), tiny_settings())
     after = crop_batch(store, replace(plain, affine=quarter_turn), (4, 6, 6), tiny_settings())
     torch.testing.assert_close(after.inputs, before.inputs.rot90(1, (-2, -1)))
-    assert torch.equal(after.masks["readers"], before.masks["readers"].rot90(1, (-2, -1)))
+    assert torch.equal(after.labels.readers, before.labels.readers.rot90(1, (-2, -1)))
 
 
 def test_a_wider_view_shows_the_surroundings_and_nothing_beyond_the_sample_counts():
@@ -56,8 +56,8 @@ def test_a_wider_view_shows_the_surroundings_and_nothing_beyond_the_sample_count
     # Twice the field of view: the 7 x 7 crop spans 13 pixels, so its rim is outside the sample.
     draw.affine = torch.diag(torch.tensor([1.0, 2, 2]))[None]
     crops = crop_batch(store, draw, (1, 7, 7), tiny_settings())
-    every_second = store.arrays["readers"][..., ::2, ::2]
-    assert torch.equal(crops.masks["readers"][..., 1:-1, 1:-1], every_second)
+    every_second = store.readers[..., ::2, ::2]
+    assert torch.equal(crops.labels.readers[..., 1:-1, 1:-1], every_second)
     assert crops.is_valid[..., 1:-1, 1:-1].all()
     assert crops.is_valid.sum() == every_second.numel()
 

@@ -8,6 +8,7 @@ from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import load_yaml
+from quorum.images.label_map import LabelMap
 from quorum.samples.grid import intensity_window
 from quorum.samples.sample import Sample
 from quorum.training.auto_settings import SampleStatistics, resolve_auto
@@ -54,7 +55,9 @@ def test_lesions_of_one_value_have_a_window(settings, background, expected):
     mask = np.zeros((1, 8, 8, 8), np.uint8)
     mask[:, 2:6, 2:6, 2:6] = 1
     image = np.where(mask, 40, background).astype(np.int16)
-    window = intensity_window(Sample(sample_id="a", patient_id="p", image=image, readers=mask))
+    window = intensity_window(
+        Sample(sample_id="a", patient_id="p", image=image, masks=LabelMap.from_readers(mask))
+    )
     assert window == expected
     chosen = resolve_auto(settings, samples_of((1, 1, 1), (64, 64, 64), window))
     assert chosen.hu_window == expected

@@ -46,7 +46,7 @@ def is_same_draw(first, second) -> bool:
 
 def masks_of(crops) -> list[torch.Tensor]:
     """Return all of the crops' masks in a list, followed by the mask `is_valid`."""
-    return [*crops.masks.values(), crops.is_valid]
+    return [crops.labels.readers, crops.masks["staple"], crops.is_valid]
 
 
 def tensors_of(crops) -> list[torch.Tensor]:
@@ -130,18 +130,21 @@ def test_favouring_ground_glass_needs_a_batch_of_two_or_more():
 
 def test_a_crop_larger_than_the_cube_is_refused():
     with pytest.raises(InputError, match="larger than the samples"):
-        check_size(tiny_settings(), (16, 32, 31))
-    check_size(tiny_settings(), CROP)  # a cube of the crop's own size is accepted
+        check_size(tiny_settings(), SimpleNamespace(shape_vox=(16, 32, 31), is_whole=False))
+    check_size(tiny_settings(), SimpleNamespace(shape_vox=CROP, is_whole=False))
+    check_size(tiny_settings(), SimpleNamespace(shape_vox=(16, 32, 31), is_whole=True))
 
 
 def test_a_crop_without_augmentation_is_a_cut_of_the_cubes_arrays(store):
     settings = tiny_settings()
     crops = crop_batch(store, plain_draw(sample=[4], start=[[2, 5, 7]]), CROP, settings)
-    image, readers, coverage, staple = (
+    image, labels, coverage, staple = (
         array[4, ..., 2:18, 5:37, 7:39] for array in store.arrays.values()
     )
     assert torch.equal(crops.inputs[0], normalize(image.float(), settings.hu_window))
-    assert torch.equal(crops.masks["readers"][0], readers)
+    assert torch.equal(
+        crops.labels.readers[0, 0], store.columns["label_table"][4, labels.long(), 0]
+    )
     assert torch.equal(crops.masks["staple"][0], staple)
     assert torch.equal(crops.is_valid[0], coverage > 0)
 
@@ -150,20 +153,21 @@ def test_a_crop_without_augmentation_is_a_cut_of_the_cubes_arrays(store):
 def test_channels_and_structures_are_each_cropped_as_they_would_be_alone(store, changes):
     """The second channel is 1 HU higher, which is 1/700 in a window of 1400 HU scaled to ±1."""
     image = store.arrays["image"]
-    readers = store.arrays["readers"]
-    several = {
-        "image": torch.cat([image, image + 1], 1),
-        "readers": torch.cat([readers, readers + 1, readers], 1),
-    }
+    table = store.columns["label_table"]
+    several = replace(
+        store,
+        arrays=store.arrays | {"image": torch.cat([image, image + 1], 1)},
+        columns=store.columns | {"label_table": torch.cat([table, table + 1, table], 2)},
+    )
     settings = tiny_settings(**changes)
     draw = draw_of(store, settings, number=3)
     alone = crop_batch(store, draw, CROP, settings)
-    crops = crop_batch(replace(store, arrays=store.arrays | several), draw, CROP, settings)
+    crops = crop_batch(several, draw, CROP, settings)
     assert crops.inputs.shape[1] == 2
     assert torch.equal(crops.inputs[:, :1], alone.inputs)
     assert torch.allclose(crops.inputs[:, 1], alone.inputs[:, 0] + 1 / 700, atol=1e-3)
-    assert torch.equal(crops.masks["readers"][:, 2:], alone.masks["readers"])
-    assert torch.equal(crops.masks["readers"][:, 1:2], alone.masks["readers"] + 1)
+    assert torch.equal(crops.labels.readers[:, 2:], alone.labels.readers)
+    assert torch.equal(crops.labels.readers[:, 1:2], alone.labels.readers + 1)
 
 
 @pytest.mark.parametrize("flips", [(0, 0, 1), (0, 1, 0), (1, 1, 1)])
@@ -212,7 +216,7 @@ def test_intensity_changes_the_image_alone_and_by_its_seed(store):
     first, again, other = crops_of(number=5), crops_of(number=5), crops_of(number=6)
     assert torch.equal(first.inputs, again.inputs)
     assert not torch.equal(first.inputs, other.inputs)
-    assert torch.equal(first.masks["readers"], other.masks["readers"])
+    assert torch.equal(first.labels.readers, other.labels.readers)
 
 
 def test_a_photographs_contrast_is_scaled_around_black(store):
@@ -231,18 +235,18 @@ def test_the_window_maps_to_minus_one_and_one():
 
 
 def test_crops_of_a_small_sample_stay_in_it(store):
-    """Beside a sample of the full size, one of (20, 33, 8) is centred; a crop has (16, 32, 32)."""
+    """Beside a sample of the full size, there is one of (20, 33, 8); a crop has (16, 32, 32)."""
     sizes = torch.tensor([[20, 40, 40], [20, 33, 8]] * 3)
     uneven = replace(store, columns=store.columns | {"size_vox": sizes})
     settings = tiny_settings(max_shift_vox=[2, 4, 4])
     draws = [draw_of(uneven, settings, number) for number in range(200)]
     starts = torch.cat([draw.start for draw in draws])
     is_small = torch.cat([draw.sample for draw in draws]) % 2 == 1
-    # The central crop starts at (2, 4, 4). It moves as far as its sample has voxels to spare: the
-    # small one has 4 along z, 1 along y and none along x, where the full one has 8.
+    # A crop moves as far as its sample has voxels to spare: the small one has 4 along z and 1 along
+    # y. Along x, where the full one has 8, it is in the crop's middle.
     assert set(starts[is_small, 0].tolist()) == set(range(5))
-    assert set(starts[is_small, 1].tolist()) <= {3, 4, 5}
-    assert set(starts[is_small, 2].tolist()) == {4}
+    assert set(starts[is_small, 1].tolist()) <= {0, 1}
+    assert set(starts[is_small, 2].tolist()) == {-12}
     assert set(starts[~is_small, 2].tolist()) == set(range(9))
 
 
@@ -269,11 +273,11 @@ def test_deformation_moves_image_and_masks_together_and_by_the_seed(store):
     crops, again, other = crops_of(number=5), crops_of(number=5), crops_of(number=6)
     torch.testing.assert_close(tensors_of(crops), tensors_of(again), rtol=0, atol=0)
     assert not torch.equal(crops.inputs, other.inputs)
-    assert not torch.equal(crops.masks["readers"], other.masks["readers"])
+    assert not torch.equal(crops.labels.readers, other.labels.readers)
 
     # A bright ball on a dark background: brightness must move with the mask.
     image = crops.inputs[:, 0]
-    readers = crops.masks["readers"][:, 0]
+    readers = crops.labels.readers[:, 0]
     is_inside = (readers == 0b1111) & crops.is_valid
     is_outside = (readers == 0) & crops.is_valid
     assert image[is_inside].mean() > image[is_outside].mean() + 0.5

@@ -125,23 +125,23 @@ def test_an_input_error_in_a_streaming_worker_keeps_its_message(cohort, tmp_path
 def test_loading_with_two_workers_gives_the_same_arrays(cohort, monkeypatch):
     cubes = open_shards(cohort.shards)
     indices = [5, 2, 17, 9]
-    alone = load_store(cubes, indices, arrays=("readers", "staple"))
+    alone = load_store(cubes, indices, arrays=("label_map", "staple"))
     monkeypatch.setattr(store_module, "_MIN_SAMPLES_FOR_WORKERS", 1)
-    together = load_store(cubes, indices, arrays=("readers", "staple"), workers=2)
+    together = load_store(cubes, indices, arrays=("label_map", "staple"), workers=2)
     torch.testing.assert_close(together.arrays, alone.arrays, rtol=0, atol=0)
 
 
 def test_samples_may_take_half_of_the_free_memory(monkeypatch):
     """With their masks, 897 of these cubes take 1.6 GB."""
-    cube_vox = (40, 80, 80)
+    cube_vox = 40 * 80 * 80
     monkeypatch.setattr(memory, "used_mb", lambda: 0)
-    assert fits_memory(100, cube_vox, device="cpu", memory_mb=3000)
-    assert not fits_memory(897, cube_vox, device="cpu", memory_mb=2000)
+    assert fits_memory(100 * cube_vox, device="cpu", memory_mb=3000)
+    assert not fits_memory(897 * cube_vox, device="cpu", memory_mb=2000)
     # `mem_get_info` returns the GPU's free bytes, and its total, which doesn't matter here.
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (3000 * 10**6, 0))
-    assert not fits_memory(897, cube_vox, device="cuda")
+    assert not fits_memory(897 * cube_vox, device="cuda")
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (4000 * 10**6, 0))
-    assert fits_memory(897, cube_vox, device="cuda")
+    assert fits_memory(897 * cube_vox, device="cuda")
 
 
 @pytest.mark.parametrize(("used_mb", "fits"), [(300, True), (2000, False)])
@@ -149,7 +149,7 @@ def test_what_the_process_holds_counts_against_the_jobs_memory(monkeypatch, used
     """The samples take 1.6 GB: less than half of the job's memory."""
     monkeypatch.setattr(memory, "device_memory", lambda _: memory.DeviceMemory(80_000, 80_000))
     monkeypatch.setattr(memory, "used_mb", lambda: used_mb)
-    assert fits_memory(897, (40, 80, 80), device="cuda", memory_mb=3500) is fits
+    assert fits_memory(897 * 40 * 80 * 80, device="cuda", memory_mb=3500) is fits
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_samples_must_fit_both_the_job_and_the_gpu(
     monkeypatch.setattr(memory, "device_memory", memories.get)
     limits = {"device": "cuda", "memory_mb": job_mb, "num_processes": num_processes}
     # These scans take 14 GB.
-    assert fits_memory(num_samples=500, shape_vox=(160, 160, 160), **limits) is fits
+    assert fits_memory(500 * 160**3, **limits) is fits
 
 
 @pytest.fixture

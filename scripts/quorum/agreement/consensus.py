@@ -1,7 +1,7 @@
 """Consensus masks of several readers, from an array whose bit k is reader k + 1."""
 
 import math
-from typing import NamedTuple, SupportsInt
+from typing import SupportsInt
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,7 +10,7 @@ from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple, staple_of_patterns
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import InputError
-from quorum.images.geometry import tight_box
+from quorum.images.label_map import LabelMap
 
 # ASSUME: a voxel that exactly half of the readers segmented is inside (2 of 4; pylidc's consensus
 # at its default level of 0.5 does the same).
@@ -129,13 +129,25 @@ def consensus_mask(
         ) from None
 
 
-def drawn_consensus(
-    readers: ReaderBits, drawn_by: int, staple: FloatArray | None, consensus: float | str
+def consensus_table(
+    table: ReaderBits, drawn_by: ReaderBits, staple: FloatArray | None, consensus: float | str
 ) -> BoolArray:
-    """Return the `consensus_mask` of the readers whose bits `drawn_by` has; empty for none."""
-    if not drawn_by:
-        return np.zeros(readers.shape, bool)
-    return consensus_mask(readers, drawn_by.bit_count(), staple, consensus)
+    """Return the `consensus_mask` for each row of a label map's table: (value, structure).
+
+    Args:
+        table: The `LabelMap.table`.
+        drawn_by: The bits of those who annotated each structure. If nobody did, it is empty.
+        staple: The `staple_table`, if that is the consensus.
+        consensus: As in `consensus_mask`.
+    """
+    is_inside = np.zeros(table.shape, bool)
+    for structure, bits in enumerate(drawn_by.tolist()):
+        if bits:
+            probability = None if staple is None else staple[:, structure]
+            is_inside[:, structure] = consensus_mask(
+                table[:, structure], bits.bit_count(), probability, consensus
+            )
+    return is_inside
 
 
 def leave_one_out_mask(readers: ReaderBits, num_readers: int, left_out: int) -> BoolArray:
@@ -171,33 +183,28 @@ def count_patterns(readers: ReaderBits) -> tuple[IntArray, IntArray]:
     return np.insert(patterns, 0, 0), np.insert(counts, 0, readers.size - counts.sum())
 
 
-class StapleTable(NamedTuple):
-    """STAPLE's probability for each of an image's patterns of readers, which are ascending."""
-
-    patterns: IntArray
-    probabilities: FloatArray
-
-    def look_up(self, readers: ReaderBits) -> FloatArray:
-        """Return the probability of each voxel in any crop of that image."""
-        return self.probabilities[np.searchsorted(self.patterns, readers)]
-
-
-def staple_table(readers: ReaderBits, drawn_by: int, coverage: Array) -> StapleTable:
-    """Estimate STAPLE in the same box as `quorum compare` does. Where nobody drew, it is 0.
+def staple_table(masks: LabelMap, drawn_by: ReaderBits, coverage: Array) -> FloatArray:
+    """Estimate STAPLE in the same boxes as `quorum compare` does. Where nobody drew, it is 0.
 
     Args:
-        readers: The readers' masks of one structure, (z, y, x).
-        drawn_by: The bits of those who annotated it, even with an empty mask.
+        masks: An image's masks.
+        drawn_by: The bits of those who annotated each structure, even with an empty mask.
         coverage: The voxels that count, (z, y, x).
+
+    Returns:
+        The probability for each row of the masks' table: float32 (value, structure).
     """
-    box = tight_box(readers, margin=PADDING_VOX)
-    patterns, _ = count_patterns(readers[box])
-    # A pattern that only uncovered voxels have keeps this share.
-    probabilities = share_of_readers(patterns, max(drawn_by.bit_count(), 1))
-    covered, counts = count_patterns(readers[box][coverage[box] > 0])
-    if covered.any():
-        seen = covered[counts > 0]
-        votes = (seen[:, None] >> np.array(reader_indices(drawn_by)) & 1) > 0
-        probabilities[np.isin(patterns, seen)] = staple_of_patterns(votes, counts[counts > 0])
-        probabilities[0] = 0
-    return StapleTable(patterns, probabilities)
+    probabilities = np.zeros(masks.table.shape, np.float32)
+    for structure, bits in enumerate(drawn_by.tolist()):
+        patterns = masks.table[:, structure]
+        # A pattern that only uncovered voxels have keeps this share.
+        probabilities[:, structure] = share_of_readers(patterns, max(bits.bit_count(), 1))
+        box = masks.box(structure, margin=PADDING_VOX)
+        covered, counts = count_patterns(masks.readers(structure, box)[coverage[box] > 0])
+        if covered.any():
+            seen = covered[counts > 0]
+            votes = (seen[:, None] >> np.array(reader_indices(bits)) & 1) > 0
+            estimates = staple_of_patterns(votes, counts[counts > 0])
+            rows = np.isin(patterns, seen) & (patterns != 0)
+            probabilities[rows, structure] = estimates[np.searchsorted(seen, patterns[rows])]
+    return probabilities

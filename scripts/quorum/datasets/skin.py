@@ -83,22 +83,23 @@ class SkinSource(SourceConfig):
 
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a photograph (3 channels) with its labels, and its mask if it has one."""
+        from quorum.images.label_map import LabelMap
         from quorum.images.usable_files import read_usable_image
 
         photograph = listed.recipe_as(_Photograph)
         if photograph.path is None:
             raise Dropped("no photograph", f"{listed.sample_id}.jpg is missing")
         image, _ = read_usable_image(photograph.path)
-        readers = None
+        masks = None
         if photograph.mask_path is not None:
             mask, _ = read_usable_image(photograph.mask_path)
-            readers = (mask[:1] > 0).astype("uint8")
+            masks = LabelMap.from_readers(mask[:1] > 0)
         return Sample(
             sample_id=listed.sample_id,
             patient_id=listed.patient_id,
             image=image,
-            readers=readers,
-            num_readers=0 if readers is None else 1,
+            masks=masks,
+            num_readers=0 if masks is None else 1,
             labels={
                 "class": photograph.diagnosis,
                 "age": photograph.age,

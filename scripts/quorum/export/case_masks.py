@@ -7,13 +7,13 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.consensus import drawn_consensus, share_of_readers, staple_table
+from quorum.agreement.consensus import consensus_table, share_of_readers, staple_table
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.logs import progress
 from quorum.datasets.folder import CaseSource
-from quorum.datasets.folder.samples import pack_readers
+from quorum.datasets.folder.samples import to_label_map
 from quorum.export.run_masks import RunMasks
 from quorum.images.dicom_masks.sources import series_headers
 from quorum.images.folder.cases import Case
@@ -92,8 +92,7 @@ def export_stored(
     index = run.index_of[sample_id]
     stored_grid = samples.geometry(index)
     if slices is None:
-        start = (np.array(samples.shape_vox) - samples.size_vox[index]) // 2
-        grid = stored_grid.continued(start, samples.size_vox[index])
+        grid = stored_grid
     elif sample_id in set(slices["series_uid"]):
         grid = scan_around(slices[slices["series_uid"] == sample_id], stored_grid).geometry
     else:
@@ -165,15 +164,18 @@ def _resampled(
 def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:
     legend = case.legend
     coverage = np.ones(masks.geometry.shape, bool) if masks.ignored is None else ~masks.ignored
-    for structure, readers in zip(legend.structures, pack_readers(masks, legend), strict=True):
-        drawn_by = sum(1 << legend.readers.index(name) for name in masks.drawn[structure.name])
-        if not drawn_by:
-            continue
-        staple = None
-        if consensus == "staple":
-            staple = staple_table(readers, drawn_by, coverage).look_up(readers)
-        mask = drawn_consensus(readers, drawn_by, staple, consensus)
-        yield _cropped(structure, mask, share_of_readers(readers, drawn_by.bit_count()))
+    label_map = to_label_map(masks, legend)
+    drawn_by = np.array(
+        [sum(1 << legend.readers.index(name) for name in drawn) for drawn in masks.drawn.values()]
+    )
+    staple = staple_table(label_map, drawn_by, coverage) if consensus == "staple" else None
+    is_inside = consensus_table(label_map.table, drawn_by, staple, consensus)
+    for number in np.flatnonzero(drawn_by).tolist():
+        box = label_map.box(number, margin=1)
+        shares = share_of_readers(label_map.readers(number, box), int(drawn_by[number]).bit_count())
+        start = np.array([side.start for side in box])
+        mask = is_inside[:, number][label_map.values[box]]
+        yield NewMask(legend.structures[number], mask, shares, start)
 
 
 def _cropped(structure: Structure, mask: BoolArray, probability: FloatArray) -> NewMask:

@@ -10,7 +10,7 @@ import numpy as np
 import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike, NDArray
 
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.images.geometry import HOLE_FACTOR, Axis, Geometry, nearest_index, require_geometry
 
 # The three rules, in words. They are stored with the samples.
@@ -36,6 +36,8 @@ COVERAGE_RULE = (
 ROUNDING_HU = 1e-6
 # A smaller sum of weights is zero, but for rounding.
 _MIN_WEIGHT = 1e-9
+# Labels are resampled in slabs of about this many voxels, which bounds the memory.
+_SLAB_VOX = 1 << 24
 
 
 class ResampledImage(NamedTuple):
@@ -101,14 +103,36 @@ def resample_all(array: ArrayLike, geometry: Geometry, grid: Geometry) -> NDArra
 
     Unlike `resample_image`, it knows no padding, doesn't round, and suits large arrays.
     """
+    return interpolate(array, grid_weights(geometry, grid))
+
+
+def interpolate(array: ArrayLike, weights: Sequence[FloatArray]) -> NDArray[np.float32]:
+    """Return an array (.., z, y, x) on another grid, given its `grid_weights` or parts of them."""
     resampled: NDArray[np.float32] = np.asarray(array, np.float32)
-    for axis, weights in enumerate(grid_weights(geometry, grid), start=-3):
-        if np.array_equal(weights, np.eye(len(weights))):
+    for axis, matrix in enumerate(weights, start=-3):
+        if np.array_equal(matrix, np.eye(len(matrix))):
             continue
         lines = np.moveaxis(resampled, axis, 0)
-        matrix = scipy.sparse.csr_array(weights.astype(np.float32))
-        new_lines = matrix @ lines.reshape(len(lines), -1)
+        new_lines = _as_sparse(matrix.astype(np.float32)) @ lines.reshape(len(lines), -1)
         resampled = np.moveaxis(new_lines.reshape(-1, *lines.shape[1:]), 0, axis)
+    return resampled
+
+
+def resample_labels(labels: IntArray, geometry: Geometry, grid: Geometry) -> IntArray:
+    """Return a map (z, y, x) of labels from 0 on a parallel grid.
+
+    Each label's mask is interpolated as in `IMAGE_KERNEL`, and a voxel gets the label with the
+    largest share. The background, 0, loses a tie. So a lone mask keeps the voxels that are at least
+    half inside, as in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    """
+    weights_z, weights_y, weights_x = grid_weights(geometry, grid)
+    resampled = np.zeros(grid.shape, labels.dtype)
+    slab_slices = max(_SLAB_VOX // resampled[0].size, 1)
+    for first in range(0, len(resampled), slab_slices):
+        slab = slice(first, first + slab_slices)
+        sources = _span(weights_z[slab].any(axis=0))
+        weights = [weights_z[slab, sources], weights_y, weights_x]
+        resampled[slab] = _largest_share(labels[sources], weights)
     return resampled
 
 
@@ -193,6 +217,32 @@ def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
         planes[index] = (sparse_x @ new_rows.T).T
     resampled: FloatArray = np.tensordot(weights_z, planes, axes=1)
     return resampled
+
+
+def _largest_share(labels: IntArray, weights: Sequence[FloatArray]) -> IntArray:
+    """Return the labels of `resample_labels`. Each is only interpolated in its own box."""
+    shape = [len(matrix) for matrix in weights]
+    winner = np.zeros(shape, labels.dtype)
+    largest = np.zeros(shape, np.float32)
+    foreground = np.zeros(shape, np.float32)
+    for label, box in enumerate(scipy.ndimage.find_objects(labels), start=1):
+        if box is None:
+            continue
+        columns = [matrix[:, side] for matrix, side in zip(weights, box, strict=True)]
+        reached = tuple(_span(matrix.any(axis=1)) for matrix in columns)
+        parts = [matrix[side] for matrix, side in zip(columns, reached, strict=True)]
+        share = interpolate(labels[box] == label, parts)
+        np.copyto(winner[reached], label, where=share > largest[reached])
+        np.maximum(largest[reached], share, out=largest[reached])
+        foreground[reached] += share
+    winner[largest < 1 - foreground] = 0
+    return winner
+
+
+def _span(is_needed: ArrayLike) -> slice:
+    """Return the range from the first to the last true entry; if there is none, the first entry."""
+    indices = np.flatnonzero(is_needed).tolist() or [0]
+    return slice(indices[0], indices[-1] + 1)
 
 
 def _as_sparse(weights: FloatArray) -> "scipy.sparse.csr_array":

@@ -204,8 +204,8 @@ def contour_path(volume: Array, view: View, level: float = 0.5) -> str:
     if no value reaches the level.
     """
     paths = []
-    for number, plane in enumerate(cut_planes(np.asarray(volume, dtype=np.float32), view)):
-        paths.append(plane_contour(plane, level, left=view.left_of(number)))
+    for number, plane in enumerate(cut_planes(volume, view)):
+        paths.append(plane_contour(plane.astype(np.float32), level, left=view.left_of(number)))
     return "".join(paths)
 
 

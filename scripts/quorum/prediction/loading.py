@@ -40,6 +40,6 @@ def load_predictor_for(model: TrainedModel, samples: SampleSet) -> LoadedNetwork
     Raises:
         InputError: If its crop is larger than the samples.
     """
-    check_size(model.settings, samples.shape_vox)
+    check_size(model.settings, samples)
     add_clinical(samples, model.run.clinical)
     return load_predictor(model, model.settings.speed.precision)

@@ -148,7 +148,9 @@ class WholeImageSegmenter:
         is_covered = self._samples.coverage(index) > 0
         no_click = np.full(3, np.nan)
         for mean, agreement in zip(means, agreements, strict=True):
-            yield PredictedMask(no_click, _whole_box(self._samples), mean * is_covered, agreement)
+            yield PredictedMask(
+                no_click, np.array([0, 0, 0, *mean.shape]), mean * is_covered, agreement
+            )
 
 
 class MaskSampler:
@@ -198,7 +200,7 @@ def segment_whole_image(
     """
     is_covered = store.arrays["coverage"][0].numpy() > 0
     store = store.to(networks[0].device)
-    total = np.zeros(store.arrays["readers"].shape[1:], np.float32)
+    total = np.zeros((store.columns["label_table"].shape[2], *store.shape_vox), np.float32)
     masks_by_run = []
     for model, network in zip(models, networks, strict=True):
         inputs = with_clinical(store, clinical, model.run.clinical)

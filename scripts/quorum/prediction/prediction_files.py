@@ -89,7 +89,8 @@ class PredictionsWriter:
         path: The file.
         attributes: The run, and its threshold.
         sample_id: The samples, in the order of their rows.
-        cube_vox: Their size along z, y, x.
+        cube_vox: Their largest size along z, y, x.
+        size_vox: Each one's own size, (n, 3), if they differ.
         structures: What is segmented in each.
         offsets_mm: Those of the clicks for each structure; the default suits whole images.
         num_samples: How many masks the model samples per nodule; 0 for deterministic models.
@@ -105,6 +106,7 @@ class PredictionsWriter:
         *,
         sample_id: Sequence[str],
         cube_vox: Sequence[int],
+        size_vox: IntArray | None = None,
         structures: Sequence[str] = (NODULE,),
         offsets_mm: Sequence[float] = (0.0,),
         num_samples: int = 0,
@@ -126,6 +128,9 @@ class PredictionsWriter:
         # A sample's masks are all clicks of the first structure, then those of the next.
         self._file["structure"] = np.array(structures, text).repeat(len(offsets_mm))
         self._file["offsets_mm"] = np.tile(np.array(offsets_mm, np.float64), len(structures))
+        self._file["size_vox"] = np.broadcast_to(
+            cube_vox if size_vox is None else size_vox, (len(sample_id), 3)
+        )
         self._create_datasets(len(sample_id), num_masks, num_samples)
 
     def __enter__(self) -> Self:
@@ -225,6 +230,7 @@ class Predictions:
             self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
             self.structure: Array = file["structure"].asstr()[()]
             self.offsets_mm: FloatArray = file["offsets_mm"][()]
+            self.size_vox: IntArray = file["size_vox"][()]
             self.experiment = str(self.attributes["experiment"])
             self.fold = int(self.attributes["fold"])
             self.seed = int(self.attributes["seed"])
@@ -261,6 +267,8 @@ class Predictions:
     def probability(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> FloatArray:
         """Return a sample's probabilities: float32 (masks, z, y, x)."""
         probability = self.read("probability", sample_id, which).astype(np.float32)
+        depth, height, width = self.size_vox[self.row_of[sample_id]]
+        probability = probability[..., :depth, :height, :width]
         _check_probability(probability, f"the prediction of {sample_id} in {self.path}")
         return probability
 
@@ -268,8 +276,8 @@ class Predictions:
         """Return a sample's masks: (masks, z, y, x)."""
         if "masks" in self.arrays:
             packed = self.read("masks", sample_id, which)
-            width = self.attributes["shape_vox"][2]
-            return np.unpackbits(packed, axis=-1, count=width).astype(bool)
+            depth, height, width = self.size_vox[self.row_of[sample_id]]
+            return np.unpackbits(packed[..., :depth, :height, :], axis=-1, count=width).astype(bool)
         return self.probability(sample_id, which) >= self.thresholds[which, None, None, None]
 
     def indices_in(self, samples: SampleSet) -> list[int]:

@@ -11,12 +11,12 @@ import pandas as pd
 
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.training import TrainingConfig
-from quorum.core.arrays import BoolArray
 from quorum.core.command_line import json_flag
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError, reading
 from quorum.core.tables import read_tables
 from quorum.download.catalog import Collection
+from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.prediction.explanations.files import Explanations
 from quorum.prediction.prediction_files import Predictions
@@ -142,9 +142,9 @@ class ReportInputs:
             )
         return self.samples
 
-    def consensus_masks(self, index: int) -> BoolArray:
-        """Return a sample's reference by the study's consensus: (structure, z, y, x)."""
-        return self.require_samples().consensus(index, self.study.consensus)
+    def consensus_masks(self, index: int) -> LabelMap:
+        """Return a sample's reference by the study's consensus."""
+        return self.require_samples().consensus_map(index, self.study.consensus)
 
     def picture_title(self, text: str) -> str:
         """Return a picture's title, which starts with a warning if the images aren't real."""

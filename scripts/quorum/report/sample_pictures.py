@@ -2,10 +2,11 @@
 
 from typing import NamedTuple
 
-import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
+from quorum.core.arrays import ReaderBits
+from quorum.images.label_map import LabelMap
 from quorum.pages.pictures import (
     Contour,
     Picture,
@@ -41,13 +42,14 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     """Return a sample with the contours of its readers, their consensus, and each experiment."""
     samples = inputs.require_samples()
     sample_id = str(samples.sample_id[index])
-    union = np.asarray(samples.readers(index).any(axis=0))
-    view = choose_view(union, np.asarray(inputs.consensus_masks(index).any(axis=0)))
+    readers = samples.label_map(index).union()
+    consensus = inputs.consensus_masks(index)
+    view = choose_view(readers > 0, consensus.union() > 0)
     levels = display_levels(samples.image(index), is_hu=samples.is_hu)
     return Picture(
         title=inputs.picture_title(sample_id),
         pixels=join_planes(levels, samples.coverage(index), view),
-        contours=_reference_contours(inputs, index, view)
+        contours=_reference_contours(inputs, index, readers, consensus, view)
         + _model_contours(inputs, sample_id, view),
         view=view,
     )
@@ -99,15 +101,16 @@ def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
     return joined.reindex(scores["sample_id"].unique(), fill_value=no_class)
 
 
-def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Contour]:
+def _reference_contours(
+    inputs: ReportInputs, index: int, readers: ReaderBits, consensus: LabelMap, view: View
+) -> list[Contour]:
     """Return a sample's contours of each reader, of a simulation's truth, and of the consensus."""
     samples = inputs.require_samples()
     contours = []
     if samples.num_readers[index] > 1:
-        readers = samples.readers(index)
         for reader in reader_indices(samples.reader_bits[index]):
             # Each reader has one bit of the array. A reader's masks of all structures are joined.
-            path = contour_path(np.asarray((readers >> reader & 1).any(axis=0)), view)
+            path = contour_path(readers >> reader & 1, view)
             classes = f"{reader_color_class(reader)} by{reader + 1}"
             contours.append(Contour(classes, samples.legend.reader_name(reader), path))
     # Only simulated samples have the array `latent`: the true shape of their nodule.
@@ -115,10 +118,10 @@ def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Co
         path = contour_path(samples.array("latent", index), view)
         contours.append(Contour("latent", TRUE_SURFACE, path))
     if samples.num_readers[index]:
-        masks = inputs.consensus_masks(index)
-        for number, mask in enumerate(masks):
-            label = "consensus" if len(masks) == 1 else samples.structures[number]
-            contours.append(Contour(f"consensus shape{number}", label, contour_path(mask, view)))
+        for number, structure in enumerate(samples.structures):
+            label = "consensus" if consensus.num_structures == 1 else structure
+            path = contour_path(consensus.mask(number).to_array(), view)
+            contours.append(Contour(f"consensus shape{number}", label, path))
     return contours
 
 

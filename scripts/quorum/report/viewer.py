@@ -89,7 +89,7 @@ def _cube_json(inputs: ReportInputs, sample_id: str) -> str:
     samples = inputs.require_samples()
     index = samples.index_of[sample_id]
     cube = {
-        "shape": list(samples.shape_vox),
+        "shape": samples.size_vox[index].tolist(),
         "spacing_mm": samples.spacing_zyx_mm,
         "origin_lps_mm": samples.origin_lps_mm[index].tolist(),
         "direction": samples.direction[index].ravel().tolist(),
@@ -104,13 +104,13 @@ def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
     """Yield the viewer's volumes (z, y, x) of a sample, with the masks of all structures joined."""
     samples = inputs.require_samples()
     yield _layer("image", "image", samples.image(index)[0])
-    readers = np.bitwise_or.reduce(samples.readers(index), axis=0)
+    readers = samples.label_map(index).union()
     yield _layer("union", "any reader", readers > 0)
     for reader in reader_indices(samples.reader_bits[index]):
         mask = _layer("reader", samples.legend.reader_name(reader), (readers >> reader & 1) > 0)
         mask["tone"] = reader_color_class(reader)
         yield mask
-    yield _layer("consensus", "consensus", np.logical_or.reduce(inputs.consensus_masks(index)))
+    yield _layer("consensus", "consensus", inputs.consensus_masks(index).union() > 0)
     # Only simulated samples have `latent`: their true mask.
     if "latent" in samples.arrays:
         yield _layer("latent", TRUE_SURFACE, samples.array("latent", index))
@@ -131,8 +131,10 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
         if run.method == "network" and run.shows_probability:
             (probability,) = run.probability(sample_id, run.central)
             yield _layer("probability", f"probability, {experiment}", _quantize(probability))
+    samples = inputs.require_samples()
+    size_vox = samples.size_vox[samples.index_of[sample_id]]
     for explanations in inputs.explanations:
-        for label, heat_map in explanations.of_nodule(sample_id):
+        for label, heat_map in explanations.of_nodule(sample_id, size_vox):
             yield _layer("map", label, _quantize(heat_map))
 
 

@@ -9,7 +9,7 @@ from itertools import combinations
 
 import numpy as np
 
-from quorum.agreement.consensus import count_patterns, reader_indices
+from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import BoolArray, IntArray, ReaderBits
 
 
@@ -29,15 +29,17 @@ class ReaderAgreement:
     """The mean Dice between a reader and the majority of the others."""
 
 
-def reader_agreement(readers: ReaderBits, reader_bits: int, voxel_mm3: float) -> ReaderAgreement:
+def reader_agreement(
+    patterns: ReaderBits, histogram: IntArray, reader_bits: int, voxel_mm3: float
+) -> ReaderAgreement:
     """Return the volumes at three levels of consensus, and the Dice between the readers.
 
     Args:
-        readers: The readers' masks of one structure, of any shape.
+        patterns: One structure's column of a `LabelMap.table`, (patterns,).
+        histogram: The number of voxels with each pattern.
         reader_bits: Bit k is set if reader k + 1 looked at the image.
         voxel_mm3: A voxel's volume.
     """
-    patterns, histogram = count_patterns(readers)
     # Each reader's mask, as the patterns that belong to it: bool (patterns,).
     masks = [(patterns >> reader & 1) > 0 for reader in reader_indices(reader_bits)]
 

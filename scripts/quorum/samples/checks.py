@@ -79,17 +79,18 @@ class MaskSizes:
 
 def summarize_content(samples: SampleSet, index: int) -> ContentSummary:
     """Read a sample's arrays, and return their counts and ranges."""
-    readers = samples.unpadded("readers", index)
-    is_covered = samples.unpadded("coverage", index) > 0
-    image = intensities = samples.unpadded("image", index)
+    masks = samples.label_map(index)
+    num_structures = np.count_nonzero(masks.table, axis=1)  # of the voxels with each value
+    is_covered = samples.coverage(index) > 0
+    image = intensities = samples.image(index)
     is_real_image = samples.is_whole and samples.data_kind == "scan"
     if not is_covered.all():
         intensities = intensities[:, is_covered]
     return ContentSummary(
         sample_id=samples.sample_id[index],
-        has_stray_bits=bool((readers & ~samples.reader_bits[index]).any()),
-        num_segmented_vox=int(np.count_nonzero(readers)),
-        num_uncovered_vox=int(np.count_nonzero(readers * ~is_covered)),
+        has_stray_bits=bool((masks.table & ~samples.reader_bits[index]).any()),
+        num_segmented_vox=int(masks.counts @ num_structures),
+        num_uncovered_vox=int(num_structures[masks.values[~is_covered]].sum()),
         min_intensity=float(intensities.min()) if intensities.size else 0,
         max_intensity=float(intensities.max()) if intensities.size else 0,
         fingerprint=_fingerprint(image) if is_real_image else None,

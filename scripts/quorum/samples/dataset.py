@@ -9,7 +9,7 @@ import torch
 
 from quorum.agreement.consensus import share_of_readers
 from quorum.config.types import Consensus
-from quorum.core.arrays import Array
+from quorum.core.arrays import Array, paste
 from quorum.core.errors import InputError
 from quorum.samples.shards import open_shards
 
@@ -31,8 +31,9 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
         paths: One or several shards of the rule make_samples.
         target: What `label` holds. A mask, as in the setting `consensus`: `majority`, `staple`, a
             share of the readers such as 0.75, or one reader (`reader1`). Or `soft`, the share of
-            the readers in each voxel. Or `readers`, all masks as stored: bit k is reader k + 1.
-        crop_vox: Crop to the middle of each sample, where a nodule is; along z, y, x.
+            the readers in each voxel. Or `readers`, all masks: bit k is reader k + 1.
+        crop_vox: Crop to the middle of each sample, where a nodule is; along z, y, x. Without it,
+            each sample has its own size.
         columns: Further values for each item, such as `diameter_mm`. See `samples.columns`.
         transform: Applied to each item.
 
@@ -57,28 +58,29 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
         self.columns = tuple(columns)
         self.transform = transform
 
-        shape = np.array(self.samples.shape_vox)
-        crop = shape if crop_vox is None else np.array(crop_vox)
-        if (crop <= 0).any() or (crop > shape).any():
+        self._crop_vox = None if crop_vox is None else np.array(crop_vox)
+        crop = self._crop_vox
+        if crop is not None and ((crop <= 0).any() or (crop > self.samples.shape_vox).any()):
             raise InputError(
                 f"crop_vox is {tuple(crop.tolist())}",
                 f"at most the samples' size, {self.samples.shape_vox} (z, y, x)",
                 "choose a smaller crop",
             )
-        # The bounds (z, y, x) of the crop in the middle of each sample.
-        self._start = (shape - crop) // 2
-        self._stop = self._start + crop
 
     def __len__(self) -> int:
         return len(self.samples)
 
     def __getitem__(self, index: int) -> Item:
-        image = self.samples.crop("image", index, self._start, self._stop)
-        coverage = self.samples.crop("coverage", index, self._start, self._stop)
-        label = self._whole_label(index)[:, *map(slice, self._start, self._stop)]
+        size = self.samples.size_vox[index]
+        crop = size if self._crop_vox is None else self._crop_vox
+        start = (size - crop) // 2
+        image = self.samples.crop("image", index, start, start + crop)
+        coverage = self.samples.crop("coverage", index, start, start + crop)
+        whole_label = self._whole_label(index)
+        label = paste(whole_label, [0, *-start], [len(whole_label), *crop])
         item: Item = {
             "image": torch.from_numpy(image.astype(np.float32)),
-            "label": torch.from_numpy(label.copy()),
+            "label": torch.from_numpy(label),
             "coverage": torch.from_numpy(coverage[None].astype(np.float32)),
         }
         for name in ("sample_id", "patient_id", *self.columns):

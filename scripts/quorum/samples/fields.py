@@ -44,8 +44,9 @@ COMMON_FIELDS = (
     SampleField(
         "image", None, f"channel {GRID}", "", "uncovered voxels repeat the nearest covered one"
     ),
+    SampleField("label_map", None, GRID, "", "each voxel's row of label_table; 0 is background"),
     SampleField(
-        "readers", "uint8", f"structure {GRID}", "", "bit k set: inside reader k + 1's mask"
+        "label_table", "uint8", (None, 1), "", "by value and structure: bit k for reader k + 1"
     ),
     SampleField("coverage", "uint8", GRID, "", "1 where the image has data, unless ignored"),
     SampleField(
@@ -85,3 +86,13 @@ CUBE_FIELDS = (
     SampleField("images_uid", TEXT, (), "", "SeriesInstanceUID of the images"),
 )
 """The fields of every cube around a nodule, as `quorum.samples.cubes` makes it."""
+
+
+def structure_fields(num_structures: int) -> tuple[SampleField, ...]:
+    """Return the fields that describe each structure of a whole image, without its arrays."""
+    return (
+        SampleField("structure_vox", "int64", (num_structures,), "", "voxels that any reader drew"),
+        SampleField(
+            "structure_box", "int32", (num_structures, 6), "voxel", "their box; zeros if empty"
+        ),
+    )

@@ -9,9 +9,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorum.agreement.consensus import reader_indices
-from quorum.core.arrays import FloatArray, IntArray, ReaderBits
+from quorum.core.arrays import FloatArray
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
+from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all
 from quorum.samples.fields import BOXES, SampleField
 from quorum.samples.sample import ImageSize, Sample
@@ -22,7 +23,7 @@ PLACES = SampleField(
 """The field of whole images around which training crops are centred."""
 
 # ASSUME: this many segmented voxels per structure are enough to centre crops on (choice).
-_PLACES_PER_STRUCTURE = 32
+PLACES_PER_STRUCTURE = 32
 
 # ASSUME: an axis with three times the spacing of the others and a third of their voxels has thick
 # slices. Its spacing is a low percentile of the images' (nnU-Net).
@@ -96,8 +97,8 @@ def to_grid(
 ) -> Sample:
     """Resample a sample to a spacing.
 
-    The image is interpolated linearly. As in nnU-Net, so is each mask by itself, and a voxel is
-    inside where at least half of it remains. A sample whose spacing is already within
+    The image is interpolated linearly. As in nnU-Net, so is each of a reader's labels, and a voxel
+    gets the one with the largest share. A sample whose spacing is already within
     `SPACING_TOLERANCE` keeps its voxels, and only gets the new geometry.
 
     Args:
@@ -120,12 +121,11 @@ def to_grid(
 
     image = resample_all(sample.image, native, grid)
     if np.issubdtype(sample.image.dtype, np.integer):
-        image = np.rint(image)
-    readers = None
-    if sample.readers is not None:
-        readers = _resample_bits(sample.readers, native, grid)
+        np.rint(image, out=image)
+    image = image.astype(sample.image.dtype)
+    masks = None if sample.masks is None else sample.masks.resampled(native, grid)
     coverage = None
-    if sample.coverage is not None:
+    if sample.coverage is not None and not sample.coverage.all():
         coverage = resample_all(sample.coverage, native, grid) >= _MIN_SHARE_INSIDE
     ignored = None
     if sample.ignored is not None:
@@ -140,8 +140,8 @@ def to_grid(
 
     return replace(
         sample,
-        image=image.astype(sample.image.dtype),
-        readers=readers,
+        image=image,
+        masks=masks,
         coverage=coverage,
         ignored=ignored,
         geometry=grid,
@@ -149,19 +149,18 @@ def to_grid(
     )
 
 
-def marked_places(readers: ReaderBits | None) -> FloatArray:
-    """Return the field `PLACES`: some segmented voxels of each structure, evenly spread.
-
-    Args:
-        readers: The readers' masks, (structure, z, y, x); None if there are none.
+def marked_places(masks: LabelMap | None) -> FloatArray:
+    """Return the field `PLACES`: `PLACES_PER_STRUCTURE` voxels of each structure, evenly spread.
 
     Returns:
-        Boxes of one voxel each, (n, 6): z0 y0 x0 z1 y1 x1.
+        Boxes of one voxel each, (n, 6): z0 y0 x0 z1 y1 x1. Those of an empty structure are nan.
+        Without any mask, there are none.
     """
-    if readers is None or not readers.any():
+    if masks is None or not masks.table.any():
         return np.zeros((0, 6))
-    starts = np.concatenate([_spread_voxels(mask) for mask in readers if mask.any()])
-    return np.hstack([starts, starts + 1]).astype(float)
+    structures = range(masks.num_structures)
+    starts = np.concatenate([_spread_voxels(masks.mask(number)) for number in structures])
+    return np.hstack([starts, starts + 1])
 
 
 def intensity_window(sample: Sample) -> tuple[float, float]:
@@ -174,9 +173,8 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
     if sample.image.dtype == np.uint8:
         return 0.0, 255.0
     regions = [sample.image]
-    if sample.readers is not None and sample.readers.any():
-        is_segmented = (sample.readers > 0).any(axis=0)
-        regions.insert(0, sample.image[:, is_segmented])
+    if sample.masks is not None and sample.masks.values.any():
+        regions.insert(0, sample.image[:, sample.masks.values > 0])
     for intensities in regions:
         low, high = map(float, np.percentile(intensities, _WINDOW_PERCENTILES))
         if high > low:
@@ -185,11 +183,15 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
     return low, low + 1.0
 
 
-def _spread_voxels(mask: ReaderBits) -> IntArray:
-    """Return `_PLACES_PER_STRUCTURE` voxels (n, 3) of a mask (z, y, x), from its first to last."""
-    flat_indices = np.flatnonzero(mask)
-    chosen = np.linspace(0, len(flat_indices) - 1, _PLACES_PER_STRUCTURE).astype(int)
-    return np.stack(np.unravel_index(flat_indices[chosen], mask.shape), axis=1)
+def _spread_voxels(mask: Mask) -> FloatArray:
+    """Return `PLACES_PER_STRUCTURE` voxels (n, 3) of a mask, from its first to its last."""
+    flat_indices = np.flatnonzero(mask.inside)
+    if not len(flat_indices):
+        return np.full((PLACES_PER_STRUCTURE, 3), np.nan)
+    chosen = np.linspace(0, len(flat_indices) - 1, PLACES_PER_STRUCTURE).astype(int)
+    in_box = np.stack(np.unravel_index(flat_indices[chosen], mask.inside.shape), axis=1)
+    voxels: FloatArray = in_box + np.array([side.start for side in mask.box], float)
+    return voxels
 
 
 def _nnunet_spacing(shapes_vox: FloatArray, spacings_mm: FloatArray) -> tuple[float, ...]:
@@ -234,12 +236,3 @@ def _spacing_range(spacings_mm: FloatArray) -> str:
     finest = " x ".join(f"{step:.3g}" for step in spacings_mm.min(axis=0))
     coarsest = " x ".join(f"{step:.3g}" for step in spacings_mm.max(axis=0))
     return finest if finest == coarsest else f"{finest} to {coarsest}"
-
-
-def _resample_bits(readers: ReaderBits, native: Geometry, grid: Geometry) -> ReaderBits:
-    """Return masks (structure, z, y, x) on another grid, with each reader resampled alone."""
-    resampled = np.zeros((len(readers), *grid.shape), readers.dtype)
-    for reader in reader_indices(np.bitwise_or.reduce(readers, axis=None)):
-        share_inside = resample_all(readers >> reader & 1, native, grid)
-        resampled |= (share_inside >= _MIN_SHARE_INSIDE).astype(readers.dtype) << reader
-    return resampled

@@ -10,10 +10,10 @@ import pandas as pd
 import scipy  # Loads its parts on first use.
 
 from quorum.agreement.consensus import reader_indices
-from quorum.core.arrays import BoolArray, ReaderBits
+from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
 from quorum.core.errors import InputError
-from quorum.images.geometry import Geometry, flip_array, tight_box
-from quorum.images.mask import Mask
+from quorum.images.geometry import Geometry, flip_array
+from quorum.images.label_map import LabelMap
 from quorum.images.resampling import resample_all
 from quorum.samples.sample import Sample
 
@@ -38,29 +38,39 @@ class RoundTrip:
 
 
 def measure_round_trip(
-    native: Sample, stored: ReaderBits, grid: Geometry, structures: Sequence[str]
+    native: Sample, stored: LabelMap, grid: Geometry, structures: Sequence[str]
 ) -> list[RoundTrip]:
     """Compare each structure's masks in a shard with those that were read from the files.
 
     Args:
         native: The sample as it was read.
-        stored: Its masks in the shard, (structure, z, y, x).
+        stored: Its masks in the shard.
         grid: Their geometry in the shard.
         structures: Their names.
     """
-    if native.readers is None:
+    if native.masks is None:
         return []
     geometry = native.geometry or Geometry.regular(native.shape_vox, (1, 1, 1))
-    original = flip_array(native.readers, geometry.canonical_flips())
+    values = flip_array(native.masks.values, geometry.canonical_flips())
+    original = LabelMap(values, native.masks.table)
     geometry = geometry.canonical()
     if grid.shape == geometry.shape and np.allclose(grid.spacing_mm, geometry.spacing_mm, 0.02):
         # Such an image keeps its voxels; see `to_grid`.
         geometry = grid
     voxel_ratio = math.prod(grid.spacing_mm) / math.prod(geometry.spacing_mm)
     merged = _find_merged(original, stored, voxel_ratio, structures)
+    # Only the boxes around the masks are resampled, with room for the kernel.
+    ratios = np.divide(grid.spacing_mm, geometry.spacing_mm)
+    margin = 2 * math.ceil(max(*ratios, *(1 / ratios)))
+    if geometry is grid and np.array_equal(original.values, stored.values):
+        return [RoundTrip(1.0, 1.0) if bits.any() else RoundTrip() for bits in original.table.T]
     return [
-        _compare(before, geometry, after, grid, merged.get(name))
-        for name, before, after in zip(structures, original, stored, strict=False)
+        _compare(
+            *_crop(original, number, geometry, margin),
+            *_crop(stored, number, grid, margin),
+            merged.get(name),
+        )
+        for number, name in enumerate(structures)
     ]
 
 
@@ -99,13 +109,6 @@ def _compare(
 ) -> RoundTrip:
     if not before.any():
         return RoundTrip()
-    if geometry is grid and np.array_equal(before, after):
-        return RoundTrip(1.0, 1.0)
-    # Only the boxes around the masks are resampled, with room for the kernel.
-    ratios = np.divide(grid.spacing_mm, geometry.spacing_mm)
-    margin = 2 * math.ceil(max(*ratios, *(1 / ratios)))
-    before, geometry = _crop(before, geometry, margin)
-    after, grid = _crop(after, grid, margin)
     num_before = num_after = num_shared = num_lost_parts = 0
     for reader in reader_indices(np.bitwise_or.reduce(before, axis=None)):
         drawn = (before >> reader & 1).astype(bool)
@@ -118,10 +121,11 @@ def _compare(
     return RoundTrip(dice, num_after / num_before, num_lost_parts, merged)
 
 
-def _crop(readers: ReaderBits, geometry: Geometry, margin: int) -> tuple[ReaderBits, Geometry]:
-    box = tight_box(readers, margin=margin)
-    ranges = [side.indices(length)[:2] for side, length in zip(box, readers.shape, strict=True)]
-    return readers[box], geometry.part(ranges)
+def _crop(
+    masks: LabelMap, structure: int, geometry: Geometry, margin: int
+) -> tuple[ReaderBits, Geometry]:
+    box = masks.box(structure, margin)
+    return masks.readers(structure, box), geometry.part([(side.start, side.stop) for side in box])
 
 
 def _count_lost_parts(drawn: BoolArray, restored: BoolArray) -> int:
@@ -130,25 +134,30 @@ def _count_lost_parts(drawn: BoolArray, restored: BoolArray) -> int:
 
 
 def _find_merged(
-    original: ReaderBits, stored: ReaderBits, voxel_ratio: float, structures: Sequence[str]
+    original: LabelMap, stored: LabelMap, voxel_ratio: float, structures: Sequence[str]
 ) -> dict[str, str]:
     """Return for each structure another that it differs from in the files, but not in the shard."""
-    if len(structures) < 2:
-        return {}
-    before = [Mask.of(bits > 0) for bits in original]
-    after = [Mask.of(bits > 0) for bits in stored]
+    shared_before = _count_shared(original)
+    shared_after = _count_shared(stored)
     merged = {}
     for first, second in combinations(range(len(structures)), 2):
-        if after[first].dice(after[second]) > 0:
-            kept_vox = _count_differing(after[first], after[second]) * voxel_ratio
-            if kept_vox < _MIN_KEPT_DIFFERENCE * _count_differing(before[first], before[second]):
+        if shared_after[first, second]:
+            kept_vox = _count_differing(shared_after, first, second) * voxel_ratio
+            if kept_vox < _MIN_KEPT_DIFFERENCE * _count_differing(shared_before, first, second):
                 merged[structures[first]] = structures[second]
                 merged[structures[second]] = structures[first]
     return merged
 
 
-def _count_differing(mask: Mask, other: Mask) -> int:
-    return round((1 - mask.dice(other)) * (mask.num_voxels + other.num_voxels))
+def _count_shared(masks: LabelMap) -> FloatArray:
+    """Return the number of voxels that each two structures share: (structure, structure)."""
+    is_inside = (masks.table > 0).astype(float)
+    shared: FloatArray = (is_inside.T * masks.counts) @ is_inside
+    return shared
+
+
+def _count_differing(shared: FloatArray, first: int, second: int) -> float:
+    return float(shared[first, first] + shared[second, second] - 2 * shared[first, second])
 
 
 def _are_many(count: int, total: int) -> bool:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from quorum.core.arrays import Array, BoolArray, ReaderBits
     from quorum.images.geometry import Geometry
+    from quorum.images.label_map import LabelMap
 
 MAX_READERS = 8
 """Of a data set whose legend names no readers, such as LIDC-IDRI."""
@@ -115,8 +116,8 @@ class Sample:
     patient_id: str
     image: Array
     """Integers or floats, (channel, z, y, x)."""
-    readers: ReaderBits | None = None
-    """The readers' masks, (structure, z, y, x); None if nobody segmented it."""
+    masks: LabelMap | None = None
+    """Every reader's mask of every structure; None if nobody segmented it."""
     num_readers: int = 0
     coverage: Array | None = None
     """Where the image has data: bool or uint8, (z, y, x); None for everywhere."""
@@ -143,6 +144,11 @@ class Sample:
     def readers_of(self, structure: int) -> int:
         """Return the bits of the readers who drew a structure, counted from 0."""
         return self.drawn_by[structure] if self.drawn_by else self.reader_bits
+
+    @property
+    def readers(self) -> ReaderBits | None:
+        """The `masks` as one array (structure, z, y, x). That suits few structures."""
+        return None if self.masks is None else self.masks.to_readers()
 
     @property
     def shape_vox(self) -> tuple[int, ...]:

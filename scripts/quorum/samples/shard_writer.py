@@ -12,15 +12,16 @@ import h5py
 import numpy as np
 from numpy.typing import ArrayLike, DTypeLike, NDArray
 
-from quorum.core.arrays import Array, ReaderBits, reader_dtype
+from quorum.core.arrays import Array, reader_dtype
 from quorum.core.data_kinds import DATA_KINDS
 from quorum.core.errors import InputError
 from quorum.core.provenance import current_provenance
 from quorum.images.geometry import Geometry, flip_array, tight_box
+from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
+from quorum.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField, structure_fields
 from quorum.samples.sample import MAX_READERS, Sample, common_kind
-from quorum.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit
+from quorum.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, padding_value
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
@@ -69,8 +70,13 @@ class ShardWriter:
         self.fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
         self._label_names = set(self.fields) - {field.name for field in COMMON_FIELDS}
         bits_dtype = reader_dtype(len(self.legend.readers)).name
-        for name in ("readers", "reader_bits"):
-            self.fields[name] = self.fields[name]._replace(dtype=bits_dtype)
+        self._num_structures = max(len(structures), 1)
+        self.fields["reader_bits"] = self.fields["reader_bits"]._replace(dtype=bits_dtype)
+        self.fields["label_table"] = self.fields["label_table"]._replace(
+            dtype=bits_dtype, shape=(None, self._num_structures)
+        )
+        if structures:
+            self.fields |= {field.name: field for field in structure_fields(len(structures))}
         if len(structures) > 1:
             self.fields["drawn_by"] = self.fields["reader_bits"]._replace(
                 name="drawn_by", shape=(len(structures),), meaning="reader_bits of each structure"
@@ -108,8 +114,11 @@ class ShardWriter:
         """Record what lengths are in, if not in mm."""
         self._file.attrs["length_unit"] = unit
 
-    def add(self, sample: Sample) -> None:
+    def add(self, sample: Sample) -> tuple[LabelMap, Geometry]:
         """Append a sample, flipped so that its axes point towards +z, +y and +x.
+
+        Returns:
+            Its masks as they are stored, and their geometry.
 
         Raises:
             InputError: If its labels, size, spacing or number of readers don't fit the shard.
@@ -120,7 +129,9 @@ class ShardWriter:
         if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
             raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
 
-        arrays = self._stored_arrays(sample, geometry)
+        given = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
+        arrays = self._stored_arrays(sample, given, geometry)
+        masks = LabelMap(arrays["label_map"], given.table)
         # The box holds ignored voxels too, since networks only see the image within it.
         coverage_box = _covered_box(arrays["coverage"])
         if sample.ignored is not None:
@@ -129,18 +140,18 @@ class ShardWriter:
             arrays["coverage"] = arrays["coverage"] * ~ignored
         for name, array in arrays.items():
             self._append_array(sample, self.fields[name], array)
-        values = self._column_values(sample, geometry, arrays) | {"coverage_box": coverage_box}
+        values = {
+            **self._column_values(sample, geometry),
+            **self._mask_values(masks),
+            "coverage_box": coverage_box,
+            "sha256": _sha256([*arrays.values(), masks.table]),
+        }
         for name, column in self._columns.items():
             column.append(values[name])
         self._stream.raise_kept_error()
-
-    def read_last_masks(self) -> tuple[ReaderBits, Geometry]:
-        """Return the last sample's masks (structure, z, y, x) as stored, with their geometry."""
-        size_vox = np.asarray(self._columns["size_vox"][-1])
-        direction = np.reshape(self._columns["direction"][-1], (3, 3))
-        origin_lps_mm = self._columns["origin_lps_mm"][-1]
-        geometry = Geometry.regular(size_vox, self.spacing_mm, origin_lps_mm, direction)
-        return self._file["readers"][-1, :, *map(slice, size_vox)], geometry
+        direction = np.reshape(values["direction"], (3, 3))
+        origin_lps_mm = values["origin_lps_mm"]
+        return masks, Geometry.regular(masks.shape, self.spacing_mm, origin_lps_mm, direction)
 
     def _require_fit(self, sample: Sample) -> None:
         """Refuse a sample whose labels, size, kind or number of readers this shard can't hold."""
@@ -149,6 +160,8 @@ class ShardWriter:
         size_vox = self._stored_size(sample)
         if sample.image.ndim != 4 or np.any(np.greater(sample.shape_vox, size_vox)):
             raise _misfit(sample, f"an image of {sample.image.shape}", size_vox)
+        if sample.masks and sample.masks.num_structures != self._num_structures:
+            raise _misfit(sample, f"{sample.masks.num_structures} structures", self._num_structures)
         if sample.data_kind not in DATA_KINDS:
             raise _misfit(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
         max_readers = max(len(self.legend.readers), MAX_READERS)
@@ -159,18 +172,17 @@ class ShardWriter:
         """Return the size (z, y, x) in which a sample is stored: the shard's, or else its own."""
         return self.shape_vox or sample.shape_vox
 
-    def _stored_arrays(self, sample: Sample, geometry: Geometry) -> dict[str, Array]:
+    def _stored_arrays(
+        self, sample: Sample, masks: LabelMap, geometry: Geometry
+    ) -> dict[str, Array]:
         """Return a sample's arrays by name, flipped and centred."""
-        readers = sample.readers
-        if readers is None:
-            readers = np.zeros((1, *sample.shape_vox), np.uint8)
         coverage = sample.coverage
         if coverage is None:
             coverage = np.ones(sample.shape_vox, np.uint8)
         values = {
             **sample.labels,
             "image": sample.image,
-            "readers": readers,
+            "label_map": masks.values,
             "coverage": np.asarray(coverage, np.uint8),
         }
 
@@ -187,9 +199,16 @@ class ShardWriter:
             )
         return arrays
 
-    def _column_values(
-        self, sample: Sample, geometry: Geometry, arrays: dict[str, Array]
-    ) -> dict[str, ArrayLike]:
+    def _mask_values(self, masks: LabelMap) -> dict[str, ArrayLike]:
+        """Return the columns that describe a sample's stored masks."""
+        if not self.structures:
+            return {"label_table": masks.table}
+        sizes_vox = masks.counts @ (masks.table > 0)
+        boxes = np.array([_corners(masks.box(number)) for number in range(masks.num_structures)])
+        boxes[sizes_vox == 0] = 0
+        return {"label_table": masks.table, "structure_vox": sizes_vox, "structure_box": boxes}
+
+    def _column_values(self, sample: Sample, geometry: Geometry) -> dict[str, ArrayLike]:
         """Return a sample's value for each column, with positions that match its stored arrays."""
         flips = geometry.canonical_flips()
         size_vox = self._stored_size(sample)
@@ -206,7 +225,6 @@ class ShardWriter:
         return {
             **labels,
             "size_vox": size_vox,
-            "sha256": _sha256(arrays.values()),
             "origin_lps_mm": stored_geometry.index_to_lps(-offset_vox),
             "direction": np.ravel(stored_geometry.direction),
             "num_readers": sample.num_readers,
@@ -225,6 +243,8 @@ class ShardWriter:
         if field.name not in self._file:
             self._create_array_dataset(field, array.shape, field.dtype or array.dtype)
         dataset = self._file[field.name]
+        if field.name == "label_map" and not np.can_cast(array.dtype, dataset.dtype):
+            dataset = self._widen(field, array.dtype)
         num_samples = dataset.shape[0]
         leading_axes = dataset.shape[1:-3]
         if array.shape[:-3] != leading_axes or not np.can_cast(array.dtype, dataset.dtype):
@@ -234,6 +254,19 @@ class ShardWriter:
         largest_vox = np.maximum(dataset.shape[-3:], size_vox)
         dataset.resize((num_samples + 1, *leading_axes, *largest_vox))
         dataset[num_samples, ..., *map(slice, size_vox)] = array
+
+    def _widen(self, field: SampleField, dtype: DTypeLike) -> h5py.Dataset:
+        """Replace a field's dataset by a copy with a wider type, and return that."""
+        narrow = self._file[field.name]
+        # An open dataset stays readable without its name.
+        del self._file[field.name]
+        self._create_array_dataset(field, narrow.shape[1:], dtype)
+        wide = self._file[field.name]
+        wide.resize(narrow.shape)
+        for row, size_vox in enumerate(self._columns["size_vox"]):
+            box = (row, *map(slice, np.asarray(size_vox)))
+            wide[box] = narrow[box]
+        return wide
 
     def _create_array_dataset(
         self, field: SampleField, shape: tuple[int, ...], dtype: DTypeLike
@@ -326,8 +359,11 @@ def _covered_box(coverage: Array) -> NDArray[np.int16]:
     """Return the box z0 y0 x0 z1 y1 x1 around the covered voxels (z, y, x); zeros for none."""
     if not coverage.any():
         return np.zeros(6, np.int16)
-    box = tight_box(coverage, margin=0)
-    return np.array([side.start for side in box] + [side.stop for side in box], np.int16)
+    return np.array(_corners(tight_box(coverage, margin=0)), np.int16)
+
+
+def _corners(box: tuple[slice, ...]) -> list[int]:
+    return [side.start for side in box] + [side.stop for side in box]
 
 
 def _sha256(arrays: Iterable[Array]) -> NDArray[np.uint8]:
@@ -367,7 +403,7 @@ def _stack_column(
 ) -> Array:
     """Return each sample's value of a field as one array: (samples, *shape).
 
-    `dtype` and `shape` are the field's. Where a length is None, shorter values are filled with nan.
+    `dtype` and `shape` are the field's. Where a length is None, shorter values are padded.
     """
     if dtype == TEXT:
         return np.array([str(value) for value in values], h5py.string_dtype("utf-8"))
@@ -376,7 +412,7 @@ def _stack_column(
         return np.array(values, dtype).reshape(len(values), *fixed_axes)
     arrays = [np.asarray(value) for value in values]
     longest = max(map(len, arrays), default=0)
-    column = np.full((len(arrays), longest, *fixed_axes), np.nan)
+    column = np.full((len(arrays), longest, *fixed_axes), padding_value(dtype), dtype)
     for row, array in zip(column, arrays, strict=True):
         row[: len(array)] = array
     return column

@@ -1,12 +1,13 @@
 """Read shards, the HDF5 files of samples, as one sequence.
 
     samples = open_shards(["results/make_samples/shard00.h5", ...])
-    samples.sample_id[0], samples.image(0), samples.readers(0), samples.columns["diameter_mm"][0]
+    samples.sample_id[0], samples.image(0), samples.label_map(0), samples.columns["diameter_mm"][0]
 
 docs/explanations/shards.md lists every dataset, and shows how to read it with plain h5py.
 """
 
 import functools
+import itertools
 import math
 import os
 from collections.abc import Iterable, Sequence
@@ -17,17 +18,18 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import h5py
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import ArrayLike, DTypeLike, NDArray
 from pydantic import TypeAdapter
 
-from quorum.agreement.consensus import StapleTable, drawn_consensus, staple_table
+from quorum.agreement.consensus import consensus_mask, consensus_table, staple_table
 from quorum.config.types import Consensus
-from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.pseudonyms import key_id
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Legend
 from quorum.samples.fields import COMMON_FIELDS
 from quorum.samples.sample import common_kind
@@ -36,7 +38,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 SCHEMA = "quorum-shard"
-SCHEMA_VERSION = 4
+SCHEMA_VERSION = 5
 
 NODULE = "nodule"
 """The structure of samples that are cut out around a place."""
@@ -66,12 +68,15 @@ def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
     return SampleSet([paths] if isinstance(paths, str | Path) else paths)
 
 
+def padding_value(dtype: DTypeLike | None) -> float:
+    """Return what fills the shorter rows of a column: nan, or 0 if it holds integers."""
+    return 0 if np.issubdtype(np.dtype(dtype), np.integer) else np.nan
+
+
 class SampleSet:
     """The samples of several shards as one sequence. Arrays are read one sample at a time.
 
-    All samples have the size of the largest, `shape_vox`. A smaller one is in the middle: around
-    it, the image repeats its edge, and all other arrays are 0. Boxes and origins are converted to
-    match.
+    Each sample has its own size, `size_vox`, and its boxes count from its own first voxel.
 
     Each process opens the files on first use, so a set can be pickled, forked and sent to workers.
 
@@ -79,10 +84,10 @@ class SampleSet:
         paths: The shards.
         columns: Each small field by name, with one row per sample. Those that all shards have are
             also properties, such as `sample_id`.
-        arrays: The shape of one sample's array, by the name of its field.
+        arrays: The shape of each array at the size `shape_vox`, by the name of its field.
         attributes: The HDF5 attributes of the first shard.
         index_of: Each sample's index, by its `sample_id`.
-        shape_vox: The samples' common size along z, y, x.
+        shape_vox: The largest size of any sample along z, y and x.
         spacing_zyx_mm: The voxels' spacing.
         length_unit: What lengths "in mm" are really in.
         image_unit: "HU" for CT, otherwise empty.
@@ -97,7 +102,7 @@ class SampleSet:
             raise InputError("no shard was given", "at least one .h5 file", "pass the shards")
         self._open_shards: dict[str, _Datasets] = {}
         self._opened_by_pid: int | None = None
-        self._staple_tables: dict[int, list[StapleTable]] = {}
+        self._staple_tables: dict[int, FloatArray] = {}
         self.cache_bytes = 0
         self._cache: dict[tuple[str, int], Array] = {}
 
@@ -128,22 +133,18 @@ class SampleSet:
         }
         self.index_of = {str(name): index for index, name in enumerate(self.sample_id)}
 
-        # Each sample's shard, its row in that, and where its own array is in the common size.
+        # Each sample's shard, and its row in that.
         counts = [header.num_samples for header in headers]
         self._shard_numbers = np.repeat(np.arange(len(headers)), counts)
         self._rows = np.concatenate([np.arange(count) for count in counts])
-        self._offsets_vox = (np.array(self.shape_vox) - self.size_vox) // 2
-        if self._offsets_vox.any():
-            self._move_boxes_by_offsets()
-            self._move_origins_by_offsets()
         self.close()
 
     def __len__(self) -> int:
         return len(self._rows)
 
     def __getstate__(self) -> dict[str, object]:
-        """Return what is pickled: everything but the open files, which can't be."""
-        return {**self.__dict__, "_open_shards": {}, "_opened_by_pid": None}
+        """Return what is pickled: neither the open files, nor the arrays in memory."""
+        return {**self.__dict__, "_open_shards": {}, "_opened_by_pid": None, "_cache": {}}
 
     @property
     def sample_id(self) -> Array:
@@ -205,6 +206,11 @@ class SampleSet:
         """The names of what readers segmented, in the order of the masks."""
         return [str(name) for name in self.attributes.get("structures", [NODULE])]
 
+    @property
+    def has_exclusive_labels(self) -> bool:
+        """Whether no reader put any voxel into two structures. With one structure, it is true."""
+        return are_exclusive(self.columns["label_table"])
+
     @functools.cached_property
     def legend(self) -> Legend:
         """The channels' units, the structures' labels and the readers' names, as far as known."""
@@ -239,43 +245,52 @@ class SampleSet:
         """Return a sample's image: (channel, z, y, x); for CT, int16 [HU]."""
         return self.array("image", index)
 
+    def label_map(self, index: int) -> LabelMap:
+        """Return every reader's mask of every structure of a sample."""
+        return LabelMap(self.array("label_map", index), self.columns["label_table"][index])
+
     def readers(self, index: int) -> ReaderBits:
-        """Return the readers' masks of a sample: (structure, z, y, x)."""
-        return self.array("readers", index)
+        """Return a sample's masks as one array (structure, z, y, x). That suits few structures."""
+        return self.label_map(index).to_readers()
 
     def coverage(self, index: int) -> NDArray[np.uint8]:
         """Return where a sample's image has data: (z, y, x), 0 or 1."""
         return self.array("coverage", index)
 
     def consensus(self, index: int, rule: Consensus | str) -> BoolArray:
-        """Return a sample's reference mask by a rule of `consensus_mask`: (structure, z, y, x)."""
-        masks = []
-        for number, readers in enumerate(self.readers(index)):
-            staple = self.staple(index, number, readers) if rule == "staple" else None
-            masks.append(drawn_consensus(readers, int(self.drawn_by[index, number]), staple, rule))
-        return np.stack(masks)
+        """Return a sample's `consensus_map` as one array (structure, z, y, x)."""
+        return self.consensus_map(index, rule).to_readers() > 0
 
-    def staple(self, index: int, structure: int, readers: ReaderBits) -> FloatArray:
-        """Return STAPLE's probability (z, y, x) of a sample's structure, given its `readers`."""
-        # A nodule's is stored, because it may extend beyond its cube.
-        if "staple" in self.arrays:
-            return self.array("staple", index)
-        return self.staple_tables(index)[structure].look_up(readers)
+    def consensus_map(self, index: int, rule: Consensus | str) -> LabelMap:
+        """Return a sample's reference masks by a rule of `consensus_mask`, as those of one reader.
 
-    def staple_tables(self, index: int) -> list[StapleTable]:
-        """Return the `staple_table` of each structure of a whole image."""
+        Values other than 0 may belong to no structure.
+        """
+        masks = self.label_map(index)
+        if rule == "staple" and "staple" in self.arrays:
+            # A nodule's is stored, because it may extend beyond its cube.
+            staple = self.array("staple", index)[None]
+            num_readers = int(self.num_readers[index])
+            return LabelMap.from_readers(
+                consensus_mask(masks.to_readers(), num_readers, staple, rule)
+            )
+        staples = self.staple_table(index) if rule == "staple" else None
+        table = consensus_table(masks.table, self.drawn_by[index], staples, rule)
+        return LabelMap(masks.values, table.astype(np.uint8))
+
+    def staple_table(self, index: int) -> FloatArray:
+        """Return STAPLE's probability for each row of a sample's `label_table`, in its shape."""
         if index not in self._staple_tables:
-            coverage = self.coverage(index)
-            structures = zip(self.readers(index), self.drawn_by[index].tolist(), strict=True)
-            tables = [staple_table(readers, bits, coverage) for readers, bits in structures]
-            self._staple_tables[index] = tables
+            self._staple_tables[index] = staple_table(
+                self.label_map(index), self.drawn_by[index], self.coverage(index)
+            )
         return self._staple_tables[index]
 
     def geometry(self, index: int) -> Geometry:
         """Return where a sample's arrays are in the patient."""
         direction = self.direction[index].reshape(3, 3)
         origin_lps_mm = self.origin_lps_mm[index]
-        return Geometry.regular(self.shape_vox, self.spacing_zyx_mm, origin_lps_mm, direction)
+        return Geometry.regular(self.size_vox[index], self.spacing_zyx_mm, origin_lps_mm, direction)
 
     def array(self, name: str, index: int) -> Array:
         """Return one of a sample's `arrays`, whole.
@@ -283,11 +298,7 @@ class SampleSet:
         Raises:
             KeyError: If the shards have no array of this name.
         """
-        return self.crop(name, index, (0, 0, 0), self.shape_vox)
-
-    def unpadded(self, name: str, index: int) -> Array:
-        """Return one of a sample's `arrays` in the sample's own size, `size_vox`."""
-        return self._read(name, index, map(slice, self.size_vox[index]))
+        return self.crop(name, index, (0, 0, 0), self.size_vox[index])
 
     def crop(
         self,
@@ -312,35 +323,29 @@ class SampleSet:
         """
         if name not in self.arrays:
             raise KeyError(f"the shards have no array {name!r}")
-        # From here on, indices are those of the stored array.
-        offset = self._offsets_vox[index]
-        box_start = np.asarray(start) - offset
-        box_stop = np.asarray(stop) - offset
-        if within is None:
-            valid_start = np.zeros(3, int)
-            valid_stop = self.size_vox[index]
-        else:
-            valid_start, valid_stop = np.reshape(within, (2, 3)) - offset
+        start, stop = np.asarray(start), np.asarray(stop)
+        valid_start, valid_stop = np.zeros(3, int), self.size_vox[index]
+        if within is not None:
+            valid_start, valid_stop = np.reshape(within, (2, 3))
+        if (start >= valid_start).all() and (stop <= valid_stop).all():
+            return self._read(name, index, map(slice, start, stop))
 
-        if (box_start >= valid_start).all() and (box_stop <= valid_stop).all():
-            return self._read(name, index, map(slice, box_start, box_stop))
-
-        # For each axis: the box's indices, and the nearest valid index to each of them.
-        wanted = [np.arange(box_start[axis], box_stop[axis]) for axis in range(3)]
-        nearest = [
-            np.clip(wanted[axis], valid_start[axis], valid_stop[axis] - 1) for axis in range(3)
-        ]
-        values = self._read_at(name, index, nearest)
+        # The valid part of the box or, along an axis on which it has none, the nearest voxel.
+        first = np.clip(start, valid_start, valid_stop - 1)
+        last = np.clip(stop - 1, valid_start, valid_stop - 1)
+        values = self._read(name, index, map(slice, first, last + 1))
+        leading_axes = values.shape[:-3]
         if name != "image":
-            is_valid = map(np.equal, wanted, nearest)
-            valid_z, valid_y, valid_x = np.meshgrid(*is_valid, indexing="ij", sparse=True)
-            values *= valid_z & valid_y & valid_x
-        return values
+            at = [*(0 for _ in leading_axes), *(first - start)]
+            return paste(values, at, [*leading_axes, *(stop - start)])
+        num_missing = stop - start - values.shape[-3:]
+        before = np.clip(first - start, 0, num_missing)
+        return np.pad(values, [(0, 0), *zip(before, num_missing - before, strict=True)], "edge")
 
     def all_arrays(self, name: str, indices: Sequence[int] | IntArray) -> Array:
         """Return one of the `arrays` of many small samples: (samples, ..., z, y, x).
 
-        If all samples have one size, whole shards are read at once, which takes less time.
+        These must have one size. If all others have it too, whole shards are read at once.
         """
         if (self.size_vox != self.shape_vox).any():
             return np.stack([self.array(name, int(index)) for index in indices])
@@ -351,7 +356,17 @@ class SampleSet:
             with _reading_shard(path):
                 whole_datasets[number] = self._datasets(path)[name][()]
         shards_and_rows = zip(shard_numbers, self._rows[indices], strict=True)
-        return np.stack([whole_datasets[number][row] for number, row in shards_and_rows])
+        values = np.stack([whole_datasets[number][row] for number, row in shards_and_rows])
+        return self._checked(name, values)
+
+    def keep_in_memory(self, names: Iterable[str], indices: Iterable[int]) -> None:
+        """Read some `arrays` of some samples now, so that their crops need no file."""
+        for key in itertools.product(names, indices):
+            self._cache[key] = self.array(*key)
+
+    def is_in_memory(self, names: Iterable[str], indices: Iterable[int]) -> bool:
+        """Return whether `keep_in_memory` has read these arrays of these samples."""
+        return all(key in self._cache for key in itertools.product(names, indices))
 
     def table(self) -> "pd.DataFrame":
         """Return one row per sample: the columns that hold one value each, and its `shard`."""
@@ -369,14 +384,6 @@ class SampleSet:
         self._open_shards = {}
         self._opened_by_pid = None
 
-    def _read_at(self, name: str, index: int, indices_zyx: Sequence[IntArray]) -> Array:
-        """Return a stored array (..., z, y, x) at ascending indices per axis, which may repeat."""
-        # Read the box from the first to the last index, then pick the indices from it in memory.
-        window = [slice(indices[0], indices[-1] + 1) for indices in indices_zyx]
-        in_window = np.ix_(*(indices - indices[0] for indices in indices_zyx))
-        values: Array = self._read(name, index, window)[..., *in_window]
-        return values
-
     def _read(self, name: str, index: int, window: Iterable[slice]) -> Array:
         """Read a box of a sample's stored array (..., z, y, x); `window` has a `slice` per axis."""
         key = (name, index)
@@ -392,7 +399,20 @@ class SampleSet:
         path = self.paths[self._shard_numbers[index]]
         with _reading_shard(path):
             values: Array = self._datasets(path)[name][int(self._rows[index]), ..., *window]
-        return values
+        return self._checked(name, values)
+
+    def _checked(self, name: str, values: Array) -> Array:
+        """Return values that were read. Those of label maps get the same type in all shards."""
+        if name != "label_map":
+            return values
+        num_values = self.columns["label_table"].shape[1]
+        if not 0 <= values.min(initial=0) <= values.max(initial=0) < num_values:
+            raise InputError(
+                f"a label map in {', '.join(self.paths)} has values that its table lacks",
+                f"values from 0 to {num_values - 1}",
+                "copy the shards from their source again, or recreate them",
+            )
+        return values.astype(label_dtype(num_values), copy=False)
 
     def _datasets(self, path: str) -> _Datasets:
         """Return a shard's HDF5 datasets by name. Each process opens the file once."""
@@ -413,30 +433,6 @@ class SampleSet:
                     "shards of one data set, spacing and shape",
                     "recreate all of them with the same configuration",
                 )
-
-    def _move_boxes_by_offsets(self) -> None:
-        """Shift all boxes by the offset at which their sample is centred in the common size.
-
-        A column holds boxes if its last axis has six values and its unit is "voxel".
-        """
-        datasets = self._datasets(self.paths[0])
-        # A box is z0 y0 x0 z1 y1 x1, and both corners move alike: (samples, 6).
-        box_offsets = np.tile(self._offsets_vox, 2)
-        for name, column in self.columns.items():
-            has_six_values = column.ndim > 1 and column.shape[-1] == 6
-            if has_six_values and datasets[name].attrs["unit"] == "voxel":
-                has_several_boxes = column.ndim == 3
-                offsets = box_offsets[:, None] if has_several_boxes else box_offsets
-                self.columns[name] = column + offsets.astype(column.dtype)
-
-    def _move_origins_by_offsets(self) -> None:
-        """Move each origin from its sample's first voxel to that of the padded array.
-
-        A smaller sample is read centred in `shape_vox`, after `_offsets_vox` voxels of padding.
-        """
-        offsets_xyz_mm = self._offsets_vox[:, ::-1] * self.spacing_zyx_mm[::-1]
-        offsets_lps_mm = np.einsum("nij,nj->ni", self.direction.reshape(-1, 3, 3), offsets_xyz_mm)
-        self.columns["origin_lps_mm"] = self.origin_lps_mm - offsets_lps_mm
 
 
 @dataclass(frozen=True)
@@ -477,7 +473,7 @@ def _read_header(datasets: _Datasets, path: str) -> _ShardHeader:
 
 
 def _join_column(parts: list[Array]) -> Array:
-    """Concatenate a column of several shards. Shorter rows, as of boxes, are filled with nan."""
+    """Concatenate a column of several shards. Shorter rows, as of boxes, are padded."""
     longest_row = np.max([part.shape[1:] for part in parts], axis=0).astype(int)
     padded_parts = []
     for part in parts:
@@ -485,7 +481,7 @@ def _join_column(parts: list[Array]) -> Array:
         if missing.any():
             # The first axis counts the samples, and stays; every other is padded at its end.
             pad_widths = [(0, 0), *((0, int(count)) for count in missing)]
-            padded_parts.append(np.pad(part, pad_widths, constant_values=np.nan))
+            padded_parts.append(np.pad(part, pad_widths, constant_values=padding_value(part.dtype)))
         else:
             padded_parts.append(part)
     return np.concatenate(padded_parts)

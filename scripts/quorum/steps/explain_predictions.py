@@ -39,7 +39,7 @@ from quorum.training.added_inputs import add_clinical, add_positions
 from quorum.training.batches import plain_draw
 from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import load_store
+from quorum.training.store import StreamedStore, load_store
 from quorum.training.task import AnyTask
 
 # ASSUME: after shifts by up to a quarter of the crop, most nodules are still inside (choice).
@@ -198,19 +198,19 @@ def _positive_nodules(
     part = fold_name(model.run.fold)
     indices = task.select(samples, samples_of(samples, splits, [part]), part)
     predict, device = load_predictor_for(model, samples)
-    store = load_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
+    store = StreamedStore(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
     with torch.inference_mode():
         output_by_sample_id = task.outputs_to_explain(task.score(predict, store, model.calibration))
 
     crop_vox = np.array(model.settings.crop_vox)
-    central_start = (np.array(samples.shape_vox) - crop_vox) // 2
-    # A crop moves by at most a fraction of its size, and never beyond the sample's cube.
-    max_shift = np.minimum(central_start, crop_vox // _MAX_SHIFT_DIVISOR)
     generator = np.random.default_rng(config.seed)
     everywhere = np.ones(model.settings.task.input_vox(model.settings.crop_vox), bool)
     targets = []
     positives = [str(name) for name in samples.sample_id[indices] if name in output_by_sample_id]
     for sample_id in _choose_nodules(positives, config):
+        central_start = (samples.size_vox[samples.index_of[sample_id]] - crop_vox) // 2
+        # A crop moves by at most a fraction of its size, and never beyond the sample's cube.
+        max_shift = np.clip(central_start, 0, crop_vox // _MAX_SHIFT_DIVISOR)
         start = central_start + generator.integers(-max_shift, max_shift + 1)
         targets.append(_Target(sample_id, start, everywhere, output_by_sample_id[sample_id]))
     return targets, len(indices) - len(output_by_sample_id)

@@ -17,8 +17,8 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import record_plugin, step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
-from quorum.images.mask import Mask
 from quorum.images.scans import ScanIndex
 from quorum.samples.agreement import reader_agreement
 from quorum.samples.context import ReadContext
@@ -162,11 +162,11 @@ def _fill_shard(
         stored = native
         if writer.shape_vox is None:
             stored = to_grid(native, writer.spacing_mm, writer.fields.values())
-            places = marked_places(stored.readers)
+            places = marked_places(stored.masks)
             stored = replace(stored, labels={PLACES.name: places, **stored.labels})
-        writer.add(stored)
+        masks, grid = writer.add(stored)
         tables.samples.append(_sample_row(stored, entry))
-        tables.agreement.extend(_agreement_rows(native, writer))
+        tables.agreement.extend(_agreement_rows(native, masks, grid, writer.structures))
         tables.pairs.extend(_pair_rows(native, writer, PIXEL if is_in_pixels else MM))
     return tables
 
@@ -206,11 +206,14 @@ def _sample_row(sample: Sample, listed: ListedSample) -> Row:
     }
 
 
-def _agreement_rows(sample: Sample, writer: ShardWriter) -> list[Row]:
-    """Return the `structure_agreement` rows of the whole image that was written last."""
-    if sample.readers is None or sample.num_readers == 0 or not writer.structures:
+def _agreement_rows(
+    sample: Sample, stored: LabelMap, grid: Geometry, structures: Sequence[str]
+) -> list[Row]:
+    """Return the `structure_agreement` rows of a whole image, given its masks in the shard."""
+    masks = sample.masks
+    if masks is None or sample.num_readers == 0 or not structures:
         return []
-    round_trips = measure_round_trip(sample, *writer.read_last_masks(), writer.structures)
+    round_trips = measure_round_trip(sample, stored, grid, structures)
     voxel_mm3 = math.prod(sample.spacing_mm)
     return [
         {
@@ -218,24 +221,24 @@ def _agreement_rows(sample: Sample, writer: ShardWriter) -> list[Row]:
             "patient_id": sample.patient_id,
             "structure": structure,
             "num_readers": drawn_by.bit_count(),
-            **asdict(reader_agreement(sample.readers[number], drawn_by, voxel_mm3)),
+            **asdict(reader_agreement(masks.table[:, number], masks.counts, drawn_by, voxel_mm3)),
             **asdict(round_trips[number]),
         }
-        for number, structure in enumerate(writer.structures)
+        for number, structure in enumerate(structures)
         if (drawn_by := int(sample.readers_of(number)))
     ]
 
 
 def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterator[Row]:
     """Yield a whole image's rows of the table `compared_pairs`."""
-    if sample.readers is None or sample.num_readers < 2:
+    if sample.masks is None or sample.num_readers < 2:
         return
     geometry = Geometry.regular(sample.shape_vox, sample.spacing_mm)
     coverage = None if sample.ignored is None else ~sample.ignored
     key = {"case": sample.sample_id, "patient_id": sample.patient_id, "unit": unit}
     for number, structure in enumerate(writer.structures):
         masks = {
-            writer.legend.reader_name(reader): Mask.of((sample.readers[number] >> reader & 1) > 0)
+            writer.legend.reader_name(reader): sample.masks.mask(number, reader)
             for reader in reader_indices(sample.readers_of(number))
         }
         drawn = DrawnStructure(masks, {}, geometry, coverage=coverage)

@@ -110,6 +110,7 @@ def predict_samples(
             attributes,
             sample_id=samples.sample_id[indices].tolist(),
             cube_vox=samples.shape_vox,
+            size_vox=samples.size_vox[indices],
             structures=first_model.run.structures or (NODULE,),
             offsets_mm=(0.0,) if is_whole else config.click_offsets_mm,
             num_samples=num_draws,

@@ -31,7 +31,7 @@ from quorum.tasks.rating.task import PREDICTED_MASKS
 from quorum.training.ablation import leave_inputs_out
 from quorum.training.added_inputs import add_positions
 from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import Device, Store, StreamedStore, load_store
+from quorum.training.store import Device, Store, StreamedStore, have_one_size, load_store
 from quorum.training.task import AnyTask
 
 
@@ -155,7 +155,8 @@ class _Scorer:
         """Return some samples as the task needs them, with a segmenter's masks if there are any."""
         # Large images are read one at a time.
         is_large = math.prod(self.samples.shape_vox) > MAX_SINGLE_CHUNK_VOX
-        open_store = StreamedStore if is_large else load_store
+        is_stacked = not is_large and have_one_size(self.samples, indices)
+        open_store = load_store if is_stacked else StreamedStore
         store = open_store(
             self.samples, indices, arrays=task.arrays, columns=task.columns, device=device
         )

@@ -134,12 +134,15 @@ class _Scorer:
         coverage = samples.coverage(index) > 0
         latent = self._optional_array("latent", index)
 
-        for number, readers in enumerate(samples.readers(index)):
-            structure = samples.structures[number]
+        label_map = samples.label_map(index)
+        for number, structure in enumerate(samples.structures):
+            readers = label_map.table[:, number][label_map.values]
             drawn_by = reader_indices(samples.drawn_by[index, number])
             if not drawn_by:
                 continue
-            staple = samples.staple(index, number, readers) if self.consensus == "staple" else None
+            staple = self._optional_array("staple", index) if self.consensus == "staple" else None
+            if staple is None and self.consensus == "staple":
+                staple = samples.staple_table(index)[:, number][label_map.values]
             # The structure has one predicted mask per click; these are indices into `masks`.
             clicks = np.flatnonzero(run.structure == structure)
             central = clicks[np.argmin(run.offsets_mm[clicks])]

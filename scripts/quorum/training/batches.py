@@ -152,6 +152,16 @@ def plain_draw(
     )
 
 
+def clip_starts(starts: ArrayLike, size_vox: ArrayLike, crop_vox: ArrayLike) -> IntArray:
+    """Return the first voxels (..., 3) of crops, moved so that the crops stay in their samples.
+
+    Along an axis on which a sample is smaller than the crop, it is in the crop's middle. The start
+    is then negative.
+    """
+    spare = np.subtract(size_vox, crop_vox, dtype=np.int64)
+    return np.where(spare < 0, spare // 2, np.clip(starts, 0, spare))
+
+
 def sample_by_epoch(store: Store, batch_size: int, key: BatchKey) -> IntArray:
     """Return a batch's rows (batch,); each epoch visits every sample once, in a new order."""
     # Each sample's number in the endless sequence of all epochs. A batch may span two or more.
@@ -224,11 +234,10 @@ def _random_starts(
     drawn_shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
 
     # Crops of a sample that is smaller than the others move less, to stay in it.
-    spare_in_sample = np.clip(store.columns["size_vox"].numpy()[rows] - crop_vox, 0, spare)
-    share_of_spare = spare_in_sample / np.maximum(spare, 1)
+    sizes_vox = store.columns["size_vox"].numpy()[rows]
+    share_of_spare = (sizes_vox - crop_vox).clip(min=0) / np.maximum(spare, 1)
     shift = np.rint(drawn_shift * share_of_spare).astype(int)
-    starts: IntArray = np.clip(spare // 2 + shift, 0, spare)
-    return starts
+    return clip_starts((sizes_vox - crop_vox) // 2 + shift, sizes_vox, crop_vox)
 
 
 def _random_affine(settings: TrainingConfig, grid: BatchGrid, key: BatchKey) -> Tensor:

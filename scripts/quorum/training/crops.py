@@ -10,6 +10,7 @@ from torch import Tensor
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.networks.blocks.warping import affine_sources, warp
+from quorum.samples.shards import SampleSet
 from quorum.training.added_inputs import append_channels
 from quorum.training.augmentation import (
     change_intensity,
@@ -18,7 +19,7 @@ from quorum.training.augmentation import (
     normalize,
 )
 from quorum.training.batches import Draw, plain_draw
-from quorum.training.store import Store, StreamedStore
+from quorum.training.store import LabelCrops, Store, StreamedStore
 
 EVALUATION_BATCH_SIZE = 8
 """Crops per batch outside training."""
@@ -30,9 +31,17 @@ class Crops(NamedTuple):
     inputs: Tensor
     """The image scaled to -1 .. 1, then the added inputs: float32 (batch, channel, z, y, x)."""
     masks: dict[str, Tensor]
-    """The store's arrays besides image and coverage, by name: (batch, .., z, y, x)."""
+    """The store's arrays besides image and coverage, by name: (batch, .., z, y, x).
+
+    With a `label_map`, there is also its `label_table`.
+    """
     is_valid: Tensor
     """Which voxels are covered and not hidden: bool (batch, z, y, x)."""
+
+    @property
+    def labels(self) -> LabelCrops:
+        """Every reader's mask of every structure."""
+        return LabelCrops.of(self.masks)
 
 
 class CenterCrops(NamedTuple):
@@ -44,13 +53,15 @@ class CenterCrops(NamedTuple):
     is_valid: Tensor
 
 
-def check_size(settings: TrainingConfig, shape_vox: Sequence[int]) -> None:
-    """Check that the crop fits into samples of this size (z, y, x).
+def check_size(settings: TrainingConfig, samples: SampleSet) -> None:
+    """Check that the crop fits into samples that are cut out. It may exceed whole images.
 
     Raises:
         InputError: If it doesn't.
     """
-    if any(side > whole for side, whole in zip(settings.crop_vox, shape_vox, strict=True)):
+    shape_vox = samples.shape_vox
+    sides = zip(settings.crop_vox, shape_vox, strict=True)
+    if not samples.is_whole and any(side > whole for side, whole in sides):
         raise InputError(
             f"the crop {list(settings.crop_vox)} is larger than the samples, {list(shape_vox)}",
             "a crop that fits into the stored samples",
@@ -63,11 +74,11 @@ def center_crops(
 ) -> Iterator[CenterCrops]:
     """Yield the central `crop_vox` of all samples in batches, flipped along (z, y, x) if asked."""
     crop_vox = settings.crop_vox
-    start = [(whole - side) // 2 for whole, side in zip(store.shape_vox, crop_vox, strict=True)]
     for first in range(0, len(store), EVALUATION_BATCH_SIZE):
         part = store.part(first, min(first + EVALUATION_BATCH_SIZE, len(store)))
         is_flipped = torch.tensor([list(flip)] * len(part))
-        draw = plain_draw(torch.arange(len(part)), [start] * len(part), is_flipped)
+        starts = (part.columns["size_vox"] - torch.tensor(crop_vox)) // 2
+        draw = plain_draw(torch.arange(len(part)), starts, is_flipped)
         loaded, loaded_draw = read_crops(part, draw, crop_vox)
         yield CenterCrops(part, *crop_batch(loaded, loaded_draw, crop_vox, settings))
 
@@ -124,6 +135,8 @@ def crop_batch(
         if name != "image"
     }
     is_valid = cropper.visible.contains(coordinates) & masks.pop("coverage").bool()
+    if "label_map" in masks:
+        masks["label_table"] = store.columns["label_table"][draw.sample]
 
     if settings.inputs == "coverage":
         inputs = is_valid[:, None].float() * 2 - 1
@@ -167,7 +180,7 @@ class _Cropper:
     def __init__(self, store: Store, draw: Draw, device: torch.device) -> None:
         """Compute the boxes of the draw's samples, relative to each crop's first voxel."""
         origin = torch.zeros_like(draw.start)
-        end = origin + torch.tensor(store.shape_vox)
+        end = store.columns["size_vox"][draw.sample].long()
         # Only a store from `read_boxes` has this column: where each box begins in its sample.
         has_only_crops = "corner" in store.columns
         stored_origin = store.columns["corner"][draw.sample] if has_only_crops else origin

@@ -1,6 +1,5 @@
 """Train the network of one run: load the samples, resume from a checkpoint, calibrate."""
 
-import math
 import os
 from collections.abc import Iterable
 from contextlib import AbstractContextManager
@@ -33,6 +32,7 @@ from quorum.training.store import (
     StreamedStore,
     copy_to_local_disk,
     fits_memory,
+    have_one_size,
     load_store,
     store_digest,
 )
@@ -108,7 +108,7 @@ def train(
         InputError: If memory runs out, a process is lost, or the loss explodes.
     """
     settings = task.settings
-    check_size(settings, data.samples.shape_vox)
+    check_size(settings, data.samples)
     set_determinism(settings)
     group = launch(hardware.devices, hardware.nodes)
     device = group.device.type
@@ -169,7 +169,7 @@ def finish_training(trainer: Trainer) -> TrainingResult:
 
 def largest_batch_size(task: AnyTask, data: TrainingData, hardware: Hardware) -> int:
     """Return and log the largest batch that fits into one device's memory beside the samples."""
-    check_size(task.settings, data.samples.shape_vox)
+    check_size(task.settings, data.samples)
     set_determinism(task.settings)
     group = launch()
     with _explaining_too_many_samples(data, group.device.type):
@@ -190,13 +190,13 @@ def must_stream(task: AnyTask, data: TrainingData, hardware: Hardware, device: s
     samples = data.samples
     first_sample = data.parts.train[0]
     sample_bytes = sum(samples.array(name, first_sample).nbytes for name in task.arrays)
+    num_voxels = samples.size_vox.prod(axis=1, dtype=int)
     return not fits_memory(
-        data.num_loaded,
-        samples.shape_vox,
+        int(num_voxels[[*data.parts.train, *data.parts.validate]].sum()),
         device=device,
         memory_mb=hardware.memory_mb,
         num_processes=hardware.devices,
-        bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / math.prod(samples.shape_vox)),
+        bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / num_voxels[first_sample]),
     )
 
 
@@ -207,11 +207,13 @@ def open_stores(
     LOG.info("%d samples, loading: %s", data.num_loaded, "workers" if is_streamed else "memory")
 
     def open_store(indices: list[int]) -> Store:
-        if is_streamed:
-            return StreamedStore(data.samples, indices, arrays=task.arrays, columns=task.columns)
-        return load_store(
-            data.samples, indices, arrays=task.arrays, columns=task.columns, workers=workers
-        )
+        if not is_streamed and have_one_size(data.samples, indices):
+            return load_store(
+                data.samples, indices, arrays=task.arrays, columns=task.columns, workers=workers
+            )
+        if not is_streamed:
+            data.samples.keep_in_memory(task.arrays, indices)
+        return StreamedStore(data.samples, indices, arrays=task.arrays, columns=task.columns)
 
     return Stores(open_store(data.parts.train), open_store(data.parts.validate))
 

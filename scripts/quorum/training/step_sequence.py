@@ -58,8 +58,11 @@ class Steps:
         return Step(step, draws)
 
     def prefetch(self, num_workers: int) -> Iterator[Step]:
-        """Yield the steps. If the samples are streamed, at least one worker reads them ahead."""
-        if not isinstance(self.store, StreamedStore):
+        """Yield the steps. If they are read from files or feed a GPU, workers read them ahead."""
+        is_streamed = isinstance(self.store, StreamedStore) and (
+            self._pins_memory or not self.store.is_in_memory
+        )
+        if not is_streamed:
             return map_in_workers(self.__getitem__, range(len(self)), num_workers=0)
         return map_in_workers(
             self.__getitem__,

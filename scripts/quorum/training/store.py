@@ -1,8 +1,9 @@
 """Samples for training: all in memory on the device, or read from the shards batch by batch.
 
-In memory, a nodule's cube takes 4 bytes per voxel (image int16, readers and coverage uint8; two
-more with STAPLE): 1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Of larger sets, only the
-crops of each batch are read, by worker processes that open the shards themselves.
+In memory, a nodule's cube takes 4 bytes per voxel (image int16, label map and coverage uint8;
+two more with STAPLE): 1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Samples that differ in
+size stay in the host's memory, unpadded. Of larger sets, only the crops of each batch are read, by
+worker processes that open the shards themselves.
 """
 
 import atexit
@@ -15,7 +16,7 @@ import shutil
 import sys
 import tempfile
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
@@ -33,8 +34,9 @@ from quorum.training.workers import map_in_workers
 
 Device: TypeAlias = torch.device | str
 
-DEFAULT_ARRAYS = ("image", "readers", "coverage")
+DEFAULT_ARRAYS = ("image", "label_map", "coverage")
 COMMON_COLUMNS = (
+    "label_table",
     "num_readers",
     "reader_bits",
     "drawn_by",
@@ -46,9 +48,8 @@ COMMON_COLUMNS = (
 )
 """What every draw and crop needs. Not all samples have `drawn_by`, `position` and `clinical`."""
 
-STAPLE_TABLES = "staple_tables"
-"""A column that is computed on request, for `look_up_staple`."""
-_STAPLE_PATTERNS = "staple_patterns"
+STAPLE_TABLE = "staple_table"
+"""A column that is computed on request: STAPLE's probability, in the shape of `label_table`."""
 
 BYTES_PER_VOX = 7
 """What a voxel of a CT needs with all its masks, including those computed from them."""
@@ -63,6 +64,44 @@ _MEMORY_SHARE = 0.5
 _DISK_MARGIN = 1.1
 
 
+class LabelCrops(NamedTuple):
+    """A batch of label maps; see `quorum.images.label_map.LabelMap`."""
+
+    values: Tensor
+    """Each voxel's row of the table: (batch, z, y, x)."""
+    table: Tensor
+    """Bit k is set if reader k + 1 drew it: (batch, value, structure), on the CPU."""
+
+    @staticmethod
+    def of(masks: Mapping[str, Tensor]) -> "LabelCrops":
+        """Return the label maps among the `masks` of some crops."""
+        return LabelCrops(masks["label_map"], masks["label_table"])
+
+    @property
+    def readers(self) -> Tensor:
+        """The masks as one array (batch, structure, z, y, x). That suits few structures."""
+        return self.look_up(self.table)
+
+    def look_up(self, per_value: Tensor) -> Tensor:
+        """Return for each voxel what belongs to its value.
+
+        Args:
+            per_value: Anything that was computed from the table: (batch, value, ...).
+
+        Returns:
+            (batch, ..., z, y, x), on the device of `values`.
+        """
+        batch, num_values, *channel_shape = per_value.shape
+        by_channel = per_value.to(self.values.device).reshape(batch, num_values, -1).mT
+        shape = (batch, by_channel.shape[1], self.values.shape[1:].numel())
+        voxels = by_channel.new_empty(shape)
+        # Sample by sample, because indices take 8 bytes.
+        for row, values in enumerate(self.values):
+            index = values.reshape(1, -1).long().expand(shape[1:])
+            voxels[row] = by_channel[row].gather(1, index)
+        return voxels.view(batch, *channel_shape, *self.values.shape[1:])
+
+
 class Store(ABC):
     """Some samples of a study, as tensors.
 
@@ -70,7 +109,7 @@ class Store(ABC):
         sample_id: The name of each sample.
         arrays: Tensors (n, .., z, y, x) by name, as stored in the shards; all on one device.
         columns: Tensors (n, ..) of numbers by name; always on the CPU.
-        shape_vox: Size of whole samples, (z, y, x).
+        shape_vox: No whole sample is larger, along z, y or x. Each one's size is in `size_vox`.
     """
 
     sample_id: list[str]
@@ -85,6 +124,11 @@ class Store(ABC):
     def drawn_by(self) -> Tensor:
         """The bits of the readers who drew each structure of each sample: (n, structure)."""
         return self.columns.get("drawn_by", self.columns["reader_bits"][:, None])
+
+    @property
+    def readers(self) -> Tensor:
+        """The whole samples' masks as one array (n, structure, z, y, x). That suits nodules."""
+        return LabelCrops(self.arrays["label_map"], self.columns["label_table"]).readers
 
     @abstractmethod
     def to(self, device: Device) -> "Store":
@@ -106,7 +150,8 @@ class Stores(NamedTuple):
 class MemoryStore(Store):
     """Samples in memory, or only crops of them, which then begin at the column `corner`.
 
-    By default, the arrays are whole samples of one size, and every reader drew each of them.
+    By default, the arrays are whole samples of one size, and every reader drew each of them. They
+    have one structure, and the values of their label maps are the readers' bits.
     """
 
     sample_id: list[str]
@@ -115,11 +160,14 @@ class MemoryStore(Store):
     shape_vox: tuple[int, ...] = ()
 
     def __post_init__(self) -> None:
-        """Fill in `shape_vox` and the columns `size_vox` and `reader_bits`, where not given."""
+        """Fill in `shape_vox` and the columns that have a default, where not given."""
         if not self.shape_vox:
             any_array = next(iter(self.arrays.values()))
             self.shape_vox = tuple(any_array.shape[-3:])
         defaults = {"size_vox": torch.tensor(self.shape_vox).expand(len(self), 3)}
+        if "label_map" in self.arrays:
+            all_bits = torch.arange(256, dtype=torch.uint8)
+            defaults["label_table"] = all_bits[:, None].expand(len(self), -1, 1)
         if "num_readers" in self.columns:
             # The lowest `num_readers` bits are set.
             defaults["reader_bits"] = (1 << self.columns["num_readers"].int()) - 1
@@ -149,7 +197,8 @@ class MemoryStore(Store):
 class StreamedStore(Store):
     """Samples whose arrays stay in the shards until they are needed.
 
-    `read_boxes` reads only crops. `arrays` reads the whole samples, and keeps them.
+    `read_boxes` reads only crops. `arrays` reads the whole samples, and keeps them; for that, they
+    must have one size.
     """
 
     def __init__(
@@ -175,6 +224,11 @@ class StreamedStore(Store):
         """The whole samples' arrays, on the device."""
         store = load_store(self.samples, self.indices, arrays=self._array_names, device=self.device)
         return store.arrays
+
+    @property
+    def is_in_memory(self) -> bool:
+        """Whether the samples keep these arrays in memory, so that no file is read."""
+        return self.samples.is_in_memory(self._array_names, self.indices)
 
     def to(self, device: Device) -> "StreamedStore":
         """Return a store that loads its samples to another device."""
@@ -231,7 +285,7 @@ def load_store(
     device: Device = "cpu",
     workers: int = 0,
 ) -> MemoryStore:
-    """Read some samples into memory.
+    """Read some samples of one size into memory.
 
     Args:
         samples: The shards.
@@ -243,9 +297,15 @@ def load_store(
             ones, which are read all at once.
 
     Raises:
-        InputError: If the samples lack one of the columns.
+        InputError: If the samples lack one of the columns, or differ in size.
     """
     indices = list(indices)
+    if not have_one_size(samples, indices):
+        raise InputError(
+            "the samples differ in size, but the task reads them whole, as one array",
+            "samples of one size",
+            "set make_samples.shape_vox, or let the task read crops",
+        )
     is_many = len(indices) >= _MIN_SAMPLES_FOR_WORKERS
     if is_many and math.prod(samples.shape_vox) <= _SMALL_SAMPLE_VOX:
         tensors = {
@@ -257,20 +317,9 @@ def load_store(
     return MemoryStore(sample_ids, tensors, _read_columns(samples, indices, columns))
 
 
-def look_up_staple(store: Store, rows: Tensor, readers: Tensor) -> Tensor | None:
-    """Return STAPLE's probability in crops; None if the store lacks `STAPLE_TABLES`.
-
-    Args:
-        store: Whole images.
-        rows: Each crop's sample, (batch,).
-        readers: The crops' masks, (batch, structure, z, y, x), which is also the result's shape.
-    """
-    if STAPLE_TABLES not in store.columns:
-        return None
-    patterns = store.columns[_STAPLE_PATTERNS][rows].to(readers.device)
-    probabilities = store.columns[STAPLE_TABLES][rows].to(readers.device)
-    positions = torch.searchsorted(patterns, readers.flatten(2).long())
-    return probabilities.gather(2, positions).view(readers.shape)
+def have_one_size(samples: SampleSet, indices: Sequence[int]) -> bool:
+    """Return whether some samples have the same size, so that `load_store` can stack them."""
+    return len(np.unique(samples.size_vox[list(indices)], axis=0)) <= 1
 
 
 def store_digest(*stores: Store) -> str:
@@ -284,8 +333,7 @@ def store_digest(*stores: Store) -> str:
 
 
 def fits_memory(
-    num_samples: int,
-    shape_vox: tuple[int, ...],
+    num_voxels: int,
     *,
     device: str,
     memory_mb: int | None = None,
@@ -295,8 +343,7 @@ def fits_memory(
     """Return whether samples fit into both the host's memory and that of the device.
 
     Args:
-        num_samples: Number of samples to load.
-        shape_vox: Size of a sample, (z, y, x).
+        num_voxels: Those of all samples to load.
         device: Type of the device that they are moved to.
         memory_mb: The job's limit on the host's memory, if it has one. What its processes already
             hold counts against it.
@@ -309,7 +356,7 @@ def fits_memory(
     if memory_mb:
         host_mb = min(host_mb, memory_mb - num_processes * memory.used_mb())
     available_mb = min(host_mb / num_processes, device_mb)
-    needed_mb = num_samples * math.prod(shape_vox) * bytes_per_vox / memory.MEGABYTE
+    needed_mb = num_voxels * bytes_per_vox / memory.MEGABYTE
     return needed_mb <= _MEMORY_SHARE * available_mb
 
 
@@ -373,9 +420,10 @@ def _read_columns(
     samples: SampleSet, indices: list[int], names: Sequence[str]
 ) -> dict[str, Tensor]:
     """Return the named columns and the common ones, each (sample, ..), for some samples."""
-    if STAPLE_TABLES in names:
-        stored = _read_columns(samples, indices, [name for name in names if name != STAPLE_TABLES])
-        return stored | _staple_columns(samples, indices)
+    if STAPLE_TABLE in names:
+        stored = _read_columns(samples, indices, [name for name in names if name != STAPLE_TABLE])
+        tables = np.reshape([samples.staple_table(k) for k in indices], stored["label_table"].shape)
+        return stored | {STAPLE_TABLE: torch.from_numpy(tables)}
     if missing := set(names) - set(samples.columns):
         raise InputError(
             f"the samples have no {min(missing)}",
@@ -384,19 +432,3 @@ def _read_columns(
         )
     common = [name for name in COMMON_COLUMNS if name in samples.columns]
     return {name: torch.from_numpy(samples.columns[name][indices]) for name in [*common, *names]}
-
-
-def _staple_columns(samples: SampleSet, indices: list[int]) -> dict[str, Tensor]:
-    """Return the samples' `StapleTable`s, padded to the longest: (sample, structure, pattern)."""
-    tables = [table for index in indices for table in samples.staple_tables(index)]
-    length = max((len(table.patterns) for table in tables), default=0)
-    patterns = np.full((len(tables), length), np.iinfo(np.int64).max)
-    probabilities = np.zeros(patterns.shape, np.float32)
-    for row, table in enumerate(tables):
-        patterns[row, : len(table.patterns)] = table.patterns
-        probabilities[row, : len(table.patterns)] = table.probabilities
-    shape = (len(indices), len(samples.structures), length)
-    return {
-        _STAPLE_PATTERNS: torch.from_numpy(patterns.reshape(shape)),
-        STAPLE_TABLES: torch.from_numpy(probabilities.reshape(shape)),
-    }

@@ -59,7 +59,7 @@ def _blank_nodule(shape_vox: tuple[int, int, int]) -> MemoryStore:
     rng = torch.Generator().manual_seed(0)
     arrays = {
         "image": torch.randint(-1000, 400, (1, 1, *shape_vox), generator=rng, dtype=torch.int16),
-        "readers": torch.zeros((1, 1, *shape_vox), dtype=torch.uint8),
+        "label_map": torch.zeros((1, *shape_vox), dtype=torch.uint8),
         "coverage": torch.ones((1, *shape_vox), dtype=torch.uint8),
         "staple": torch.zeros((1, *shape_vox), dtype=torch.float16),
     }

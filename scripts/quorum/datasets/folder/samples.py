@@ -6,13 +6,14 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.core.arrays import MAX_NAMED_READERS, Array, ReaderBits, reader_dtype
+from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped
 from quorum.images.folder.cases import Case
 from quorum.images.folder.description import FolderDescription
 from quorum.images.folder.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.folder.settings import open_question
 from quorum.images.intensities import loses_values, to_network_scale
+from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import axial_array, axial_geometry
@@ -90,13 +91,13 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
     scans = open_scans(case, root, checked_series)
     image = read_channels(case, root, scans)
     masks = read_masks(case, root, scans)
-    readers = pack_readers(masks, case.legend)
-    _require_values(image.values, readers)
+    label_map = to_label_map(masks, case.legend)
+    _require_values(image.values, label_map.values > 0)
     ignored = None
     if masks.ignored is not None:
         if masks.ignored[image.coverage].all():
             raise Dropped("no mask", "all of its voxels are ignored")
-        readers[:, masks.ignored] = 0
+        label_map = label_map.without(masks.ignored)
         ignored = axial_array(masks.ignored, image.geometry)
 
     def bits_of(names: Iterable[str]) -> int:
@@ -104,14 +105,14 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
 
     present = {source.reader for source in case.masks}
     sample = image_sample(case, image)
-    readers = axial_array(readers, image.geometry)
+    label_map = replace(label_map, values=axial_array(label_map.values, image.geometry))
     channels = zip(
         case.legend.channels, axial_array(image.values, image.geometry), sample.image, strict=True
     )
-    is_segmented = np.asarray(readers.any(axis=0))
+    is_segmented = label_map.values > 0
     return replace(
         sample,
-        readers=readers,
+        masks=label_map,
         num_readers=len(present),
         reader_bits=bits_of(present),
         drawn_by=tuple(map(bits_of, masks.drawn.values())),
@@ -147,18 +148,19 @@ def image_sample(case: Case, image: CaseImage) -> Sample:
     )
 
 
-def pack_readers(masks: CaseMasks, legend: Legend) -> ReaderBits:
-    """Return the masks (structure, z, y, x) with a bit for each reader."""
-    shape = (max(len(masks.drawn), 1), *masks.geometry.shape)
-    readers = np.zeros(shape, reader_dtype(len(legend.readers)))
-    for bits, drawn in zip(readers, masks.drawn.values(), strict=False):
+def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
+    """Return a case's masks as one map, with the readers' bits in the legend's order."""
+    num_structures = max(len(masks.drawn), 1)
+    dtype = reader_dtype(len(legend.readers))
+    builder = LabelMapBuilder(masks.geometry.shape, num_structures, dtype)
+    for structure, drawn in enumerate(masks.drawn.values()):
         for reader, mask in drawn.items():
-            bits[mask.box] |= mask.inside.astype(readers.dtype) << legend.readers.index(reader)
-    return readers
+            builder.add(mask, structure, legend.readers.index(reader))
+    return builder.build()
 
 
-def _require_values(image: Array, readers: ReaderBits) -> None:
-    has_value = np.isfinite(image[:, readers.any(axis=0)]).all(axis=0)
+def _require_values(image: Array, is_segmented: BoolArray) -> None:
+    has_value = np.isfinite(image[:, is_segmented]).all(axis=0)
     num_without = np.count_nonzero(~has_value)
     if num_without > _MAX_SHARE_WITHOUT_IMAGE * has_value.size:
         raise Dropped("contours without image", f"{num_without} segmented voxels have no value")

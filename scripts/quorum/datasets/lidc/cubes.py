@@ -10,6 +10,7 @@ from quorum.core.errors import Dropped
 from quorum.datasets.lidc.latent import read_latent
 from quorum.datasets.lidc.nodules import Nodule
 from quorum.images.geometry import Axis, Geometry
+from quorum.images.label_map import LabelMap
 from quorum.images.scans import Raster, Scan, ScanIndex, choose_scan
 from quorum.samples.cubes import cube_grid, cut_cube, pad_readers
 from quorum.samples.reader_masks import NativeMasks, rasterize_readers, resample_readers
@@ -66,7 +67,7 @@ def cut_nodule(
         sample_id=nodule.sample_id,
         patient_id=nodule.patient_id,
         image=cube.image_hu[None],
-        readers=cube.readers[None],
+        masks=LabelMap.from_readers(cube.readers[None]),
         num_readers=num_readers,
         coverage=cube.coverage,
         geometry=cube.geometry,

@@ -22,6 +22,7 @@ from quorum.datasets.lidc_scans.labels import (
 from quorum.datasets.lidc_scans.recipe import Ball, ScanRecipe
 from quorum.images import volume_files
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
 from quorum.images.scans import ScanIndex
 from quorum.samples.sample import ImageSize, ListedSample, Sample
 from quorum.screening.series.opening import open_series
@@ -70,7 +71,7 @@ class LungScan:
             sample_id=listed.sample_id,
             patient_id=listed.patient_id,
             image=self.image_hu[None],
-            readers=self.lungs[None].astype(np.uint8),
+            masks=LabelMap.from_readers(self.lungs[None].astype(np.uint8)),
             num_readers=1,
             coverage=self.coverage,
             geometry=self.geometry,

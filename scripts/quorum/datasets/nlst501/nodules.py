@@ -12,6 +12,7 @@ from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.datasets.nlst501.grouping import Segment, box_center_vox, group_segments, native_masks
 from quorum.datasets.nlst501.recipe import NUM_READS, NoduleRecipe
 from quorum.images.dicom_masks.reading import read_manual_segments
+from quorum.images.label_map import LabelMap
 from quorum.images.local_files import read_index
 from quorum.images.scans import Scan, ScanIndex
 from quorum.samples.context import ReadContext
@@ -75,7 +76,7 @@ def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sampl
         sample_id=listed.sample_id,
         patient_id=listed.patient_id,
         image=cube.image_hu[None],
-        readers=cube.readers[None],
+        masks=LabelMap.from_readers(cube.readers[None]),
         num_readers=NUM_READS,
         coverage=cube.coverage,
         geometry=cube.geometry,

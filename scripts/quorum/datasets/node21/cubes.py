@@ -166,8 +166,8 @@ def read_nodule(nodule: NoduleInCube, grid: SamplesConfig) -> Sample:
     raster = nodule.series_grid.raster
     center_lps_mm = _align_voxels(nodule.center_lps_mm(raster), cube.geometry, grid)
     sample = cut_nodule(nodule, cube, grid, drawn_on=raster, center_lps_mm=center_lps_mm)
-    assert sample.readers is not None
-    if sample.readers[0][sample.coverage == 0].any():
+    assert sample.masks is not None
+    if sample.masks.values[sample.coverage == 0].any():
         return replace(sample, labels={**sample.labels, "is_truncated": True})
     return sample
 

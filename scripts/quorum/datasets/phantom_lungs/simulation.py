@@ -19,6 +19,7 @@ from quorum.datasets.phantom.scanner import lung_texture, render_slices, to_pixe
 from quorum.datasets.phantom.slab import Slab
 from quorum.datasets.phantom.vessels import grow_vessels
 from quorum.images.geometry import Geometry, equivalent_ball_box
+from quorum.images.label_map import LabelMap
 from quorum.samples.sample import ImageSize, ListedSample, Sample
 
 # ASSUME: 8 HU of white noise are left of 25 HU per voxel after averaging to 2 mm (choice).
@@ -86,7 +87,7 @@ def simulate_lungs(listed: ListedSample, mean_num_nodules: float, seed: int) -> 
         sample_id=listed.sample_id,
         patient_id=listed.patient_id,
         image=image[None],
-        readers=find_lungs(image, VOXEL_MM).astype(np.uint8)[None],
+        masks=LabelMap.from_readers(find_lungs(image, VOXEL_MM)[None]),
         num_readers=1,
         coverage=~labels.doubtful_voxels(image.shape),
         geometry=Geometry.regular(image.shape, VOXEL_MM, origin_mm),

@@ -57,6 +57,7 @@ class UltrasoundSource(SourceConfig):
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a greyscale image, with all its tumours as one mask."""
         from quorum.datasets.ultrasound.images import hide_marks, read_tumours
+        from quorum.images.label_map import LabelMap
         from quorum.images.usable_files import read_usable_image
 
         path = listed.recipe_as(Path)
@@ -67,7 +68,7 @@ class UltrasoundSource(SourceConfig):
             sample_id=listed.sample_id,
             patient_id=listed.patient_id,
             image=hide_marks(image) if self.hides_marks else image,
-            readers=read_tumours(mask_paths, image.shape),
+            masks=LabelMap.from_readers(read_tumours(mask_paths, image.shape)),
             num_readers=1 if mask_paths else 0,
             labels={"class": path.parent.name},
         )

@@ -10,7 +10,7 @@ The file's attributes are `schema` (quorum-explanations), `schema_version` and t
 """
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TypedDict
 
@@ -89,8 +89,14 @@ class Explanations:
             self.methods: list[str] = json.loads(file.attrs["methods"])
             self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
 
-    def of_nodule(self, sample_id: str) -> list[tuple[str, FloatArray]]:
-        """Return a nodule's maps, float32 (z, y, x), with their labels; none for other nodules."""
+    def of_nodule(
+        self, sample_id: str, size_vox: Iterable[int | None] = (None, None, None)
+    ) -> list[tuple[str, FloatArray]]:
+        """Return a sample's maps, float32 (z, y, x), with their labels; none for other samples.
+
+        A sample that is smaller than others needs its `size_vox`.
+        """
+        box = tuple(map(slice, size_vox))
         if sample_id not in self.sample_id:
             return []
         row = self.sample_id.index(sample_id)
@@ -98,8 +104,8 @@ class Explanations:
         with self._open() as file:
             for column, method in enumerate(self.methods):
                 label = f"{METHOD_LABELS[method]}, {self.experiment}"
-                trained = file["map"][row, column].astype(np.float32)
-                randomised = file["random"][row, column].astype(np.float32)
+                trained = file["map"][row, column, *box].astype(np.float32)
+                randomised = file["random"][row, column, *box].astype(np.float32)
                 labelled_maps += [(label, trained), (f"{label}, randomised weights", randomised)]
         return labelled_maps
 

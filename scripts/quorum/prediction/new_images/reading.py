@@ -42,7 +42,7 @@ class NewImage:
     scan: Scan | None
     """Its DICOM series, if it is one."""
     store: MemoryStore
-    """Its only sample has the run's spacing, and at least the size of a crop."""
+    """Its only sample has the run's spacing."""
     store_grid: Geometry
     upright_grid: Geometry
     """The original voxels, in the orientation and the unit of length of `store_grid`."""
@@ -133,15 +133,11 @@ def _require_like_spacing(case: Case, geometry: Geometry, run: RunSpec) -> None:
 
 
 def _to_store(sample: Sample, run: RunSpec) -> tuple[MemoryStore, Geometry]:
-    """Pass a sample through a shard, so that it is flipped and padded exactly as in training."""
-    no_masks = np.zeros((max(len(run.structures), 1), *sample.shape_vox), np.uint8)
-    shape_vox = np.maximum(sample.shape_vox, run.settings.crop_vox).tolist()
+    """Pass a sample through a shard, so that it is flipped exactly as in training."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "image.h5")
-        with ShardWriter(
-            path, spacing_mm=run.spacing_zyx_mm, shape_vox=shape_vox, structures=run.structures
-        ) as writer:
-            writer.add(replace(sample, readers=no_masks))
+        with ShardWriter(path, spacing_mm=run.spacing_zyx_mm, structures=run.structures) as writer:
+            writer.add(sample)
         samples = open_shards(path)
         store = load_store(samples, [0])
         samples.close()

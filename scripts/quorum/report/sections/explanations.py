@@ -89,13 +89,13 @@ class HeatMaps(Section):
         """Return a picture of each of a sample's heat maps, over its image and its consensus."""
         samples = self.inputs.require_samples()
         index = samples.index_of[sample_id]
-        consensus = self.inputs.consensus_masks(index)[0]
-        view = pictures.choose_view(samples.readers(index)[0] > 0, consensus)
+        consensus = self.inputs.consensus_masks(index).mask(0).to_array()
+        view = pictures.choose_view(samples.label_map(index).mask(0).to_array(), consensus)
         contour = pictures.Contour("consensus", "consensus", pictures.contour_path(consensus, view))
         levels = pictures.display_levels(samples.image(index), is_hu=samples.is_hu)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
         heat_maps = []
-        for number, (label, shares) in enumerate(run.of_nodule(sample_id)):
+        for number, (label, shares) in enumerate(run.of_nodule(sample_id, consensus.shape)):
             pixels = pictures.join_planes(_overlay(levels, shares), samples.coverage(index), view)
             title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
             picture = pictures.Picture(title, pixels, [contour], view)

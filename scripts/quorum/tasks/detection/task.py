@@ -153,7 +153,9 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
                 offset = generator.uniform(-_MAX_CROP_OFFSET, _MAX_CROP_OFFSET, 3) * crop
                 center = (box[:3] + box[3:]) / 2 + offset
                 start = np.rint(center - crop / 2).astype(int)
-            draw.start[row] = torch.from_numpy(np.clip(start, 0, store.shape_vox - crop))
+            # A crop may reach as far from a scan's centre as the largest scan does.
+            lowest = -((store.shape_vox - store.columns["size_vox"][sample].numpy()) // 2)
+            draw.start[row] = torch.from_numpy(start.clip(lowest, lowest + store.shape_vox - crop))
         return draw
 
     def make_batch(self, store: Store, draw: Draw) -> DetectionBatch:
@@ -255,8 +257,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         size_vox = (high - low).tolist()
         loaded, draw = read_crops(scan, plain_draw([0], low), size_vox)
         whole = crop_batch(loaded, draw, size_vox, self.settings)
-        # For scans, the mask `readers` holds the lungs.
-        lungs = whole.masks["readers"][0, 0].cpu().numpy() > 0
+        # For scans, the label map holds the lungs.
+        lungs = whole.labels.values[0].cpu().numpy() > 0
         z, y, x = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(self.run.spacing_zyx_mm)))
         return SearchedImage(
             inputs=whole.inputs[:, :, z, y, x],

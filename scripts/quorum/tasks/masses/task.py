@@ -192,8 +192,8 @@ def _read_lungs(store: Store, row: int) -> _Lungs:
     """Return the image and masks of a store's row, cut to the box that the scan covers."""
     scan = store.part(row, row + 1)
     image_hu = scan.arrays["image"][0, 0].cpu().numpy()
-    # For scans, the mask `readers` holds the lungs' convex hulls.
-    hulls = scan.arrays["readers"][0, 0].cpu().numpy() > 0
+    # For scans, the label map holds the lungs' convex hulls.
+    hulls = scan.arrays["label_map"][0].cpu().numpy() > 0
     is_covered = scan.arrays["coverage"][0].cpu().numpy() > 0
     boxes = scan.columns["nodules"][0].numpy()
     is_near_nodule = near_boxes(boxes[np.isfinite(boxes[:, 0])], image_hu.shape, MARGIN_VOX)

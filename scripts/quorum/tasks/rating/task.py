@@ -19,7 +19,7 @@ from quorum.training.batches import Draw
 from quorum.training.crops import center_crops, crop_batch
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store, Stores
+from quorum.training.store import LabelCrops, Store, Stores
 from quorum.training.task import AnyTask, Metrics, Task
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
     def make_batch(self, store: Store, draw: Draw) -> RatingBatch:
         """Return the crops of a draw, each with the mask of the reader who was drawn."""
         crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
-        mask = reader_mask(crops.masks["readers"][:, 0], draw.reader)
+        mask = reader_mask(crops.labels.readers[:, 0], draw.reader)
         shares = shares_over(store.columns["ratings"][draw.sample]).to(crops.inputs.device)
         return RatingBatch(self._network_inputs(crops.inputs, mask), shares)
 
@@ -113,7 +113,7 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
         nodules = RatedNodules.from_columns(
             store.sample_id,
             {name: values.numpy() for name, values in store.columns.items()},
-            store.arrays["readers"][:, 0].cpu().numpy(),
+            store.readers[:, 0].cpu().numpy(),
             self.run.spacing_mm,
         )
         volumes_mm3: dict[MaskSource, FloatArray] = {"readers": nodules.consensus_volume_mm3}
@@ -153,7 +153,9 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
                 if mask_source == "model":
                     mask = masks[PREDICTED_MASKS]
                 else:
-                    mask = majority_mask(masks["readers"][:, 0], part.columns["reader_bits"])
+                    mask = majority_mask(
+                        LabelCrops.of(masks).readers[:, 0], part.columns["reader_bits"]
+                    )
                 shares.append(torch.sigmoid(predict(self._network_inputs(image, mask))).cpu())
             shares_by_flip.append(torch.cat(shares))
         return torch.stack(shares_by_flip).mean(0)

@@ -19,7 +19,7 @@ from quorum.tasks.rating.measures import auroc_like_volume
 from quorum.tasks.rating_features import RatingFeaturesConfig
 from quorum.tasks.segmentation.targets import majority_mask
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store
+from quorum.training.store import LabelCrops, Store
 from quorum.training.task import AnyTask
 
 # The ridge regression chooses among these by leave-one-out cross-validation.
@@ -42,7 +42,7 @@ class RatingFeaturesTask(ProbingTask):
 
     def regions(self, store: Store, masks: Mapping[str, Tensor]) -> tuple[Tensor, ...]:
         """Return the majority's masks: (batch, 1, z, y, x)."""
-        return (majority_mask(masks["readers"][:, 0], store.columns["reader_bits"]),)
+        return (majority_mask(LabelCrops.of(masks).readers[:, 0], store.columns["reader_bits"]),)
 
     def labels(self, store: Store) -> FloatArray:
         """Return the readers' mean suspicion, and the logarithm of the volume: (n, 2)."""

@@ -223,7 +223,7 @@ def cross_entropy(batches: Sequence[PredictedCrops], temperature: float) -> floa
 
 def _consensus_masks(store: Store, consensus: Consensus) -> Tensor:
     """Return the covered part of each cube's consensus: bool (batch, 1, z, y, x), on the CPU."""
-    readers = store.arrays["readers"][:, 0].cpu().numpy()
+    readers = store.readers[:, 0].cpu().numpy()
     masks = []
     for row, num_readers in enumerate(store.columns["num_readers"].clamp(min=1).tolist()):
         staple = store.arrays["staple"][row].cpu().numpy() if "staple" in store.arrays else None
@@ -237,7 +237,7 @@ def _leave_one_out_masks(store: Store, consensus: Tensor) -> Tensor:
     A nodule of a single reader gets its consensus instead. Nodules with fewer readers than others
     in the store are padded with empty masks.
     """
-    readers = store.arrays["readers"][:, 0].cpu().numpy()
+    readers = store.readers[:, 0].cpu().numpy()
     reader_counts = store.columns["num_readers"].clamp(min=1).tolist()
     masks = np.zeros((len(store), max(reader_counts), *readers.shape[1:]), bool)
     for row, num_readers in enumerate(reader_counts):

@@ -3,7 +3,6 @@
 import functools
 from typing import TYPE_CHECKING, NamedTuple
 
-import torch
 from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
@@ -26,7 +25,7 @@ from quorum.training.batches import BatchKey, Draw, Stream
 from quorum.training.crops import crop_batch
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import STAPLE_TABLES, Store, Stores, look_up_staple
+from quorum.training.store import STAPLE_TABLE, Store, Stores
 from quorum.training.task import AnyTask, CalibrationT, Metrics, Monitor, Task
 
 if TYPE_CHECKING:
@@ -85,26 +84,32 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
     def make_batch(self, store: Store, draw: Draw) -> SegmentationBatch:
         """Return the crops of a draw, with the targets of all structures."""
         crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
-        masks = crops.masks["readers"]
-        drawn_by = store.drawn_by[draw.sample].to(masks.device).expand(masks.shape[:2])
-        staples = [crops.masks.get("staple")] * masks.shape[1]
-        if (probabilities := look_up_staple(store, draw.sample, masks)) is not None:
-            staples = list(probabilities.unbind(1))
-        structures = [
-            make_targets(
-                self.settings.target,
-                readers,
-                present=present,
-                drawn_reader=draw.reader,
-                staple=staple,
-                num_readers=len(self.run.legend.readers),
-            )
-            for readers, present, staple in zip(
-                masks.unbind(1), drawn_by.unbind(1), staples, strict=True
-            )
-        ]
-        target = torch.cat([structure.values for structure in structures], 1)
-        has_reader = torch.cat([structure.has_reader for structure in structures], 1)
+        # Targets are made for the few rows of the label tables, and then looked up for the voxels.
+        table = crops.labels.table
+        batch_size, num_values, num_structures = table.shape
+
+        def by_structure(rows: Tensor) -> Tensor:
+            return rows.mT.reshape(-1, num_values, 1, 1)
+
+        staple = None
+        if STAPLE_TABLE in store.columns:
+            staple = by_structure(store.columns[STAPLE_TABLE][draw.sample])
+        drawn_by = store.drawn_by[draw.sample].expand(batch_size, num_structures)
+        is_stored = self.settings.target == "staple" and "staple" in crops.masks
+        targets = make_targets(
+            "soft" if is_stored else self.settings.target,
+            by_structure(table),
+            present=drawn_by.flatten(),
+            drawn_reader=draw.reader.repeat_interleave(num_structures),
+            staple=staple,
+            num_readers=len(self.run.legend.readers),
+        )
+        if is_stored:
+            # A nodule's STAPLE is an array of its own.
+            target = crops.masks["staple"][:, None].float()
+        else:
+            target = crops.labels.look_up(targets.values.reshape(batch_size, -1, num_values).mT)
+        has_reader = targets.has_reader.reshape(batch_size, -1, 1, 1, 1).to(target.device)
         counted = crops.is_valid[:, None].float() * has_reader
         return SegmentationBatch(crops.inputs, target, counted)
 
@@ -202,7 +207,7 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
         if self.needs_staple:
-            self.columns = (*self.columns, STAPLE_TABLES)
+            self.columns = (*self.columns, STAPLE_TABLE)
 
     def sample_batch(self, store: Store, key: BatchKey) -> Draw:
         """Return a random draw, in which some crops are near the foreground."""

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from quorum.agreement.consensus import drawn_consensus
+from quorum.agreement.consensus import consensus_table
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.images.sliding_windows import (
@@ -18,11 +18,11 @@ from quorum.images.sliding_windows import (
     LARGE_IMAGE_WINDOW_OVERLAP,
     WINDOW_OVERLAP,
 )
-from quorum.training.batches import Draw, plain_draw
+from quorum.training.batches import Draw, clip_starts, plain_draw
 from quorum.training.crops import EVALUATION_BATCH_SIZE, crop_batch, read_crops
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store, look_up_staple
+from quorum.training.store import STAPLE_TABLE, Store
 
 # ASSUME: one crop in three, and at least one per batch, is near the foreground (as in nnU-Net).
 _CROPS_PER_FOREGROUND_CROP = 3
@@ -44,8 +44,8 @@ def oversample_foreground(
         if len(voxels):
             offset = generator.integers(-max_offset, max_offset + 1)
             center = voxels[generator.integers(len(voxels))] + offset
-            start = center - crop // 2
-            draw.start[row] = torch.from_numpy(np.clip(start, 0, store.shape_vox - crop))
+            size = store.columns["size_vox"][draw.sample[row]].numpy()
+            draw.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
 
 
 def foreground_voxels(store: Store, index: int) -> IntArray:
@@ -62,12 +62,12 @@ def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntA
     One crop is at the image's centre, and a few are centred on voxels of its masks.
     """
     crop = np.array(crop_vox)
-    max_start = np.array(store.shape_vox) - crop
+    size = store.columns["size_vox"][index].numpy()
     voxels = foreground_voxels(store, index)
     if len(voxels):
         evenly_spread = np.linspace(0, len(voxels) - 1, _NUM_VALIDATION_CROPS).astype(int)
         voxels = voxels[evenly_spread]
-    starts = np.clip(np.vstack([max_start // 2, voxels - crop // 2]), 0, max_start)
+    starts = clip_starts(np.vstack([(size - crop) // 2, voxels - crop // 2]), size, crop)
     # Nearly identical crops add no information: keep one start per cell of a coarse grid.
     cells = starts // np.maximum(crop // _NEAR_DIVISOR, 1)
     first_in_cell = np.unique(cells, axis=0, return_index=True)[1]
@@ -101,8 +101,10 @@ def sliding_window_probability(
     """Return the probabilities in the whole of a store's only sample: (structure, z, y, x)."""
     from monai.inferers import sliding_window_inference
 
-    whole_image = plain_draw(sample=[0], start=[[0, 0, 0]])
-    inputs = crop_batch(store, whole_image, store.shape_vox, settings).inputs
+    # An image that is smaller than the crop is in its middle.
+    padded_vox = np.maximum(store.shape_vox, settings.crop_vox)
+    start = clip_starts(0, store.shape_vox, padded_vox)
+    inputs = crop_batch(store, plain_draw([0], start), padded_vox.tolist(), settings).inputs
     is_large = math.prod(store.shape_vox) > LARGE_IMAGE_NUM_CROPS * math.prod(settings.crop_vox)
     with torch.inference_mode():
         logits = sliding_window_inference(
@@ -113,7 +115,8 @@ def sliding_window_probability(
             overlap=LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP,
             mode="gaussian",
         )
-    num_structures = store.arrays["readers"].shape[1]
+    logits = logits[..., *map(slice, -start, store.shape_vox - start)]
+    num_structures = store.columns["label_table"].shape[2]
     return structure_probabilities(logits, num_structures)[0].cpu().numpy()
 
 
@@ -134,18 +137,14 @@ def _sample_dice(
     starts = validation_starts(sample, 0, crop_vox)
     draw = plain_draw(np.zeros(len(starts), int), starts)
     crops = crop_batch(*read_crops(sample, draw, crop_vox), crop_vox, run.settings)
-    readers = crops.masks["readers"].cpu().numpy()
-    drawn_by = sample.drawn_by[0].expand(readers.shape[1])
+    table = sample.columns["label_table"][0].numpy()
+    drawn_by = sample.drawn_by[0].expand(table.shape[1])
     is_drawn = (drawn_by != 0).to(crops.is_valid.device)
     is_valid = crops.is_valid[:, None] & is_drawn[:, None, None, None]
 
-    staples = look_up_staple(sample, draw.sample, crops.masks["readers"])
-    masks = []
-    for structure, bits in enumerate(drawn_by.tolist()):
-        staple = None if staples is None else staples[:, structure].cpu().numpy()
-        masks.append(drawn_consensus(readers[:, structure], bits, staple, run.consensus))
-    consensus = np.stack(masks, axis=1)
-    reference = torch.from_numpy(consensus).to(is_valid.device) & is_valid
+    staple = sample.columns[STAPLE_TABLE][0].numpy() if STAPLE_TABLE in sample.columns else None
+    consensus = torch.from_numpy(consensus_table(table, drawn_by.numpy(), staple, run.consensus))
+    reference = crops.labels.look_up(consensus.expand(len(starts), -1, -1)) & is_valid
     with torch.inference_mode():
         logits = predict(crops.inputs)
         probability = structure_probabilities(logits, reference.shape[1]) * is_valid

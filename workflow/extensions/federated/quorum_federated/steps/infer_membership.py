@@ -118,12 +118,12 @@ def _central_losses(
     """Return the model's loss on the training crop in the middle of each sample."""
     settings = model.settings
     predict, device = load_predictor_for(model, samples)
-    start = (np.array(samples.shape_vox) - settings.train_crop_vox) // 2
     losses = []
     for index in indices:
         store = load_store(
             samples, [index], arrays=task.arrays, columns=task.columns, device=device
         )
+        start = (samples.size_vox[index] - settings.train_crop_vox) // 2
         batch = task.make_batch(store, plain_draw([0], start))  # row 0, the store's only sample
         loss = supervised_loss(settings.losses, predict(batch.inputs), batch.target, batch.counted)
         losses.append(float(loss))

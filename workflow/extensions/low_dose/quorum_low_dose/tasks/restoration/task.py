@@ -22,7 +22,7 @@ from quorum.samples.shards import SampleSet
 from quorum.tasks.detection.task import DETECTION_COLUMNS
 from quorum.tasks.segmentation.whole_images import foreground_voxels
 from quorum.training.augmentation import normalize
-from quorum.training.batches import BatchKey, Draw, Stream
+from quorum.training.batches import BatchKey, Draw, Stream, clip_starts
 from quorum.training.crops import crop_batch
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
@@ -58,7 +58,7 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         rater: Rates the suspicion of the nodules, if the experiment names a model for that.
     """
 
-    arrays = ("image", "low_dose", "readers", "coverage")
+    arrays = ("image", "low_dose", "label_map", "coverage")
     columns = DETECTION_COLUMNS
 
     def __init__(self, run: RunSpec) -> None:
@@ -73,7 +73,7 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         crop = np.array(self.settings.train_crop_vox)
         for row, sample in enumerate(draw.sample.tolist()):
             center = generator.choice(foreground_voxels(store, sample))
-            start = np.clip(center - crop // 2, 0, store.shape_vox - crop)
+            start = clip_starts(center - crop // 2, store.columns["size_vox"][sample].numpy(), crop)
             draw.start[row] = torch.from_numpy(start)
         return draw
 
@@ -173,5 +173,5 @@ def _error_hu(image_hu: Tensor, scan: Store) -> Tensor:
     It is compared with the image at full dose in `scan`, a store of one sample.
     """
     # In this data set, the readers' mask is that of the lungs.
-    lungs = scan.arrays["readers"][0, 0] > 0
+    lungs = scan.arrays["label_map"][0] > 0
     return (image_hu - scan.arrays["image"][0, 0])[lungs].float().abs().mean()
