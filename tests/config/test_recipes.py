@@ -39,7 +39,9 @@ def test_other_networks_baselines_and_tasks_do_not_get_the_recipe(experiment):
 
 def test_no_default_changes_what_a_paper_trains():
     resolved = {}
-    for path in filter(None, (find_paper(name).study for name in paper_paths())):
+    # A comparison trains whatever a first run does.
+    papers = [paper for paper in map(find_paper, paper_paths()) if paper.kind != "comparison"]
+    for path in filter(None, (paper.study for paper in papers)):
         study = StudyConfig.read(PROJECT / path)
         grid = {"spacing_mm": list(study.make_samples.spacing_mm)}
         for name in study.experiment_names():

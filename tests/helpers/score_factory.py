@@ -49,6 +49,7 @@ def make_scores(
         surface_dice_1mm=0.9,
         surface_dice_readers=0.8,
         readers_distance_mm=0.6,
+        baseline_dice=np.nan,
         center_distance_mm=1.0,
         volume_error_mm3=-10.0,
         absolute_volume_error_mm3=10.0,

@@ -99,6 +99,12 @@ def test_only_what_was_measured_has_a_verdict(tmp_path):
     assert (far["guessed"], far["note"]) == (["cohort"], "Other readers.")
 
 
+def test_a_comparison_reproduces_nothing_however_close_it_comes(tmp_path):
+    table = reproduce(tmp_path, PAPER | {"kind": "comparison"})
+    assert table.query("paper == 'ran'")["status"].tolist() == ["compared", "compared", "not run"]
+    assert "figures are reproduced" not in (tmp_path / "index.html").read_text()
+
+
 def test_the_table_of_caveats_has_a_row_for_each_measured_variant(tmp_path):
     reproduce(tmp_path, PAPER)
     caveats = read_table(tmp_path / "caveats.csv", "paper_caveats")

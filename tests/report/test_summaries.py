@@ -110,6 +110,43 @@ def test_a_summary_states_the_main_result_with_its_baselines(tables, sentence, v
     assert {row["name"]: row["value"] for row in answer.table.rows} == pytest.approx(values)
 
 
+def masks(gain: float, gain_low: float) -> dict[str, pd.DataFrame]:
+    rows = [("dice", 0.4), ("baseline_dice", 0.4 - gain), ("baseline_gain", gain)]
+    rows.append(("false_positive_rate", 0.25))
+    constants = {"reference": "consensus", "subset": "whole", "num_nodules": 12, "low": gain_low}
+    return {"summary": table("measure value", rows, **constants)}
+
+
+def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
+    rows = [("all", accuracy, 100), ("benign", 0.5, 56), ("malignant", 0.5, 44)]
+    summary = table("class value num_true", rows, fold=None, num_samples=100, low=low)
+    return {"classifier_summary": summary, "classifier_confusion": table("label", [])}
+
+
+@pytest.mark.parametrize(
+    ("tables", "shortfall"),
+    [
+        (masks(0.2, 0.1), ""),
+        (masks(0.02, -0.01), "not clearly better than the average training mask"),
+        (masks(-0.1, np.nan), "no better than the average training mask"),
+        (classes(0.8, 0.7), ""),
+        (classes(0.57, 0.49), "not clearly better than always “benign”"),
+        (classes(0.56, 0.49), "no better than always “benign”"),
+    ],
+)
+def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(tables, shortfall):
+    (file,) = MainResults(ReportInputs(tables=tables)).build().files
+    *warnings, result = file.content.splitlines()
+    assert result.startswith("result: net ")
+    assert len(warnings) == bool(shortfall)
+    assert all(f"is {shortfall}. What to try" in warning for warning in warnings)
+
+
+def test_the_main_result_names_the_marks_in_images_without_a_lesion():
+    (answer,) = MainResults(ReportInputs(tables=masks(0.2, 0.1))).answers()
+    assert "of 12 images with nothing to segment, it wrongly marks **25" in answer.result.answer
+
+
 def test_a_froc_curve_has_luna16s_rates_on_its_axis():
     (figure,) = MainResults(ReportInputs(tables=detectors())).build().figures
     positions = [figure.body.index(f">{rate}</text>") for rate in ("⅛", "¼", "½", 1, 2, 4, 8)]

@@ -16,7 +16,12 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.evaluation.comparison import read_runs, require_same_cohort, sample_values
+from quorum.evaluation.comparison import (
+    read_runs,
+    require_same_cohort,
+    sample_values,
+    set_absent_apart,
+)
 from quorum.evaluation.summary import offset_rows, summary_rows
 from quorum.steps.compare_experiments import compare_experiments
 
@@ -26,6 +31,7 @@ TABLES = ("summary", "offsets", "pairs", "spread", "ranks", "bland_altman", "cal
 
 def by_measure(scores):
     """Return the summary of untruncated nodules by measure and reference."""
+    scores = set_absent_apart(scores)
     distributions = make_distributions(scores)
     values = sample_values(scores, distributions)
     summary = pd.DataFrame(summary_rows(scores, distributions, values, BOOTSTRAP))
@@ -49,6 +55,28 @@ def test_dice_against_the_other_readers_and_its_paired_difference(summary):
     assert difference["high"] - difference["low"] == pytest.approx(0, abs=1e-12)
     assert others.loc["dice", "high"] - others.loc["dice", "low"] > 0.01
     assert (difference["num_nodules"], difference["num_patients"]) == (20, 10)
+
+
+def test_images_without_a_lesion_are_scored_apart():
+    """Two of six have none. The model marks something in one, which would be a Dice of 0."""
+    scores = make_scores(nodules=6)
+    marked, clean = (scores["sample_id"] == name for name in ("nodule04", "nodule05"))
+    scores.loc[marked, ["dice", "is_empty", "is_penalized"]] = [0, True, True]
+    scores.loc[clean, ["dice", "is_empty", "volume_mm3"]] = [np.nan, True, 0]
+    rows = by_measure(scores).xs("consensus", level="reference")
+    expected = by_measure(make_scores(nodules=4)).loc[("dice", "consensus"), "value"]
+    assert rows.loc["dice", ["value", "num_nodules"]].tolist() == pytest.approx([expected, 4])
+    assert rows.loc["false_positive_rate", ["value", "num_nodules"]].tolist() == [0.5, 2]
+    assert rows.loc["hd95_mm", "num_penalized"] == 0
+
+
+def test_a_missed_lesion_still_counts():
+    scores = make_scores(nodules=2)
+    missed = scores["sample_id"] == "nodule01"
+    scores.loc[missed, ["dice", "is_empty", "is_penalized", "volume_mm3"]] = [0, True, True, 0]
+    rows = by_measure(scores).xs("consensus", level="reference")
+    assert rows.loc["dice", "num_nodules"] == 2
+    assert "false_positive_rate" not in rows.index
 
 
 def test_every_measure_against_the_other_readers_is_paired_with_a_readers(summary):

@@ -98,8 +98,9 @@ def assert_all_cases_used(results, output: str, num_cases: int):
 
 
 def assert_report_written(results, output: str):
-    """Check that the output ends with the report's path, and that it suggests the full training."""
-    assert output.splitlines()[-1].endswith(f"{RESULTS}/write_report/index.html")
+    """Check that the output ends with a result, and that the report suggests the full training."""
+    assert f"{RESULTS}/write_report/index.html" in output
+    assert output.splitlines()[-1].startswith("result: ")
     assert "--study full" in (results / "write_report/index.html").read_text()
 
 

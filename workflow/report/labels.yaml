@@ -10,6 +10,9 @@ codes:
     empty: no images
   measure:
     hit_rate: hit rate (IoU at least 0.1)
+    false_positive_rate: fraction marked where the structure is absent
+    baseline_dice: Dice of the average training mask
+    baseline_gain: Dice gained over the average training mask
     share_empty: fraction of empty masks
     brier_band: Brier score around the mask
     bias_band: calibration bias around the mask

@@ -26,6 +26,8 @@ class Download(Settings):
     """
     md5: str | None = Field(default=None, pattern="^[0-9a-f]{32}$")
     """Their MD5 instead, if the publisher states that."""
+    is_unpacked: bool = False
+    """Whether these files are archives, to be unpacked once they are verified."""
 
     @model_validator(mode="after")
     def _require_one_checksum(self) -> Self:

@@ -4,6 +4,7 @@ import contextlib
 import fnmatch
 import gzip
 import hashlib
+import shutil
 import tempfile
 import zipfile
 from collections.abc import Iterable, Iterator, Mapping
@@ -12,7 +13,7 @@ from typing import IO
 from urllib.parse import urlsplit
 
 from quorum.config.downloads import UNKNOWN_CHECKSUM, Download
-from quorum.core.archives import ARCHIVE_ERRORS
+from quorum.core.archives import ARCHIVE_ERRORS, unpack
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_folder, is_file_name
 from quorum.core.http import HttpClient, TransferError
@@ -43,6 +44,9 @@ def write_files(
             contents = contents or get_files(download, copy, copy_setting=copy_setting)
             for name, content in contents.items():
                 (folder / name).write_bytes(content)
+                if download.is_unpacked:
+                    archive = unpack(folder / name)
+                    shutil.copytree(archive.folder, folder, dirs_exist_ok=True)
     keep_verified(out_folder)
 
 

@@ -29,6 +29,10 @@ MIN_READERS_LEFT_OUT = 4
 NO_CLAIM = {kind: label.no_claim_reason for kind, label in DATA_LABELS.items()}
 """The kinds of data from which no conclusion is drawn, and why."""
 
+FALSE_POSITIVE_RATE = "false_positive_rate"
+"""The measure of samples in which a structure is absent."""
+
+_OF_SOME_SAMPLES = (FALSE_POSITIVE_RATE, "baseline_dice", "baseline_gain")
 _RUN = ["experiment", "fold", "seed"]
 _SAMPLE = ["sample_id", "patient_id", "is_truncated"]
 _RUN_AND_SAMPLE = ["fold", "seed", *_SAMPLE]
@@ -117,6 +121,21 @@ def central_clicks(scores: pd.DataFrame) -> pd.DataFrame:
     return scores[~is_model | is_central]
 
 
+def set_absent_apart(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the scores with missing measures wherever no reader marked a structure in a sample.
+
+    There, a Dice could only be 0 or undefined, so it would punish false positives and never reward
+    an empty mask (Maier-Hein 2024, doi 10.1038/s41592-023-02151-z). Such rows get a value in the
+    new column `false_positive_rate` instead: 1 if anything was marked, and otherwise 0.
+    """
+    has_marked = scores["volume_mm3"] > 0
+    is_reference_empty = scores["is_empty"] & (has_marked | ~scores["is_penalized"])
+    keys = [scores["sample_id"], scores["structure"]]
+    is_absent = is_reference_empty.groupby(keys).transform("all")
+    measures = {name: scores[name].mask(is_absent) for name in MEASURES}
+    return scores.assign(**measures, false_positive_rate=has_marked.astype(float).where(is_absent))
+
+
 def untruncated(rows: pd.DataFrame) -> pd.DataFrame:
     """Return the rows of nodules that lie entirely within the cube."""
     return rows[~rows["is_truncated"].astype(bool)]
@@ -203,8 +222,10 @@ def pair_with_readers(
 
 def sample_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleValues:
     """Return each measure's `run_means` for the summary, from one experiment's two tables."""
-    rows = central_clicks(scores)
-    rows = rows.assign(**{rate: rows[column] for rate, column in _RATES.items()})
+    rows = set_absent_apart(central_clicks(scores))
+    is_present = rows[FALSE_POSITIVE_RATE].isna()
+    rates = {rate: rows[column].astype(float).where(is_present) for rate, column in _RATES.items()}
+    rows = rows.assign(**rates, baseline_gain=rows["dice"] - rows["baseline_dice"])
     return _model_values(rows) | _paired_values(rows) | _distribution_values(distributions)
 
 
@@ -225,6 +246,9 @@ def _model_values(rows: pd.DataFrame) -> SampleValues:
         if len(model):
             for measure in (*MEASURES, *_RATES):
                 values[MeasureKey(measure, reference)] = run_means(model, measure)
+            for measure in _OF_SOME_SAMPLES:
+                if len(known := model.dropna(subset=measure)):
+                    values[MeasureKey(measure, reference)] = run_means(known, measure)
     return values
 
 

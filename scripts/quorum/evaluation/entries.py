@@ -111,6 +111,7 @@ def score_masks(
         data_kind=samples.data_kind,
         part=TEST_PART,
         readers_distance_mm=np.nan,
+        baseline_dice=np.nan,
     )
 
 

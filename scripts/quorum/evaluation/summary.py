@@ -190,7 +190,8 @@ def _penalized_samples(scores: pd.DataFrame) -> defaultdict[tuple[str, str], set
     summary, so `others1`, `others2` and so on are merged into `others`.
     """
     central = central_clicks(scores)
-    penalized = central.loc[central["is_penalized"], ["subject", "reference", "sample_id"]]
+    is_penalized = central["is_penalized"] & central["dice"].notna()  # not an absent structure
+    penalized = central.loc[is_penalized, ["subject", "reference", "sample_id"]]
     samples = defaultdict(set)
     for subject, reference, sample_id in penalized.itertuples(index=False):
         side = "model" if subject == MODEL else "reader"

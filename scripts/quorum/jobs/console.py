@@ -19,6 +19,7 @@ from quorum.jobs.call import failure_message
 from quorum.jobs.repeats import outdated_sample_lines
 from quorum.jobs.status import Job, RunStatus, format_duration
 from quorum.jobs.study import Study
+from quorum.report import ASSETS, RESULT_LINES
 
 # Without a terminal, a long step is announced again after this time [s].
 _REMIND_EVERY_S = 600.0
@@ -131,7 +132,7 @@ def description_lines(results: Path) -> list[str]:
 
 
 def outcome_lines(results: Path) -> list[str]:
-    """Return the lines that end a successful run: the cases used, and where the results are.
+    """Return the lines that end a successful run: the cases used, the report, the main figures.
 
     If the study can get a verdict on the test set, the last line gives it, or says how to get it.
     """
@@ -145,7 +146,7 @@ def outcome_lines(results: Path) -> list[str]:
         page = results / rule / "index.html"
         if page.is_file():
             lines.append(f"{label}: {page.resolve()}")
-    return lines + _verdict_lines(results) + _next_study_lines(results)
+    return lines + _result_lines(results) + _verdict_lines(results) + _next_study_lines(results)
 
 
 def error_lines(status: RunStatus, exit_status: int, output: str) -> list[str]:
@@ -288,6 +289,12 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
     if joined.is_file() and joined.stat().st_mtime >= newest_part_s:
         return [joined], [joined.with_name("dropped.csv")]
     return samples_tables, dropped_tables
+
+
+def _result_lines(results: Path) -> list[str]:
+    """Return the report's main results, after a warning for any that doesn't beat its baseline."""
+    path = results / "write_report" / ASSETS / RESULT_LINES
+    return path.read_text(encoding="utf-8").splitlines() if path.is_file() else []
 
 
 def _next_study_lines(results: Path) -> list[str]:

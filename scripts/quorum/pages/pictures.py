@@ -191,8 +191,9 @@ def join_planes(levels: Array, coverage: Array, view: View) -> Array:
     pixels = np.full((view.side_vox, width, levels.shape[-1]), GAP_GREY, np.uint8)
     for number, is_covered in enumerate(cut_planes(coverage, view)):
         left = view.left_of(number)
-        plane = np.where(is_covered[..., None], planes[number], UNCOVERED_GREY)
-        pixels[:, left : left + view.side_vox] = plane
+        shown = pixels[:, left : left + view.side_vox]
+        shown[:] = planes[number]
+        shown[is_covered == 0] = UNCOVERED_GREY
     return pixels
 
 
@@ -203,20 +204,29 @@ def contour_path(volume: Array, view: View, level: float = 0.5) -> str:
     between voxel centres, so that of a mask lies halfway between inside and outside. It is empty
     if no value reaches the level.
     """
-    paths = []
-    for number, plane in enumerate(cut_planes(volume, view)):
-        paths.append(plane_contour(plane.astype(np.float32), level, left=view.left_of(number)))
+    return planes_contour(cut_planes(volume, view), view, level)
+
+
+def planes_contour(planes: Sequence[Array], view: View, level: float = 0.5) -> str:
+    """Return `contour_path` for the result of `cut_planes`."""
+    paths = [plane_contour(plane, level, left=view.left_of(k)) for k, plane in enumerate(planes)]
     return "".join(paths)
 
 
 def plane_contour(plane: Array, level: float = 0.5, *, left: int = 0) -> str:
     """Return `contour_path` for one plane (rows, columns) that starts at the column `left`."""
-    if plane.max() < level:
+    is_inside = plane >= level
+    rows = np.flatnonzero(is_inside.any(axis=1))
+    if not len(rows):
         return ""
+    # Only the box around the inside and its neighbours is searched.
+    columns = np.flatnonzero(is_inside.any(axis=0))
+    first_row, first_column = max(rows[0] - 1, 0), max(columns[0] - 1, 0)
+    box = plane[first_row : rows[-1] + 2, first_column : columns[-1] + 2].astype(np.float32)
     # A border of zeros closes every line at the window's edge. The points (x, y) then need -1
     # for that border, and +0.5 to count from the first voxel's corner instead of its centre.
-    offset = np.array([left - 0.5, -0.5])
-    lines = contourpy.contour_generator(z=np.pad(plane, 1)).lines(level)
+    offset = np.array([left + first_column - 0.5, first_row - 0.5])
+    lines = contourpy.contour_generator(z=np.pad(box, 1)).lines(level)
     return "".join(_closed_path(np.asarray(points) + offset) for points in lines)
 
 
@@ -271,5 +281,5 @@ def _closed_path(points: Array) -> str:
     turns = np.abs(steps[:-1, 0] * steps[1:, 1] - steps[:-1, 1] * steps[1:, 0])
     # `turns` covers the inner points. The first point is always kept, and its repetition never.
     is_corner = np.concatenate([[True], turns > 1e-6, [False]])
-    corners = [f"{x:.1f} {y:.1f}" for x, y in points[is_corner]]
+    corners = [f"{x:.1f} {y:.1f}" for x, y in points[is_corner].tolist()]
     return f"M{'L'.join(corners)}Z"

@@ -123,8 +123,9 @@ class Paper(Settings):
 
     title: _Text
     """Authors, year and subject."""
-    kind: Literal["paper", "recipe"] = "paper"
-    """A `paper` by others, or Quorum's own `recipe`, whose figures nobody else has published."""
+    kind: Literal["paper", "comparison", "recipe"] = "paper"
+    """A `paper` that we reproduce; a `comparison` of our own method with a paper's, on its data and
+    split; or Quorum's own `recipe`, whose figures nobody else has published."""
     source: _Text
     """The publication, and the place in it."""
     url: Annotated[str, Field(pattern="^https?://")] | None

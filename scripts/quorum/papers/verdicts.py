@@ -9,7 +9,7 @@ from quorum.core.tables import Row
 from quorum.papers.measuring import Measurement, Measurements
 from quorum.papers.paper import Caveat, Figure, Paper
 
-Status: TypeAlias = Literal["reproduced", "depends on a guess", "differs", "not run"]
+Status: TypeAlias = Literal["reproduced", "depends on a guess", "differs", "compared", "not run"]
 
 # A difference of exactly the tolerance is within it, despite rounding errors.
 _ROUNDING = 1e-9
@@ -21,12 +21,18 @@ class Verdict(NamedTuple):
     figure: Figure
     ours: Measurement | None
     alternatives: tuple[Measurement, ...] = ()
+    is_comparison: bool = False
 
     @property
     def status(self) -> Status:
-        """Whether ours is within the figure's tolerance, also under the other guesses."""
+        """Whether ours is within the figure's tolerance, also under the other guesses.
+
+        A comparison follows another method than the paper, so it reproduces nothing.
+        """
         if self.ours is None:
             return "not run"
+        if self.is_comparison:
+            return "compared"
         if not self._matches(self.ours):
             return "differs"
         if not all(self._matches(each) for each in self.alternatives):
@@ -91,7 +97,8 @@ class Reproduction:
     def _judge(self, figure: Figure) -> Verdict:
         alternatives = [self._find(name) for name in figure.alternatives]
         measured = tuple(each for each in alternatives if each is not None)
-        return Verdict(figure, self._find(figure.measurement), measured)
+        is_comparison = self.paper.kind == "comparison"
+        return Verdict(figure, self._find(figure.measurement), measured, is_comparison)
 
     def _find(self, measurement: str | None) -> Measurement | None:
         """Return our measurement of this name; None without a name, or if the paper wasn't run."""

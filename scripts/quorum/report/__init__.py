@@ -19,6 +19,11 @@ if TYPE_CHECKING:
 
 CARD_TEMPLATES = WORKFLOW / "cards"
 
+ASSETS = "assets"
+"""The report's folder for everything but its pages."""
+RESULT_LINES = "results.txt"
+"""The file in `ASSETS` with the main results as plain lines, with which a run ends."""
+
 SECTIONS: "Registry[Section]" = Registry("section", "report.sections")
 SUMMARIES: "Registry[Summary]" = Registry("summary", "report.summaries")
 

@@ -7,10 +7,8 @@ from quorum import __version__
 from quorum.core import advice
 from quorum.pages.formatting import capitalize, slug
 from quorum.pages.templating import open_templates
+from quorum.report import ASSETS
 from quorum.report.folders import REPORT_TEMPLATES, report_template_folders
-
-ASSETS = "assets"
-"""The report's folder for everything but its pages."""
 
 
 def report_templates() -> jinja2.Environment:

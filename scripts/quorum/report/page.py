@@ -11,8 +11,8 @@ from quorum.core.data_kinds import label_of
 from quorum.core.tables import csv_text
 from quorum.pages.formatting import capitalize, format_count, python_rows
 from quorum.pages.templating import read_style
-from quorum.report import SECTIONS
-from quorum.report.environment import ASSETS, read_asset, report_templates
+from quorum.report import ASSETS, SECTIONS
+from quorum.report.environment import read_asset, report_templates
 from quorum.report.inputs import ReportInputs
 from quorum.report.labels import LABELS, PageLabel
 from quorum.report.sample_pictures import legend_layers

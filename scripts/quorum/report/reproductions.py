@@ -98,9 +98,9 @@ def render_page(reproductions: Sequence[Reproduction], context: Sequence[Publish
     }
     return templates.get_template("page.html.j2").render(
         papers=papers,
-        recipes=[each for each in ordered if each.paper.kind == "recipe"],
+        others=[each for each in ordered if each.paper.kind != "paper"],
         totals=totals,
-        statuses=get_args(Status),
+        statuses=[status for status in get_args(Status) if status != "compared"],
         context=[row for file in context for row in _context_rows(file)],
         Axis=Axis,
         interval_kinds=_interval_kinds,

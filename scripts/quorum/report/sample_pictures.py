@@ -13,8 +13,10 @@ from quorum.pages.pictures import (
     View,
     choose_view,
     contour_path,
+    cut_planes,
     display_levels,
     join_planes,
+    planes_contour,
 )
 from quorum.report.inputs import ReportInputs
 
@@ -118,9 +120,10 @@ def _reference_contours(
         path = contour_path(samples.array("latent", index), view)
         contours.append(Contour("latent", TRUE_SURFACE, path))
     if samples.num_readers[index]:
+        planes = cut_planes(consensus.values, view)
         for number, structure in enumerate(samples.structures):
             label = "consensus" if consensus.num_structures == 1 else structure
-            path = contour_path(consensus.mask(number).to_array(), view)
+            path = planes_contour([consensus.table[:, number][plane] for plane in planes], view)
             contours.append(Contour(f"consensus shape{number}", label, path))
     return contours
 

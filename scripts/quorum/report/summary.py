@@ -7,7 +7,7 @@ A summary is a class in a module of `report/summaries`, of Quorum or of an exten
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field
 from typing import ClassVar
 
 import pandas as pd
@@ -57,6 +57,7 @@ class MainResult:
         figure: Replaces the chart of the rows' intervals.
         extra_headings: Further columns of the table.
         is_share: Whether the values are shares, to be shown in percent.
+        baseline: What is reached without learning from the images; higher values are better.
     """
 
     experiment: str
@@ -70,6 +71,19 @@ class MainResult:
     figure: Figure | None = None
     extra_headings: Sequence[Heading] = ()
     is_share: bool = False
+    baseline: ResultRow | None = None
+
+    @property
+    def shortfall(self) -> str:
+        """A phrase such as `no better than chance`; empty if the model beats its baseline."""
+        if self.baseline is None:
+            return ""
+        gain = self.baseline.gain
+        if gain is None:
+            gain = Estimate(*(end - self.baseline.value for end in astuple(self.rows[0].estimate)))
+        if gain.value <= 0:
+            return f"no better than {self.baseline.name}"
+        return f"not clearly better than {self.baseline.name}" if gain.low <= 0 else ""
 
 
 class Summary(ABC):

@@ -11,7 +11,13 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
 from quorum.evaluation.analysis_plan import AnalysisPlan
-from quorum.evaluation.comparison import NO_CLAIM, read_runs, require_same_cohort, sample_values
+from quorum.evaluation.comparison import (
+    NO_CLAIM,
+    read_runs,
+    require_same_cohort,
+    sample_values,
+    set_absent_apart,
+)
 from quorum.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
 from quorum.evaluation.summary import (
     bland_altman_rows,
@@ -45,7 +51,8 @@ def compare_experiments(
     structures, seeds, and samples; folds hold different samples and are pooled. Model and reader
     are compared with the same reference on the same nodules, so every difference is paired. The
     95 % confidence intervals are from a percentile bootstrap over patients, with the same seed for
-    every row. Truncated nodules are reported separately. Tests flip the sign of each patient's
+    every row. Truncated nodules are reported separately, and so are
+    samples in which a structure is absent. Tests flip the sign of each patient's
     differences. Simulated and cut-out images get numbers, but no conclusions.
 
     Source: Efron and Tibshirani 1993, An Introduction to the Bootstrap, chapter 13; Holm 1979.
@@ -69,7 +76,7 @@ def compare_experiments(
     """
     plan = AnalysisPlan.read(analysis_plan)
     bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
-    all_scores = read_runs(scores, "scores")
+    all_scores = set_absent_apart(read_runs(scores, "scores"))
     all_distributions = read_runs(distributions, "distributions")
     all_calibrations = read_runs(calibrations, "calibration")
     _refuse_test_set(all_scores)
@@ -110,8 +117,8 @@ def compare_experiments(
     for row in summary:
         if (row["measure"], row["reference"], row["subset"]) == ("dice", "consensus", "whole"):
             LOG.info("%(experiment)s: Dice %(value).3f (%(low).3f to %(high).3f)", row)
-    num_both_empty = all_scores["dice"].isna().sum()
-    LOG.info("%d scores, %d with both masks empty", len(all_scores), num_both_empty)
+    num_missing = all_scores["dice"].isna().sum()
+    LOG.info("%d scores, %d of absent structures or two empty masks", len(all_scores), num_missing)
 
 
 def _refuse_test_set(scores: pd.DataFrame) -> None:

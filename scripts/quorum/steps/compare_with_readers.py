@@ -9,7 +9,12 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.evaluation.analysis_plan import FrozenPlan, read_frozen_plan, read_test_set_accesses
-from quorum.evaluation.comparison import CROSS_VALIDATION, read_runs, require_same_cohort
+from quorum.evaluation.comparison import (
+    CROSS_VALIDATION,
+    read_runs,
+    require_same_cohort,
+    set_absent_apart,
+)
 from quorum.evaluation.fifth_reader import Trial, measure_endpoints
 from quorum.evaluation.subgroups import group_rows, sample_groups, sample_results
 from quorum.splits.split import TEST_PART
@@ -113,7 +118,7 @@ def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:
 
 def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFrame:
     """Read scores, and check that they belong to their part of the split and to the cohort."""
-    scores = read_runs(paths, "scores")
+    scores = set_absent_apart(read_runs(paths, "scores"))
     is_of_test_set = scores["part"] == TEST_PART
     expects_test_set = part == TEST_PART
     if (is_of_test_set != expects_test_set).any():

@@ -16,12 +16,13 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.evaluation.analysis_plan import log_test_set_access, read_frozen_plan
+from quorum.evaluation.average_mask import AverageMask
 from quorum.evaluation.comparison import central_clicks, model_against
 from quorum.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
 from quorum.evaluation.scores import reference_masks, score_structure
 from quorum.prediction.prediction_files import Predictions
 from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import TEST_PART, run_parts
+from quorum.splits.split import TEST_PART, TRAINING_PART, run_parts
 
 # One to train on, one to validate on, and one to be scored on.
 _MIN_FOLDS_OF_A_RUN = 3
@@ -49,6 +50,7 @@ def score_predictions(
     It is compared with the consensus, each reader, the majority of the readers with each one left
     out, and the simulated true surface; for clicks farther from a nodule's centre, only with the
     consensus. Readers are compared with the majority of the others, the consensus, and each other.
+    On whole images, the average training mask is scored too, as a baseline.
 
     Source: surface distances are defined as in MONAI (quorum.agreement.measures).
 
@@ -78,9 +80,9 @@ def score_predictions(
     indices = run.indices_in(samples)
     _require_part(run.part, set(samples.patient_id[indices]), split_table)
 
+    patients = _training_patients(run, split_table)
     readers_distance_mm = None
     if agreement is not None:
-        patients = _training_patients(run, split_table)
         readers_distance_mm = _readers_distance_mm(
             read_table(agreement, "agreement"), samples, patients
         )
@@ -99,6 +101,7 @@ def score_predictions(
 
     run_columns = run.run
     table = pd.DataFrame(scores).assign(**run_columns, readers_distance_mm=readers_distance_mm)
+    table["baseline_dice"] = _baseline_dice(table, samples, patients, consensus)
     write_table(table, out_scores, "scores")
     write_table([row | run_columns for row in distributions], out_distributions, "distributions")
     write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
@@ -206,12 +209,32 @@ def _require_part(part: str, patients: set[str], splits: pd.DataFrame) -> None:
 def _training_patients(run: Predictions, splits: pd.DataFrame) -> set[str]:
     """Return the patients of a run's training folds: all but its own and the validation fold.
 
-    For predictions of the test set, or with too few folds for a validation fold, all folds count.
+    For predictions of the test set, all folds count.
     """
     folds = [part for part in splits["part"].unique() if part.startswith("fold")]
-    if run.part in folds and len(folds) >= _MIN_FOLDS_OF_A_RUN:
-        folds = run_parts(int(run.fold), len(folds)).train
-    return set(splits.loc[splits["part"].isin(folds), "patient_id"])
+    if run.part in folds:
+        has_validation = len(folds) >= _MIN_FOLDS_OF_A_RUN
+        folds = run_parts(int(run.fold), len(folds), has_validation=has_validation).train
+    return set(splits.loc[splits["part"].isin([*folds, TRAINING_PART]), "patient_id"])
+
+
+def _baseline_dice(
+    scores: pd.DataFrame, samples: SampleSet, patients: set[str], consensus: Consensus
+) -> pd.Series:
+    """Return the Dice of these patients' average mask, for the rows of model and consensus.
+
+    Nodules get none: their baselines are experiments.
+    """
+    is_training = np.isin(samples.patient_id, list(patients)) & (samples.num_readers > 0)
+    training = sorted(np.flatnonzero(is_training).tolist(), key=samples.stable_id)
+    if not (samples.is_whole and training):
+        return pd.Series(dtype=float)
+    average = AverageMask(samples, training, consensus)
+    rows = model_against(scores)
+    dice_of = {name: average.dice(samples.index_of[name]) for name in rows["sample_id"].unique()}
+    numbers = map(samples.structures.index, rows["structure"])
+    dice = [dice_of[name][number] for name, number in zip(rows["sample_id"], numbers, strict=True)]
+    return pd.Series(dice, rows.index)
 
 
 def _readers_distance_mm(

@@ -7,7 +7,7 @@ columns:
   - {name: published, dtype: number, unit: null, nullable: false, meaning: the published share or count}
   - {name: ours, dtype: number, unit: null, nullable: true, meaning: ours; missing if it was not run}
   - {name: tolerance, dtype: number, unit: null, nullable: false, meaning: "for a trained model the published spread, or 0.01; otherwise the rounding of the printed number"}
-  - {name: status, dtype: string, unit: null, nullable: false, meaning: "reproduced (within the tolerance), depends on a guess, differs, or not run"}
+  - {name: status, dtype: string, unit: null, nullable: false, meaning: "reproduced (within the tolerance), depends on a guess, differs, compared (our own method on the paper's split), or not run"}
   - {name: kind, dtype: string, unit: null, nullable: false, meaning: "what ours comes from: trained (by us), data (public annotations), or rescored (the authors' predictions)"}
   - {name: low, dtype: number, unit: null, nullable: true, meaning: lower end of our interval}
   - {name: high, dtype: number, unit: null, nullable: true, meaning: upper end of our interval}

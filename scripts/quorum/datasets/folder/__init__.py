@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from quorum.config.types import expand_path
 from quorum.core.yaml_files import Block
-from quorum.datasets.folder.splits_file import SplitsFile, find_splits_file
 from quorum.images.folder.settings import FolderSettings
 from quorum.images.legend import Legend
 from quorum.samples.fields import SampleField
@@ -17,6 +16,7 @@ from quorum.samples.sample import ImageSize, ListedSample, Sample
 from quorum.samples.source import DATASETS, SourceConfig
 
 if TYPE_CHECKING:
+    from quorum.datasets.folder.splits_file import SplitsFile
     from quorum.images.folder.description import FolderDescription
     from quorum.samples.context import ReadContext
 
@@ -129,6 +129,8 @@ class FolderSource(FolderSettings, CaseSource):
 
     @functools.cached_property
     def _splits_file(self) -> SplitsFile | None:
+        from quorum.datasets.folder.splits_file import SplitsFile, find_splits_file
+
         if self.splits == "auto":
             path = find_splits_file(self.require_root())
         else:

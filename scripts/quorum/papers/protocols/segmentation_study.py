@@ -19,7 +19,8 @@ _SAMPLES = "check_samples/samples.csv"
 class SegmentationStudy(StudyProtocol):
     """Measures the number of `samples`, and each mean of the table `summary` on the held-out folds.
 
-    These are named `<experiment>/<measure>/<reference>`, as in `unet/dice/consensus`.
+    These are named `<experiment>/<measure>/<reference>`, as in `unet/dice/consensus`. If there are
+    several structures, the mean of one has its name added: `unet/dice/consensus/liver`.
     """
 
     @override
@@ -35,8 +36,10 @@ class SegmentationStudy(StudyProtocol):
         results = inputs.require_study()
         measurements = {"samples": Measurement(len(read_table(results / _SAMPLES, "samples")))}
         summary = read_table(results / _SUMMARY, "summary").dropna(subset="value")
-        for row in summary[summary["subset"] == "whole"].itertuples():
+        for row in summary.itertuples():
             name = f"{row.experiment}/{row.measure}/{row.reference}"
+            if row.subset != "whole":
+                name += f"/{row.subset}"
             estimate = Estimate(row.value, row.low, row.high)
             measurements[name] = Measurement.from_bootstrap(estimate, "patients")
         return measurements

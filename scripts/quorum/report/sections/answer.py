@@ -4,16 +4,20 @@ import dataclasses
 import math
 from dataclasses import dataclass
 
+from quorum.core import advice
 from quorum.core.bootstrap import MIN_PATIENTS
+from quorum.core.data_kinds import label_of
 from quorum.pages import charts
 from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, python_value
-from quorum.report import SECTIONS, SUMMARIES
-from quorum.report.section import Content, Section
+from quorum.report import RESULT_LINES, SECTIONS, SUMMARIES
+from quorum.report.section import Content, File, Section
 from quorum.report.summary import MainResult, ResultRow
 from quorum.report.tables import Heading, Table, make_table
 
 _MAX_ROWS = 4
+# ASSUME: with fewer scored patients, more data is the likeliest remedy (choice).
+_FEW_PATIENTS = 50
 
 
 @dataclass(frozen=True)
@@ -27,6 +31,7 @@ class Answer:
         counts: On how many samples and patients it rests.
         num_omitted: Number of rows that the table lacks.
         note: What to keep in mind.
+        warning: That the model doesn't beat its baseline, and what to try; empty if it does.
     """
 
     result: MainResult
@@ -35,6 +40,13 @@ class Answer:
     counts: str
     num_omitted: int
     note: str
+    warning: str
+
+    def console_line(self, tag: str) -> str:
+        """Return the result as one plain line. `tag` marks images that aren't real."""
+        counts = f" (scored on {self.counts})" if self.counts else ""
+        sentence = self.result.answer.replace("**", "") + counts
+        return f"result: {tag}: {sentence}" if tag else f"result: {sentence}"
 
 
 @SECTIONS.register
@@ -49,7 +61,11 @@ class MainResults(Section):
         answers = self.answers()
         if not answers:
             return None
+        tag = label_of(self.inputs.data_kind).tag
+        lines = [f"warning: {answer.warning}" for answer in answers if answer.warning]
+        lines += [answer.console_line(tag) for answer in answers]
         return Content(
+            files=[File(RESULT_LINES, "".join(f"{line}\n" for line in lines))],
             title=answers[0].result.question,
             tables=[answer.table for answer in answers],
             figures=[answer.figure for answer in answers],
@@ -102,7 +118,28 @@ class MainResults(Section):
         note = result.note
         if math.isnan(rows[0].estimate.low) and 0 < (result.num_patients or 0) < MIN_PATIENTS:
             note += f" An interval needs at least {MIN_PATIENTS} scored {self.terms.patients}."
-        return Answer(result, table, figure, counts, num_omitted, note.strip())
+        return Answer(
+            result, table, figure, counts, num_omitted, note.strip(), self._warning(result)
+        )
+
+    def _warning(self, result: MainResult) -> str:
+        """Return that a model doesn't beat its baseline, and what to try; otherwise nothing."""
+        # Simulated images lead to no conclusions.
+        if not result.shortfall or label_of(self.inputs.data_kind).is_simulated:
+            return ""
+        study = self.inputs.study
+        is_planned = study.make_samples.shape_vox is None
+        longer = advice.flags("--config 'train_model={budget: 6}'")
+        remedies = [
+            f"check in the report's pictures that the labels fit the {self.terms.samples}",
+            f"train longer, with {longer if is_planned else 'a higher train_model.max_steps'}",
+        ]
+        if (result.num_patients or 0) < _FEW_PATIENTS:
+            remedies.append(f"add {self.terms.patients}")
+            if len(study.run_folds) < study.split_patients.num_folds:
+                remedies.append("score on more of them, with all folds in run_folds")
+        name = self.inputs.display_name(result.experiment)
+        return f"{name} is {result.shortfall}. What to try: {'; '.join(remedies)}."
 
 
 def _scaled(row: ResultRow, factor: int) -> ResultRow:

@@ -51,6 +51,7 @@ class ClassificationSummary(Summary):
         classes = rows[rows["class"] != _ALL_CLASSES]
         commonest = classes.loc[classes["num_true"].idxmax()]
         prevalence = commonest["num_true"] / commonest["num_samples"]
+        baseline = ResultRow(f"always “{commonest['class']}”", without_interval(prevalence))
         return MainResult(
             experiment=experiment,
             question=_QUESTION,
@@ -60,13 +61,14 @@ class ClassificationSummary(Summary):
             measure="right answers, %",
             rows=[
                 ResultRow(experiment, accuracy),
-                ResultRow(f"always “{commonest['class']}”", without_interval(prevalence)),
+                baseline,
                 *other_experiments(pooled[pooled["class"] == _ALL_CLASSES], experiment),
             ],
             num_samples=rows["num_samples"].max(),
             num_patients=rows["num_patients"].max(),
             figure=draw_confusion(self.inputs, experiment),
             is_share=True,
+            baseline=baseline,
         )
 
     def _auroc(self, pooled: pd.DataFrame, rows: pd.DataFrame, experiment: str) -> MainResult:
@@ -103,6 +105,7 @@ class ClassificationSummary(Summary):
             num_samples=rows["num_samples"].max(),
             num_patients=rows["num_patients"].max(),
             figure=draw_confusion(self.inputs, experiment),
+            baseline=baselines[0],
         )
 
 

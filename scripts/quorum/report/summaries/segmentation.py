@@ -1,12 +1,19 @@
 """Masks: the Dice of a model beside that of a reader, both against the other readers."""
 
+from dataclasses import replace
+
 import pandas as pd
 
+from quorum.evaluation.comparison import FALSE_POSITIVE_RATE
 from quorum.pages import charts
 from quorum.pages.figures import Figure
+from quorum.pages.formatting import format_count, format_percent
 from quorum.report import SUMMARIES
 from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
 from quorum.splits.split import TEST_PART
+
+# The experiments that segment a nodule by a simple rule.
+_RULES = ("threshold", "ball")
 
 
 @SUMMARIES.register
@@ -20,10 +27,37 @@ class SegmentationSummary(Summary):
         # The subset `whole` has all samples except nodules that extend beyond their cube.
         results = results[results["subset"] == "whole"]
         against_others = results[results["reference"] == "others"]
+        against_consensus = results[results["reference"] == "consensus"]
+        dice = against_consensus[against_consensus["measure"] == "dice"]
         if "reader_dice" in set(against_others["measure"]):
-            return self._beside_reader(against_others)
-        dice = results[(results["reference"] == "consensus") & (results["measure"] == "dice")]
-        return None if dice.empty else self._alone(dice)
+            result = self._beside_reader(against_others)
+        elif len(dice):
+            result = self._alone(dice)
+        else:
+            return None
+
+        own_rows = against_consensus[against_consensus["experiment"] == result.experiment]
+        by_measure = own_rows.drop_duplicates("measure").set_index("measure")
+        baseline = _average_mask(by_measure)
+        # Beside a reader, the rows have another reference than the baseline's Dice.
+        if baseline and "reader_dice" not in set(against_others["measure"]):
+            result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
+        return replace(
+            result,
+            answer=result.answer + self._false_positives(by_measure),
+            baseline=baseline or _best_rule(result),
+        )
+
+    def _false_positives(self, by_measure: pd.DataFrame) -> str:
+        """Return a clause on the samples in which a structure is absent, if there are any."""
+        if FALSE_POSITIVE_RATE not in by_measure.index:
+            return ""
+        row = by_measure.loc[FALSE_POSITIVE_RATE]
+        share = f"**{format_percent(row['value'])}**"
+        samples = format_count(row["num_nodules"], self.terms.sample)
+        if len(self.inputs.structure_labels) > 1:
+            return f"; of the structures that are absent from {samples}, it marks {share}"
+        return f"; of {samples} with nothing to segment, it wrongly marks {share}"
 
     def _beside_reader(self, results: pd.DataFrame) -> MainResult:
         """Return the main model's Dice and a reader's, from rows against the other readers."""
@@ -101,3 +135,19 @@ class SegmentationSummary(Summary):
         if test["verdict"] == "not_inferior":
             return f"**The model is not inferior to a {reader}** ({basis})."
         return f"Non-inferiority to a {reader} was not shown ({basis})."
+
+
+def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
+    """Return the baseline of whole images, from an experiment's rows against the consensus."""
+    if "baseline_dice" not in by_measure.index:
+        return None
+    dice = estimate_in(by_measure.loc["baseline_dice"])
+    gain = estimate_in(by_measure.loc["baseline_gain"])
+    return ResultRow("the average training mask", dice, gain)
+
+
+def _best_rule(result: MainResult) -> ResultRow | None:
+    """Return the baseline of a network for nodules: the best simple rule that the study ran."""
+    if result.experiment in _RULES:
+        return None
+    return next((row for row in result.rows if row.name in _RULES), None)
