@@ -119,13 +119,6 @@ def test_a_model_pays_for_a_mask_where_no_reader_drew(tmp_path):
     assert result.readers["num_lesions_extra"].tolist() == [0, 0, 1]
 
 
-def test_a_models_mask_on_another_grid_is_refused(tmp_path):
-    folder = write_cases(tmp_path / "in", {"ann": 10, "bob": 12}, 2)
-    model = write(tmp_path / "model", {"p0": bar(9)[:5], "p1": bar(9)})
-    with pytest.raises(quorum.InputError, match=r"model/p0\.nii\.gz"):
-        quorum.compare(folder, models={"net": model})
-
-
 def test_one_reader_needs_a_model_which_is_then_scored(tmp_path):
     folder = write(tmp_path / "labels", {"p1": bar(10), "p2": bar(10)})
     with pytest.raises(quorum.InputError, match="--model"):

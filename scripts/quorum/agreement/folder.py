@@ -65,9 +65,9 @@ class ComparedFolder:
         """
         description = describe_folder(root, settings, needs_images=False)
         description.require_cases()
-        facts = list_facts(description)
         for name, folder in models.items():
             description = add_reader(description, name, folder)
+        facts = list_facts(description)
         readers = [name for name in description.readers if name not in models]
         if not readers or not any(map(_has_pair, description.cases)):
             found = [fact for fact in facts if fact.topic in ("readers", "structures")]
@@ -150,7 +150,10 @@ class ComparedFolder:
         annotated = {mask.structure for mask in case.masks if mask.reader not in self.models}
         if not annotated:
             raise Dropped("no mask", "no reader annotated it")
-        masks = self._read_masks(case)
+        masks = read_masks(case, self.root)
+        for file in masks.unusable:
+            detail = None if self.letters else file.detail
+            yield "skipped", {"name": case.name, "reason": file.reason, "detail": detail}
         unit = "mm" if self.has_spacing else "pixel"
         key = {"case": case.name, "patient_id": case.patient, "unit": unit}
         majority = []
@@ -175,19 +178,6 @@ class ComparedFolder:
             writer.write_masks(consensus / "majority", majority, f"majority, ties {config.ties}")
             writer.write_masks(consensus / "staple", staple, "STAPLE")
             writer.write_probabilities(consensus / "soft", majority, "share of readers")
-
-    def _read_masks(self, case: Case) -> CaseMasks:
-        """Raise `Dropped` for a reader's unusable file, but an `InputError` for a model's.
-
-        Skipping a case for a model's fault would change the readers' results, and hide the fault.
-        """
-        try:
-            return read_masks(case, self.root)
-        except Dropped as dropped:
-            of_readers = tuple(mask for mask in case.masks if mask.reader not in self.models)
-            read_masks(replace(case, masks=of_readers), self.root)
-            expected = "a model's mask on the readers' grid"
-            raise InputError(dropped.detail, expected, "correct or remove it") from dropped
 
     def _structure(self, masks: CaseMasks, structure: str) -> DrawnStructure:
         drawn = {self.letters.get(name, name): one for name, one in masks.drawn[structure].items()}

@@ -28,8 +28,15 @@ def reader_dtype(num_readers: int) -> np.dtype[np.integer[Any]]:
     return np.dtype(np.int64)
 
 
-def paste(array: Array, start: ArrayLike, shape: Sequence[int] | IntArray) -> Array:
-    """Return zeros of `shape` with an array inserted; what extends beyond them is cut off.
+def distinct_values(array: Array) -> Array:
+    """Return an array's values, sorted. For masks, this is much faster than `np.unique`."""
+    flat = array.ravel(order="K")
+    after_a_change = flat[1:][flat[1:] != flat[:-1]]
+    return np.unique(np.append(after_a_change, flat[0]))
+
+
+def paste(array: Array, start: ArrayLike, shape: Sequence[int] | IntArray, fill: int = 0) -> Array:
+    """Return `shape` filled with a value, and an array inserted; what extends beyond is cut off.
 
     `start` is the index, in the result, of the array's first voxel. It may be negative.
     """
@@ -38,6 +45,6 @@ def paste(array: Array, start: ArrayLike, shape: Sequence[int] | IntArray) -> Ar
     overlap_stop = np.maximum(np.minimum(start + array.shape, shape), overlap_start)
     in_result = tuple(map(slice, overlap_start, overlap_stop))
     in_array = tuple(map(slice, overlap_start - start, overlap_stop - start))
-    result = np.zeros(tuple(shape), array.dtype)
+    result = np.full(tuple(shape), fill, array.dtype)
     result[in_result] = array[in_array]
     return result

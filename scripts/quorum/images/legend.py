@@ -49,6 +49,8 @@ class Structure:
     """Its labels in the masks; empty if it is known by its name, or by being the only one."""
     label: int = 1
     """The value that it gets in a new label map."""
+    is_invented: bool = False
+    """Whether only a model uses its label. Where it does, the readers' masks are empty."""
 
 
 @dataclass(frozen=True)

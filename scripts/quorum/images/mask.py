@@ -62,15 +62,20 @@ class Mask:
             array[_relative(shared, box)] = self.inside[_relative(shared, self.box)]
         return array
 
+    def num_shared(self, other: "Mask") -> int:
+        """Return the number of voxels that are in both masks."""
+        sides = zip(self.box, other.box, strict=True)
+        if any(own.stop <= side.start or side.stop <= own.start for own, side in sides):
+            return 0
+        return int(np.count_nonzero(self.inside & other.within(self.box)))
+
     def dice(self, other: "Mask") -> float:
         """Return the Dice coefficient with another mask; 0 if both are empty."""
-        num_shared = int(np.count_nonzero(self.inside & other.within(self.box)))
-        return 2 * num_shared / max(self.num_voxels + other.num_voxels, 1)
+        return 2 * self.num_shared(other) / max(self.num_voxels + other.num_voxels, 1)
 
     def containment(self, other: "Mask") -> float:
         """Return the share of the smaller of two masks that is in the larger; 0 if it is empty."""
-        num_shared = int(np.count_nonzero(self.inside & other.within(self.box)))
-        return num_shared / max(min(self.num_voxels, other.num_voxels), 1)
+        return self.num_shared(other) / max(min(self.num_voxels, other.num_voxels), 1)
 
 
 def _relative(inner: Sequence[slice], outer: Sequence[slice]) -> tuple[slice, ...]:

@@ -239,7 +239,8 @@ def test_two_images_with_a_label_per_cell_are_asked_about(root):
     """Cellpose 667."""
     for number, count in enumerate((30, 25)):
         mask = np.zeros(SHAPE[1:], np.uint16)
-        mask[5:9, 2 : 2 + count] = np.random.default_rng(number).permutation(count) + 1
+        cells = np.random.default_rng(number).permutation(count).reshape(5, -1) + 1
+        mask[5:20, 2 : 2 + 3 * cells.shape[1]] = cells.repeat(3, axis=0).repeat(3, axis=1)
         save(root / f"img_{number}.tif", photo(number))
         save(root / f"img_{number}_masks.tif", mask)
     with pytest.raises(InputError, match="each object"):

@@ -38,7 +38,7 @@ class CaseSource(SourceConfig):
         from quorum.images.whole_series import axial_geometry
 
         case = listed.recipe_as(Case)
-        grid = axial_geometry(read_grid(case, open_scans(case, self._series_root)))
+        grid = axial_geometry(read_grid(case, open_scans(case, self._series_root)).geometry)
         return ImageSize(grid.shape, grid.spacing_mm)
 
     def private_files(self, listed: ListedSample) -> list[str]:

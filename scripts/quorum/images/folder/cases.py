@@ -1,12 +1,13 @@
 """A case: one image of a folder, with its masks and all that is needed to read them."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 from quorum.core.data_kinds import DataKind
-from quorum.core.errors import DropReason
+from quorum.core.errors import Dropped, DropReason
+from quorum.images.folder.cuts import Cut
 from quorum.images.folder.declarations import instances_file
 from quorum.images.folder.settings import FolderSettings
 from quorum.images.legend import Legend
@@ -51,11 +52,35 @@ class MaskSource:
     """With `colours`, a palette's colours count instead of its indices."""
     repeat: str = ""
     """Which of a reader's several drawings it is; see `Legend.repeats`."""
+    cut: Cut | None = None
+    """How its graded values become labels, if it has such."""
+    has_unused_labels: bool = False
+    """Whether it is known to have labels of no structure."""
+
+    @property
+    def reading(self) -> str:
+        """Its name among `Legend.readers`: the reader's, with the repeat if there is one."""
+        reader = self.reader or ONLY_READER
+        return f"{reader}, repeat {self.repeat}" if self.repeat else reader
 
     @property
     def is_dicom(self) -> bool:
         """Whether it is in a SEG or RTSTRUCT file."""
         return self.coding in ("SEG", "RTSTRUCT")
+
+
+class UnusableMask(NamedTuple):
+    """A mask file that can't be used. An empty `structure` stands for all."""
+
+    path: str
+    reader: str
+    structure: str
+    reason: str
+    detail: str
+
+    def concerns(self, reader: str, structure: str) -> bool:
+        """Return whether a reader's mask of a structure is in this file, wholly or in part."""
+        return self.reader == reader and self.structure in ("", structure)
 
 
 @dataclass(frozen=True)
@@ -70,6 +95,8 @@ class Case:
     """If the images are DICOM series: the files of each, relative to the root."""
     masks: tuple[MaskSource, ...] = ()
     """A reader who has none for a structure didn't draw it. That differs from an empty mask."""
+    unusable: tuple[UnusableMask, ...] = ()
+    """The mask files that were taken out of `masks`, and why."""
     legend: Legend = field(default_factory=Legend)
     channel_names: tuple[str, ...] = ()
     """What its own files call its channels, such as `t1`, or DICOM's modality."""
@@ -92,6 +119,21 @@ class Case:
     def mask_files(self) -> list[str]:
         """The files of its masks, each once."""
         return list(dict.fromkeys(mask.path for mask in self.masks))
+
+    def without_file(self, path: str, fault: Dropped) -> "Case":
+        """Return the case with a mask file moved from `masks` to `unusable`."""
+        unusable = dict.fromkeys(
+            UnusableMask(path, mask.reading, mask.structure, fault.reason, fault.detail)
+            for mask in self.masks
+            if mask.path == path
+        )
+        masks = tuple(mask for mask in self.masks if mask.path != path)
+        return replace(self, masks=masks, unusable=(*self.unusable, *unusable))
+
+    def require_a_usable_mask(self) -> None:
+        """Raise `Dropped` if the case had masks, but nothing is left to learn or compare."""
+        if self.unusable and not (self.masks or self.category):
+            raise Dropped(self.unusable[0].reason, self.unusable[0].detail)
 
     def all_files(self) -> list[str]:
         """Return the files, and the series' UIDs, of its images and masks."""

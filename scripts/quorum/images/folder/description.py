@@ -4,14 +4,12 @@ import functools
 import statistics
 from collections import Counter
 from collections.abc import Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pandas as pd
 
 from quorum.core.errors import Dropped, DropReason, InputError
-from quorum.core.logs import progress
 from quorum.images.exclusions import no_samples_error
 from quorum.images.folder import channels, readers, segments, structures
 from quorum.images.folder.cases import Case, FolderQuery, MaskSource
@@ -19,10 +17,11 @@ from quorum.images.folder.copies import find_copies
 from quorum.images.folder.declarations import read_declaration
 from quorum.images.folder.layouts import dicom, table
 from quorum.images.folder.listing import find_layout, list_cases
+from quorum.images.folder.mask_facts import Fact
 from quorum.images.folder.names import natural_order
 from quorum.images.folder.settings import FolderSettings, open_question, read_settings
-from quorum.images.folder.survey import CaseSurvey, MaskValues, Overlap, survey_case
-from quorum.images.legend import FIRST_COLOUR, Channel, Legend, Structure
+from quorum.images.folder.survey import CaseSurvey, MaskSurveyor, MaskValues, Overlap, survey_cases
+from quorum.images.legend import Channel, Legend, Structure
 
 _SETTINGS = "your settings"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
@@ -52,6 +51,8 @@ class FolderDescription:
     origins: Mapping[str, str]
     """Where each fact comes from, by `cases`, `patients`, `readers`, `structures`, `ignore`,
     `missing`, `spacing`, and `channel <name>`."""
+    models: Mapping[str, tuple[Fact, ...]] = field(default_factory=dict)
+    """The readers that `add_reader` added, each with how its masks were read."""
 
     @property
     def channels(self) -> tuple[Channel, ...]:
@@ -161,14 +162,11 @@ class _Draft:
     def survey(self, threads: int) -> None:
         known = {*self.legend.background, *self.legend.ignored}
         known.update(*(rule for rule in self.rules.values() if isinstance(rule, tuple)))
-        self._read_files(known, threads)
-        files = self._mask_files().values()
-        names_colours = max(known) >= FIRST_COLOUR and any(file.palette for file in files)
-        if names_colours or structures.are_palettes_arbitrary(files):
-            self.cases = readers.change_masks(
-                self.cases, lambda one: [one if one.is_dicom else replace(one, coding="colours")]
-            )
-            self._read_files(known, threads)
+        scales = self.settings.scale_of or {}
+        surveyor = MaskSurveyor(known, self.legend.background[0], scales, threads)
+        cases, self.surveys = survey_cases(self.cases, self.query.root, surveyor)
+        self.cases = [case for case in cases if not case.dropped]
+        self.excluded += [case for case in cases if case.dropped]
 
     def decide_channels(self) -> None:
         counts = channels.count_channels(self.cases, self.surveys)
@@ -247,13 +245,6 @@ class _Draft:
             origins=self.origins,
         )
 
-    def _read_files(self, known: set[int], threads: int) -> None:
-        def read(case: Case) -> Case:
-            self.surveys[case.name] = survey_case(case, self.query.root, known)
-            return case
-
-        self._refine(read, threads)
-
     def _decide_readers(self, files: Mapping[str, MaskValues]) -> None:
         cases, origin = readers.interpret_file_names(self.cases, self._overlaps(), self.query)
         if self.query.needs_images and not (self.settings.reader or self.settings.masks_are):
@@ -315,24 +306,27 @@ class _Draft:
         unused = set()
         for source in case.masks:
             if not source.structure:
-                structures.require_declared_labels(source.path, files[source.path], self.legend)
-                masks += structures.split_label_map(
-                    source,
-                    files[source.path],
-                    self.legend,
-                    is_missing_absent=self.is_missing_absent,
-                )
+                file = files[source.path]
+                try:
+                    structures.require_declared_labels(source.path, file, self.legend)
+                    masks += structures.split_label_map(
+                        source, file, self.legend, is_missing_absent=self.is_missing_absent
+                    )
+                except Dropped as fault:
+                    case = case.without_file(source.path, fault)
             elif matches := segments.match_segment(source, self.rules):
                 masks += matches
             else:
                 unused.add(source.structure)
         self.unused_segments.update(unused)
+        case = segments.name_unusable(replace(case, masks=tuple(masks)), self.rules)
+        case.require_a_usable_mask()
         if unused and not masks and not case.category:
             names = ", ".join(sorted(unused))
             raise Dropped("no mask", f"its masks are called {names}, not {', '.join(self.rules)}")
         if not masks and self.settings.reader and not case.category:
             raise Dropped("no mask", "the setting reader matches none of its masks")
-        return replace(case, masks=tuple(masks))
+        return case
 
     def _overlaps(self) -> list[Overlap]:
         return [overlap for case in self.cases for overlap in self.surveys[case.name].overlaps]
@@ -341,7 +335,7 @@ class _Draft:
         surveys = (self.surveys[case.name] for case in self.cases)
         return {path: file for survey in surveys for path, file in survey.masks.items()}
 
-    def _refine(self, refine: Callable[[Case], Case], threads: int = 1) -> None:
+    def _refine(self, refine: Callable[[Case], Case]) -> None:
         """Replace each case by what a function makes of it; exclude it if that raises `Dropped`."""
 
         def attempt(case: Case) -> Case:
@@ -350,7 +344,6 @@ class _Draft:
             except Dropped as dropped:
                 return replace(case, dropped=DropReason(dropped.reason, dropped.detail))
 
-        with ThreadPoolExecutor(threads) as pool:
-            cases = list(progress(pool.map(attempt, self.cases), "cases read", len(self.cases)))
+        cases = list(map(attempt, self.cases))
         self.cases = [case for case in cases if not case.dropped]
         self.excluded += [case for case in cases if case.dropped]

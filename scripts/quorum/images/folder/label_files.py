@@ -8,13 +8,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
-import pandas as pd
 import scipy  # Loads its parts on first use.
 from PIL import Image, ImageOps
 
-from quorum.core.arrays import Array
+from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped
 from quorum.images import tiff_files
+from quorum.images.folder.cases import MaskSource
+from quorum.images.folder.cuts import WHITE, Cut, Shades, are_graded
 from quorum.images.folder.declarations import read_instance_classes
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, write_volume
@@ -22,23 +23,19 @@ from quorum.images.legend import FIRST_COLOUR
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import NRRD_SUFFIXES, is_nifti, read_fields, read_nifti_extensions
 
-WHITE = 255
-
 # A header's scale factor turns the label 2 into 1.9999999.
 _LABEL_ROUNDING = 1e-3
-# ASSUME: a mask has soft edges if its values from a tenth to nine tenths of the highest form no
-# area of their own, wider than two pixels, and cover less than half of the image (choice).
-_GREY_RANGE = (0.1, 0.9)
-_MAX_EDGE_SHARE = 0.5
-_MIN_SOFT_LEVELS = 5
-# ASSUME: a file is a mask if it has few different values, or hardly any between its lowest and
-# highest ones, as after JPEG compression (choice).
+_MAX_LABEL = 1 << 30
+# ASSUME: a file is a mask if it has few different values, or if nearly all of its voxels are black,
+# white, or like their neighbour (choice).
 _MAX_PLAIN_VALUES = 20
 _MAX_GREY_SHARE = 0.02
+_MAX_CHANGING_SHARE = 0.5
+# ASSUME: JPEG moves the channels of a grey apart by at most this (choice).
+_MAX_TINT = 16
 _MAX_COLOURS = 64
 # ASSUME: more colours than this that form no area are blends at the edges (choice).
 _MAX_THIN_COLOURS = 8
-_MAX_NAMED_VALUES = 5
 _TABLE_ENTRY = re.compile(r'<Label Key="(\d{1,9})"[^<>]*>\s*(?:<!\[CDATA\[)?([^<\]]+)')
 
 
@@ -60,56 +57,61 @@ class LabelFile:
     segments: tuple[NamedLabel, ...] = ()
     palette: dict[int, int] = field(default_factory=dict)
     """If the labels are a palette's indices: the colour of each that occurs, as a label."""
-    has_soft_edges: bool = False
-    """Whether it was thresholded at half of its highest value."""
 
 
-def read_labels(path: str, *, known: Collection[int] = (), by_colour: bool = False) -> LabelFile:
+class NeedsCut(Dropped):
+    """A file has graded values, and no `Cut` was decided for it."""
+
+    def __init__(self, source: MaskSource, shades: Shades) -> None:
+        super().__init__(
+            "unclear mask",
+            f"{source.path} has graded values from {shades.low:.4g} to {shades.high:.4g}, not "
+            "labels; if they are probabilities, declare their scale with `scale_of`",
+        )
+        self.shades = shades
+
+
+def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
     """Return the labels in a mask file.
 
     Args:
-        path: The file.
+        source: The file, with its `coding` and `cut`.
         known: Values that are labels for sure, and not the grey levels of a soft edge.
-        by_colour: Whether a palette's colours count, instead of its indices.
 
     Raises:
-        Dropped: If it is damaged, or isn't a mask.
+        Dropped: If it is damaged, or isn't a mask; `NeedsCut` if its values are graded.
     """
+    path = source.path
     values, geometry = read_usable_image(path)
+    values = _round_if_whole(values)
     if segments := _slicer_segments(Path(path), len(values)) or _label_table(Path(path)):
-        layers = _round_if_whole(values)
-        return LabelFile(layers, geometry, segments + _unnamed_labels(layers, segments))
+        return LabelFile(values, geometry, segments + _unnamed_labels(values, segments))
 
     is_photograph = path.lower().endswith(PHOTOGRAPH_SUFFIXES)
     if is_photograph and geometry.shape[0] == 1 and not tiff_files.is_array(Path(path)):
         with open(path, "rb") as stream, Image.open(stream) as stored:
             picture = ImageOps.exif_transpose(stored)
-        if picture.mode == "P" and not by_colour:
+        if picture.mode == "P" and source.coding == "labels" and not source.cut:
             indices = np.asarray(picture)[None, None]
-            used, first_pixels = np.unique(indices, return_index=True)
-            colours = _colour_labels(values.reshape(3, -1)[:, first_pixels])
-            palette = dict(zip(used.tolist(), colours.tolist(), strict=True))
-            return LabelFile(indices, geometry, palette=palette)
+            if not (_is_one_channel(values, path) and are_graded(values[0], known)):
+                return LabelFile(indices, geometry, palette=_palette(indices, values))
         if "A" in picture.mode:
             values = _apply_alpha(values, np.asarray(picture.getchannel("A")))
 
-    values = _round_if_whole(values)
-    if (values[1:] == values[0]).all():
-        labels = values[0]
-    elif is_photograph and len(values) == 3:
-        if colour := _only_smoothed_colour(values, path):
-            labels = np.where(values.max(axis=0) > values.max() / 2, colour, 0)
-            return LabelFile(labels[None], geometry, has_soft_edges=True)
-        labels = _merge_colours(values, path)
-    else:
-        return _one_hot_layers(values, geometry, path)
+    if _is_one_channel(values, path):
+        values = values[:1]
+    elif is_photograph and len(values) == 3 and values.dtype.kind != "f":
+        return LabelFile(_by_colour(values, path)[None], geometry)
     if (classes := read_instance_classes(Path(path))) is not None:
-        return LabelFile(_by_class(labels, classes, path)[None], geometry)
-    if _has_soft_edges(labels, path, known):
-        return LabelFile(_threshold(labels)[None], geometry, has_soft_edges=True)
-    if _is_noisy(labels):
-        raise Dropped("unclear mask", f"{path} has the values of an image, not labels")
-    return LabelFile(labels[None], geometry)
+        return LabelFile(_by_class(values[0], classes, path)[None], geometry)
+    if source.cut:
+        return _apply_cut(source.cut, values, geometry, path)
+    if len(values) > 1 and values.dtype.kind != "f" and 1 < values.max() < WHITE / 2:
+        detail = f"{path} has {len(values)} label maps; 4D masks aren't read, so save each frame"
+        raise Dropped("time series", detail)
+    if len(values) > 1 or (_is_lossy(path) and values.any()) or are_graded(values[0], known):
+        raise NeedsCut(source, Shades.of(values, is_lossy=_is_lossy(path)))
+    return LabelFile(values, geometry)
 
 
 def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
@@ -128,25 +130,24 @@ def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
     first_page.save(path, save_all=bool(other_pages), append_images=other_pages)
 
 
-def distinct_values(array: Array) -> Array:
-    """Return an array's values, sorted. For masks, this is much faster than `np.unique`."""
-    flat = array.ravel()
-    after_a_change = flat[1:][flat[1:] != flat[:-1]]
-    return np.sort(pd.unique(np.append(after_a_change, flat[0])))
-
-
 def looks_like_mask(path: Path) -> bool:
-    """Return whether an image file has few different values, or hardly any grey ones."""
+    """Return whether an image file has labels, or hardly any grey values."""
     try:
         image, _ = read_usable_image(path)
     except Dropped:
         return False
-    values = np.nan_to_num(image)
+    values = _round_if_whole(image)
     levels = distinct_values(values)
     if len(levels) <= _MAX_PLAIN_VALUES:
         return True
-    is_black_to_white = levels[0] == 0 and levels[-1] in (1, WHITE)
-    return bool(is_black_to_white and _is_grey(values).mean() < _MAX_GREY_SHARE)
+    if levels[0] == 0 and levels[-1] in (1, WHITE):
+        is_grey = np.abs(values / levels[-1] - 0.5) < 0.4
+        if is_grey.mean() < _MAX_GREY_SHARE:
+            return True
+    is_marked = values[..., 1:] != 0
+    changes = np.count_nonzero(is_marked & (values[..., 1:] != values[..., :-1]))
+    has_areas = changes <= _MAX_CHANGING_SHARE * np.count_nonzero(is_marked)
+    return bool(levels[0] == 0 and len(values) == 1 and has_areas and not are_graded(values[0]))
 
 
 def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
@@ -203,10 +204,34 @@ def _apply_alpha(values: Array, alpha: Array) -> Array:
 def _round_if_whole(values: Array) -> Array:
     if values.dtype.kind != "f":
         return values
-    finite: Array = np.nan_to_num(values)
-    levels = distinct_values(finite)
-    are_whole = np.abs(levels - np.rint(levels)).max() <= _LABEL_ROUNDING
-    return np.rint(finite).astype(np.int32) if are_whole else finite
+    finite: Array = np.nan_to_num(values.astype(np.float32), copy=False)
+    slices = finite.reshape(-1, *finite.shape[2:])
+    if any(np.abs(one - np.rint(one)).max() > _LABEL_ROUNDING for one in slices):
+        return finite
+    whole: Array = np.rint(finite, out=finite).clip(-_MAX_LABEL, _MAX_LABEL, out=finite)
+    return whole.astype(np.uint8 if 0 <= whole.min() <= whole.max() <= WHITE else np.int32)
+
+
+def _is_one_channel(values: Array, path: str) -> bool:
+    if _is_lossy(path):
+        return bool(np.ptp(values, axis=0).max() <= _MAX_TINT)
+    return all(np.array_equal(channel, values[0]) for channel in values[1:])
+
+
+def _palette(indices: Array, colours: Array) -> dict[int, int]:
+    used, first_pixels = np.unique(indices, return_index=True)
+    labels = _colour_labels(colours.reshape(3, -1)[:, first_pixels])
+    return dict(zip(used.tolist(), labels.tolist(), strict=True))
+
+
+def _apply_cut(cut: Cut, values: Array, geometry: Geometry, path: str) -> LabelFile:
+    """Return a file's labels. Channels that are cut one by one become segments."""
+    if not cut.fits(values):
+        raise Dropped("unclear mask", f"{path} reaches {values.max():.4g}, unlike the other {cut}")
+    layers = cut.apply(values)
+    channels = range(len(layers)) if len(layers) > 1 else ()
+    segments = tuple(NamedLabel(f"channel {index}", index, cut.label) for index in channels)
+    return LabelFile(layers, geometry, segments)
 
 
 def _colour_labels(colours: Array) -> Array:
@@ -220,7 +245,7 @@ def _colour_labels(colours: Array) -> Array:
 def _only_smoothed_colour(colours: Array, path: str) -> int | None:
     """Return a mask's (3, z, y, x) colour as a label, if all others blend it with black."""
     brightness = colours.max(axis=0)
-    if _is_lossy(path) or not _has_soft_edges(brightness, path, known=()):
+    if _is_lossy(path) or not are_graded(brightness):
         return None
     pixels = colours.reshape(3, -1)
     full = pixels[:, brightness.argmax()]
@@ -228,82 +253,25 @@ def _only_smoothed_colour(colours: Array, path: str) -> int | None:
     return int(_colour_labels(full)) if np.abs(pixels - blends).max() <= 2 else None
 
 
-def _merge_colours(colours: Array, path: str) -> Array:
+def _by_colour(colours: Array, path: str) -> Array:
+    """Return the labels (z, y, x) of a coloured mask (3, z, y, x)."""
+    if colour := _only_smoothed_colour(colours, path):
+        return np.where(colours.max(axis=0) > colours.max() / 2, colour, 0)
     labels = _colour_labels(colours)
     num_colours = len(distinct_values(labels))
     has_blends = (
         num_colours > _MAX_THIN_COLOURS
-        and num_colours - len(pd.unique(labels[_is_flat(labels)])) > _MAX_THIN_COLOURS
+        and num_colours - len(np.unique(labels[_is_flat(labels)])) > _MAX_THIN_COLOURS
     )
     if _is_lossy(path) or num_colours > _MAX_COLOURS or has_blends:
         raise Dropped("coloured mask", f"{path} has blended colours; save it as PNG, unsmoothed")
     return labels
 
 
-def _one_hot_layers(layers: Array, geometry: Geometry, path: str) -> LabelFile:
-    """Return a mask with a channel per structure, of which the first may be the background."""
-    levels = distinct_values(layers).tolist()
-    if levels not in ([0, 1], [0, WHITE]):
-        raise Dropped("unclear mask", f"{path} has {len(layers)} channels that aren't all binary")
-    first = 1 if ((layers[0] > 0) != layers[1:].any(axis=0)).all() else 0
-    segments = (NamedLabel(f"channel {k}", k, levels[1]) for k in range(first, len(layers)))
-    return LabelFile(layers, geometry, tuple(segments))
-
-
-def _has_soft_edges(values: Array, path: str, known: Collection[int]) -> bool:
-    """Return whether values (z, y, x) are one smoothed mask, rather than labels.
-
-    Raises:
-        Dropped: If they are neither.
-    """
-    levels = distinct_values(values)
-    can_be_labels = values.dtype.kind != "f" and not _is_lossy(path)
-    if can_be_labels:
-        has_shades = len(levels) >= _MIN_SOFT_LEVELS and WHITE / 2 < levels[-1] <= WHITE
-        if set(levels.tolist()) <= set(known) or not has_shades:
-            return False
-        if not _is_grey(values).any():
-            # Compression leaves levels just below white, unlike a 255 beside small labels.
-            return bool(np.count_nonzero(levels > WHITE / 2) > 2)
-    elif levels[-1] <= 1 and values.dtype.kind == "f" and len(levels) > _MAX_PLAIN_VALUES:
-        return True  # probabilities
-
-    is_grey = _is_grey(values)
-    has_grey_areas = (_is_flat(values) & is_grey).any()
-    if has_grey_areas and can_be_labels:
-        return False
-    if has_grey_areas or is_grey.mean() > _MAX_EDGE_SHARE:
-        greys = np.unique(values[is_grey])[:_MAX_NAMED_VALUES].tolist()
-        raise Dropped("unclear mask", f"{path} has areas of the grey levels {greys}, not one mask")
-    return True
-
-
 def _is_flat(values: Array) -> Array:
     """Return which pixels equal their eight neighbours in the slice: they are in an area."""
     is_flat: Array = scipy.ndimage.morphological_gradient(values, (1, 3, 3)) == 0
     return is_flat
-
-
-def _is_noisy(labels: Array) -> bool:
-    """Return whether there are many values, and most differ from both of two neighbours."""
-    if len(distinct_values(labels)) <= _MAX_PLAIN_VALUES:
-        return False
-    inner = labels[:, 1:, 1:]
-    differs = (inner != 0) & (inner != labels[:, :-1, 1:]) & (inner != labels[:, 1:, :-1])
-    return bool(2 * np.count_nonzero(differs) > np.count_nonzero(inner))
-
-
-def _threshold(values: Array) -> Array:
-    """Return a soft mask as 0 and 255, or probabilities as 0 and 1."""
-    highest = max(float(values.max()), 1)
-    labels: Array = (values >= highest / 2) * np.uint8(WHITE if highest > WHITE / 2 else 1)
-    return labels
-
-
-def _is_grey(values: Array) -> Array:
-    low, high = np.multiply(_GREY_RANGE, values.max())
-    is_grey: Array = (values > low) & (values < high)
-    return is_grey
 
 
 def _is_lossy(path: str) -> bool:

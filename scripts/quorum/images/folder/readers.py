@@ -237,9 +237,8 @@ def name_repeats(cases: Sequence[Case]) -> tuple[list[Case], dict[str, tuple[str
     def rename(source: MaskSource) -> list[MaskSource]:
         if not source.repeat:
             return [source]
-        name = f"{source.reader}, repeat {source.repeat}"
-        repeats[name] = (source.reader, source.repeat)
-        return [replace(source, reader=name)]
+        repeats[source.reading] = (source.reader, source.repeat)
+        return [replace(source, reader=source.reading, repeat="")]
 
     return change_masks(cases, rename), repeats
 

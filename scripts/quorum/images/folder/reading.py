@@ -1,24 +1,31 @@
 """Read a described case's image and masks, on the grid and in the units of its files."""
 
+import contextlib
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
+import scipy  # Loads its parts on first use.
 
-from quorum.core.arrays import Array, BoolArray
-from quorum.core.errors import Dropped
+from quorum.core.arrays import Array, BoolArray, distinct_values
+from quorum.core.errors import Dropped, DropReason
 from quorum.images.dicom_masks.reading import read_segments
-from quorum.images.folder.cases import Case, MaskSource
-from quorum.images.folder.grids import channels_on_grid, enclosing_grid, has_spacing, labels_on_grid
-from quorum.images.folder.label_files import distinct_values, read_labels
+from quorum.images.folder.cases import Case, MaskSource, UnusableMask
+from quorum.images.folder.grids import (
+    CaseGrid,
+    channels_on_grid,
+    enclosing_grid,
+    has_spacing,
+    labels_on_grid,
+)
+from quorum.images.folder.label_files import read_labels
 from quorum.images.folder.names import image_suffix
 from quorum.images.geometry import Geometry
 from quorum.images.legend import COLOURS, HU, Legend, format_label
-from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
@@ -27,6 +34,7 @@ from quorum.images.whole_series import even_geometry, read_series
 
 _SLICER_SUFFIX = ".seg.nrrd"
 _MAX_NAMED_LABELS = 5
+_MAX_LISTED_LABEL = 1 << 16
 
 
 class CaseImage(NamedTuple):
@@ -57,6 +65,15 @@ class CaseMasks:
     """That of the first mask: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`."""
     scan: Scan | None
     """The DICOM series that they were drawn on, if any."""
+    unusable: tuple[UnusableMask, ...] = ()
+    """The files that couldn't be used. What they hold counts as not drawn."""
+
+    def why_missing(self, reader: str, structure: str) -> DropReason:
+        """Return why `drawn` lacks a reader's or model's mask of a structure."""
+        for file in self.unusable:
+            if file.concerns(reader, structure):
+                return DropReason(file.reason, file.detail)
+        return DropReason("no mask", f"{reader} has no mask of {structure}")
 
 
 def open_scans(case: Case, root: Path, checked: ScanIndex | None = None) -> list[Scan]:
@@ -77,32 +94,46 @@ def open_scans(case: Case, root: Path, checked: ScanIndex | None = None) -> list
     return scans
 
 
-def read_grid(case: Case, scans: Sequence[Scan]) -> Geometry:
-    """Return the geometry of a case's image and masks, from headers; `scans` are its `open_scans`.
+def read_grid(case: Case, scans: Sequence[Scan]) -> CaseGrid:
+    """Return the grid of a case's image and masks, from headers; `scans` are its `open_scans`.
+
+    Without an image, it is that of the first mask whose header can be read.
 
     Raises:
-        Dropped: If a file is unusable.
+        Dropped: If the image, or every mask, is unusable.
     """
     if scans:
-        return even_geometry(scans[0])
-    path = grid_file(case)
-    if path.lower().endswith(_SLICER_SUFFIX):
-        try:
-            return enclosing_grid([read_usable_geometry(file) for file in case.mask_files])
-        except BadFile as error:
-            raise Dropped("other position", f"{path} is far from the other masks") from error
-    return _with_spacing(read_usable_geometry(path), case)
+        geometry = even_geometry(scans[0])
+        return CaseGrid(case.images[0], geometry, geometry)
+    if case.images:
+        path = grid_file(case)
+        geometry = read_usable_geometry(path)
+    else:
+        headers = read_mask_headers(case)
+        path = next(iter(headers), case.masks[0].path)
+        geometry = headers.get(path) or read_usable_geometry(path)
+        if has_spacing(path, geometry):
+            return enclosing_grid(path, headers)
+    geometry = _with_spacing(geometry, path, case)
+    return CaseGrid(path, geometry, geometry)
+
+
+def read_mask_headers(case: Case) -> dict[str, Geometry]:
+    """Return the geometry of each mask file that has a readable one."""
+    headers = {}
+    for path in case.mask_files:
+        with contextlib.suppress(Dropped):
+            headers[path] = read_usable_geometry(path)
+    return headers
 
 
 def grid_file(case: Case) -> str:
-    """Return the file or series that defines a case's grid: the channel that was drawn on."""
-    if not case.images:
-        return case.masks[0].path
-    if len(case.images) > 1 and case.masks and not case.is_series:
-        drawn_shape = sorted(read_usable_geometry(case.masks[0].path).shape)
-        for path in case.images:
-            if sorted(read_usable_geometry(path).shape) == drawn_shape:
-                return path
+    """Return the image file or series that defines a case's grid: the channel that was drawn on."""
+    if len(case.images) > 1 and not case.is_series:
+        for drawn in list(read_mask_headers(case).values())[:1]:
+            for path in case.images:
+                if sorted(read_usable_geometry(path).shape) == sorted(drawn.shape):
+                    return path
     return case.images[0]
 
 
@@ -138,44 +169,55 @@ def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseIma
     for channel, channel_values in zip(case.legend.channels, values, strict=False):
         if channel.unit == HU:
             coverage &= channel_values >= PADDING_BELOW_HU
-    return CaseImage(values, coverage, _with_spacing(grid, case))
+    return CaseImage(values, coverage, _with_spacing(grid, grid_path, case))
 
 
 def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
     """Return all of a case's masks, without decoding its image; the arguments are `read_channels`'.
 
+    A file that is damaged, doesn't fit the image or has unknown labels counts as not drawn.
+
     Raises:
-        Dropped: If a file is unusable, doesn't fit the image, or has labels that aren't described.
+        Dropped: If no mask is usable.
     """
     scans = scans or open_scans(case, root)
     grid = read_grid(case, scans)
+    shape = grid.geometry.shape
     parts: dict[tuple[str, str], list[Mask]] = defaultdict(list)
     ignored_parts = []
     for path in case.mask_files:
         sources = [source for source in case.masks if source.path == path]
-        if sources[0].is_dicom:
-            masks = _read_dicom_file(sources, scans[0], grid)
-        else:
-            masks, ignored_part = _read_label_file(sources, case, grid)
-            ignored_parts.append(ignored_part)
+        try:
+            if sources[0].is_dicom:
+                masks = _read_dicom_file(sources, scans[0], grid.geometry)
+            else:
+                masks, ignored_part = _read_label_file(sources, case.legend, grid)
+                ignored_parts.append(ignored_part)
+        except Dropped as fault:
+            case = case.without_file(path, fault)
+            continue
         for source, mask in zip(sources, masks, strict=True):
             parts[source.structure, source.reader].append(mask)
+    case.require_a_usable_mask()
 
+    # One part of a mask isn't the mask.
     drawn = {
         structure.name: {
-            reader: Mask.merge(grid.shape, parts[structure.name, reader])
+            reader: Mask.merge(shape, parts[structure.name, reader])
             for reader in case.legend.readers
             if (structure.name, reader) in parts
+            and not any(file.concerns(reader, structure.name) for file in case.unusable)
         }
         for structure in case.legend.structures
     }
-    ignored = Mask.merge(grid.shape, ignored_parts)
+    ignored = Mask.merge(shape, ignored_parts)
     return CaseMasks(
-        geometry=grid,
+        geometry=grid.geometry,
         drawn=drawn,
         ignored=ignored.to_array() if ignored.num_voxels else None,
         file_format=_file_format(case.masks[0]) if case.masks else "",
         scan=scans[0] if scans else None,
+        unusable=case.unusable,
     )
 
 
@@ -205,32 +247,47 @@ def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: Geometry) 
 
 
 def _read_label_file(
-    sources: Sequence[MaskSource], case: Case, grid: Geometry
+    sources: Sequence[MaskSource], legend: Legend, grid: CaseGrid
 ) -> tuple[list[Mask], Mask]:
     """Return the mask of each source in one file, and the file's ignored voxels."""
-    path = sources[0].path
-    legend = case.legend
-    file = read_labels(path, known=known_labels(legend), by_colour=sources[0].coding == "colours")
-    layers = labels_on_grid(file, path, grid, grid_file(case))
-    if not file.segments and all(source.values is not None for source in sources):
-        require_known_labels(path, distinct_values(layers).tolist(), legend)
+    first = sources[0]
+    own_labels = {label for source in sources for label in source.values or ()}
+    file = read_labels(first, known_labels(legend) | own_labels)
+    layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
+    by_label = [_split_labels(layer, legend.background) for layer in layers]
+    has_listed_labels = all(source.values is not None for source in sources)
+    if has_listed_labels and not (file.segments or first.has_unused_labels):
+        require_known_labels(first.path, sorted(by_label[0].keys() - own_labels), legend)
+
+    def merge(layer: int, labels: Collection[int]) -> Mask:
+        found = by_label[layer] if layer < len(by_label) else {}
+        return Mask.merge(grid.geometry.shape, [found[one] for one in labels if one in found])
+
     masks = []
     for source in sources:
-        labels = layers[source.layer]
-        if source.values is None:
-            masks.append(Mask.of(~_is_any(labels, legend.background + legend.ignored)))
+        labels = by_label[0].keys() - legend.ignored if source.values is None else source.values
+        masks.append(merge(source.layer, labels))
+    return masks, merge(0, legend.ignored)
+
+
+def _split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
+    """Return the mask of each label in a map (z, y, x), without an array of its size for each."""
+    values = [value for value in distinct_values(labels).tolist() if value not in background]
+    boxes = []
+    if values and labels.min() >= 0 and values[-1] < _MAX_LISTED_LABEL:
+        boxes = scipy.ndimage.find_objects(labels, values[-1])
+    masks = {}
+    for value in values:
+        if boxes and value:
+            box = boxes[value - 1]
+            masks[value] = Mask(labels.shape, box, labels[box] == value)
         else:
-            masks.append(Mask.of(_is_any(labels, source.values)))
-    return masks, Mask.of(_is_any(layers[0], legend.ignored))
+            masks[value] = Mask.of(labels == value)
+    return masks
 
 
-def _is_any(labels: Array, values: Sequence[int]) -> BoolArray:
-    # NumPy's default, a lookup table, is slower for a few values.
-    return np.isin(labels, values, kind="sort")
-
-
-def _with_spacing(geometry: Geometry, case: Case) -> Geometry:
-    if case.spacing_mm is None or has_spacing(grid_file(case), geometry):
+def _with_spacing(geometry: Geometry, path: str, case: Case) -> Geometry:
+    if case.spacing_mm is None or has_spacing(path, geometry):
         return geometry
     return Geometry.regular(geometry.shape, case.spacing_mm)
 

@@ -83,6 +83,16 @@ def match_segment(source: MaskSource, rules: Mapping[str, StructureRule]) -> lis
     ]
 
 
+def name_unusable(case: Case, rules: Mapping[str, StructureRule]) -> Case:
+    """Return a case whose unusable files have the names of the structures that they belong to."""
+    unusable = []
+    for file in case.unusable:
+        source = MaskSource(file.path, structure=file.structure)
+        matches = match_segment(source, rules) if file.structure else []
+        unusable += [file._replace(structure=one.structure) for one in matches] or [file]
+    return replace(case, unusable=tuple(unusable))
+
+
 def named_structures(
     sources: Sequence[MaskSource], rules: Mapping[str, StructureRule]
 ) -> tuple[Structure, ...]:

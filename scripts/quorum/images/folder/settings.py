@@ -69,6 +69,16 @@ class FolderSettings(Settings):
 
     With `null`, it is the segment of that name or, in masks without names, all labels together.
     """
+    structures_of: dict[str, dict[str, StructureRule]] | None = None
+    """For a model with other labels or names than the readers': its own, as in `structures`.
+
+    For example, `{nnunet: {liver: 5, kidney: 'kidney_(left|right)'}}`. Other labels aren't used.
+    """
+    scale_of: dict[str, PositiveFloat | Literal["logits"]] | None = None
+    """For a reader or model with graded masks: the value for a probability of 1, or `logits`.
+
+    Masks are cut at half of it. The scales 1 and 255 are recognised.
+    """
     background: _Labels | None = None
     """The labels that belong to no structure; by default 0."""
     ignore: _Labels | None = None

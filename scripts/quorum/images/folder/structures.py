@@ -7,7 +7,7 @@ from pathlib import Path
 
 from quorum.core.errors import Dropped
 from quorum.images.folder.cases import Case, MaskSource
-from quorum.images.folder.label_files import WHITE
+from quorum.images.folder.cuts import WHITE
 from quorum.images.folder.reading import require_known_labels
 from quorum.images.folder.settings import StructureRule, open_question
 from quorum.images.folder.survey import MaskValues, Overlap
@@ -15,6 +15,8 @@ from quorum.images.legend import FIRST_COLOUR, UNNAMED_STRUCTURE, Legend, Struct
 
 # What programs write for "inside" in a binary mask. Beside other labels, it can mean "unknown".
 _FULL_VALUES = frozenset({WHITE, 65535})
+BINARY_LABELS = frozenset({1, *_FULL_VALUES})
+"""The labels that all mean "inside" in a binary mask."""
 # ASSUME: labels 1 to n count objects if n takes at least four values among the masks, or two
 # if it reaches 16 (choice).
 _MIN_OBJECT_COUNTS = 4
@@ -23,20 +25,6 @@ _MANY_OBJECTS = 16
 _MIN_HABIT = 5
 _MAX_STRUCTURES = 255
 _MAX_NAMED = 6
-
-
-def are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
-    """Return whether the colours of palettes count, because their indices mean nothing.
-
-    That is so after a PNG optimiser, which orders each file's colours anew.
-    """
-    palettes = [file.palette for file in files if file.palette]
-    if not palettes or any(len(set(one.values())) < len(one) for one in palettes):
-        return False
-    entries = {entry for palette in palettes for entry in palette.items()}
-    colours = {colour for _, colour in entries}
-    has_plain_colours = any(not file.palette and file.labels[-1] >= FIRST_COLOUR for file in files)
-    return len(colours) < len(entries) or colours <= {0, WHITE} or has_plain_colours
 
 
 def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection[int]) -> None:
@@ -78,7 +66,7 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
     labels_of = {path: _foreground(file, legend) for path, file in files.items()}
     labels = sorted(set().union(*labels_of.values()))
     are_binary = all(len(found) <= 1 for found in labels_of.values())
-    if len(labels) <= 1 or (are_binary and set(labels) <= {1, *_FULL_VALUES}):
+    if len(labels) <= 1 or (are_binary and set(labels) <= BINARY_LABELS):
         return (Structure(UNNAMED_STRUCTURE, tuple(labels), max(labels, default=1)),)
 
     merged, separate = _settling_lines(labels)
@@ -100,7 +88,7 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
                 f"ignore: {label}",
                 separate,
             )
-    return tuple(Structure(_name(label), (label,), label) for label in labels)
+    return tuple(Structure(label_name(label), (label,), label) for label in labels)
 
 
 def require_shared_labels(
@@ -171,7 +159,7 @@ def require_complete_readers(
     for (reader, label), count in sorted(num_chances.items()):
         if label not in used[reader] and count >= _MIN_HABIT:
             raise open_question(
-                f"{reader} never uses {_name(label)}, unlike others on {count} cases",
+                f"{reader} never uses {label_name(label)}, unlike others on {count} cases",
                 "to be told whether this reader looked for it",
                 "missing: not_drawn",
                 "missing: absent",
@@ -222,7 +210,7 @@ def require_declared_labels(path: str, file: MaskValues, legend: Legend) -> None
     Where the tumour is 2, a file with only 1 shows something else, such as a healthy organ.
     """
     labels = [set(structure.values) for structure in legend.structures]
-    if all(labels) and set().union(*labels).isdisjoint({1, *_FULL_VALUES}):
+    if all(labels) and set().union(*labels).isdisjoint(BINARY_LABELS):
         require_known_labels(path, file.labels, legend)
 
 
@@ -236,7 +224,7 @@ def split_label_map(
     """
     found = _foreground(file, legend)
     first, *others = legend.structures
-    is_binary = len(found) == 1 and found <= {1, *_FULL_VALUES}
+    is_binary = len(found) == 1 and found <= BINARY_LABELS
     if not others and (is_binary or not first.values):
         return [replace(source, structure=first.name)]
     if not found:
@@ -260,7 +248,7 @@ def yaml_label(label: int) -> str:
 def _settling_lines(labels: Sequence[int]) -> tuple[str, str]:
     """Return the line of settings that merges all labels, and the one that keeps them apart."""
     merged = f"structures: {{{UNNAMED_STRUCTURE}: null}}"
-    each = ", ".join(f"{_name(label)}: {yaml_label(label)}" for label in labels[:_MAX_NAMED])
+    each = ", ".join(f"{label_name(label)}: {yaml_label(label)}" for label in labels[:_MAX_NAMED])
     separate = f"structures: {{{each}{', ...' if len(labels) > _MAX_NAMED else ''}}}"
     return merged, separate
 
@@ -269,5 +257,6 @@ def _foreground(file: MaskValues, legend: Legend) -> set[int]:
     return set(file.labels) - {*legend.background, *legend.ignored}
 
 
-def _name(label: int) -> str:
+def label_name(label: int) -> str:
+    """Return the name of a structure that is only known by its label."""
     return f"colour {format_label(label)[1:]}" if label >= FIRST_COLOUR else f"label {label}"

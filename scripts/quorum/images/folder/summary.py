@@ -2,29 +2,25 @@
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Sequence
 
 import numpy as np
 
 from quorum.images.folder.description import FolderDescription
+from quorum.images.folder.mask_facts import Fact, counted, joined, treatment_facts
 from quorum.images.folder.settings import SETTINGS_FILE
 from quorum.images.folder.structures import yaml_label
 from quorum.images.legend import Structure, format_label
 
-_MAX_NAMED = 10
-_GIVEN_KEYS = {"patient", "reader", "masks_are", "spacing_mm", "joins_copies"}
-
-
-class Fact(NamedTuple):
-    """Something that is known of a folder, and where it comes from."""
-
-    topic: str
-    value: str
-    origin: str
-
-    def __str__(self) -> str:
-        return f"{self.topic}: {self.value} ({self.origin})"
+_GIVEN_KEYS = {
+    "patient",
+    "reader",
+    "masks_are",
+    "spacing_mm",
+    "joins_copies",
+    "structures_of",
+    "scale_of",
+}
 
 
 def list_facts(description: FolderDescription) -> list[Fact]:
@@ -36,9 +32,9 @@ def list_facts(description: FolderDescription) -> list[Fact]:
         Fact("patients", str(len({case.patient for case in cases})), origins["patients"]),
     ]
     if classes := Counter(case.category for case in cases if case.category):
-        facts.append(Fact("classes", _counted(classes), "the folders' names, or the column class"))
+        facts.append(Fact("classes", counted(classes), "the folders' names, or the column class"))
     if channels := description.channels:
-        units = _join(f"{channel.name} [{channel.unit}]" for channel in channels)
+        units = joined(f"{channel.name} [{channel.unit}]" for channel in channels)
         evidence = dict.fromkeys(origins[f"channel {channel.name}"] for channel in channels)
         facts.append(Fact("channels", units, "; ".join(evidence)))
     if cases:
@@ -46,12 +42,12 @@ def list_facts(description: FolderDescription) -> list[Fact]:
     if description.structures:
         facts += _mask_facts(description)
     if copies := description.copies:
-        named = _join(" = ".join(group) for group in copies)
+        named = joined(" = ".join(group) for group in copies)
         value = f"{len(copies)} groups" if description.is_private else named
         facts.append(Fact("copies", value, "their texture"))
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
-        facts.append(Fact("excluded", _counted(reasons), "`quorum inspect` lists them"))
-    return facts
+        facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
+    return facts + [fact for model in description.models.values() for fact in model]
 
 
 def summarize(description: FolderDescription) -> list[str]:
@@ -87,20 +83,21 @@ def to_yaml(description: FolderDescription) -> str:
 
 def _mask_facts(description: FolderDescription) -> list[Fact]:
     origins = description.origins
-    readers = description.readers
+    readers = [name for name in description.readers if name not in description.models]
+    structures = [one for one in description.structures if not one.is_invented]
     facts = [
-        Fact("readers", _join(readers) if len(readers) > 1 else "one", origins["readers"]),
-        Fact("structures", _join(map(_structure, description.structures)), origins["structures"]),
+        Fact("readers", joined(readers) if len(readers) > 1 else "one", origins["readers"]),
+        Fact("structures", joined(map(_structure, structures)), origins["structures"]),
     ]
     if ignored := description.legend.ignored:
-        facts.append(Fact("ignored", _join(map(format_label, ignored)), origins["ignore"]))
+        facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
     meaning = "absent" if description.is_missing_absent else "not drawn, neither learned nor scored"
     facts.append(Fact("missing structures", meaning, origins["missing"]))
-    files = [file for survey in description.surveys.values() for file in survey.masks.values()]
-    if num_soft := sum(file.has_soft_edges for file in files):
-        facts.append(Fact("soft edges", f"{num_soft} masks", "cut at half of their highest value"))
+    files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
+    everyone = {file.reader for case in description.cases for file in case.unusable}.union(readers)
+    facts += treatment_facts(description.cases, files, everyone - description.models.keys())
     if unused := description.unused_segments:
-        facts.append(Fact("unused segments", _join(unused), "to use them, list `structures`"))
+        facts.append(Fact("unused segments", joined(unused), "to use them, list `structures`"))
     return facts
 
 
@@ -119,16 +116,6 @@ def _spacing(description: FolderDescription) -> str:
     ends = (spacings_mm.min(axis=0), spacings_mm.max(axis=0))
     texts = dict.fromkeys(" x ".join(f"{step:.3g}" for step in end) for end in ends)
     return f"{' to '.join(texts)} mm"
-
-
-def _counted(counts: Counter[str]) -> str:
-    return _join(f"{count} {name}" for name, count in counts.most_common())
-
-
-def _join(texts: Iterable[str]) -> str:
-    items = list(texts)
-    more = f" and {len(items) - _MAX_NAMED} more" if len(items) > _MAX_NAMED else ""
-    return ", ".join(items[:_MAX_NAMED]) + more
 
 
 def _labels(values: Sequence[int]) -> str:

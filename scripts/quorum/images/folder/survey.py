@@ -1,27 +1,42 @@
 """Read each file of a case once, and keep the few numbers that say what it holds."""
 
-from collections.abc import Collection
-from dataclasses import dataclass
+import json
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
 from itertools import combinations, pairwise
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import NamedTuple, Self, TypeVar
 
 import numpy as np
 import pandas as pd
 
-from quorum.core.arrays import Array
-from quorum.core.errors import Dropped, InputError
-from quorum.images.folder.cases import Case, MaskSource
+from quorum.core.arrays import Array, distinct_values
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.core.logs import progress
+from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
 from quorum.images.folder.copies import Fingerprint, central_slices, fingerprint
-from quorum.images.folder.grids import has_spacing, labels_on_grid, to_canonical
-from quorum.images.folder.label_files import LabelFile, NamedLabel, distinct_values, read_labels
-from quorum.images.folder.reading import grid_file, open_scans, read_grid
-from quorum.images.geometry import Geometry
+from quorum.images.folder.cuts import WHITE, Cut, Scale, Shades, choose_cut
+from quorum.images.folder.grids import (
+    CaseGrid,
+    Placement,
+    has_spacing,
+    labels_on_grid,
+    to_canonical,
+)
+from quorum.images.folder.label_files import LabelFile, NamedLabel, NeedsCut, read_labels
+from quorum.images.folder.reading import open_scans, read_grid, read_mask_headers
+from quorum.images.folder.settings import open_question
+from quorum.images.legend import FIRST_COLOUR
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
 from quorum.images.whole_series import axial_geometry
+
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
 
 # ASSUME: an image with a thousandth of its values below -500 is a CT that shows air (choice).
 _AIR_HU = -500
@@ -34,6 +49,10 @@ _MIN_FAT_SHARE = 0.01
 _STORED_TISSUE_RANGE = (824, 1224)
 _MIN_STORED_TISSUE_SHARE = 0.1
 _MIN_FRAMES_DICE = 0.5
+# ASSUME: a model writes graded values if a tenth of its files show it. In the others, it may have
+# found nothing (choice).
+_MIN_GRADED_SHARE = 0.1
+_MAX_COMPARED_VOXELS = 1_000_000
 
 
 @dataclass(frozen=True)
@@ -85,18 +104,21 @@ class MaskValues:
     """The label in all corners, if they have the same."""
     segments: tuple[NamedLabel, ...]
     palette: dict[int, int]
-    has_soft_edges: bool
+    placement: Placement
+    num_frames: int
+    """The number of its layers if they show one structure as it moves; otherwise 0."""
 
     @classmethod
-    def of(cls, file: LabelFile) -> Self:
-        """Summarise a file."""
-        corners = set(file.layers[0][np.ix_([0, -1], [0, -1], [0, -1])].ravel().tolist())
+    def of(cls, file: LabelFile, path: str, placed: Array, placement: Placement) -> Self:
+        """Summarise a file, whose layers are `placed` on its case's grid."""
+        corners = set(placed[0][np.ix_([0, -1], [0, -1], [0, -1])].ravel().tolist())
         return cls(
             labels=tuple(distinct_values(file.layers).tolist()),
             corner_label=corners.pop() if len(corners) == 1 else None,
             segments=file.segments,
             palette=file.palette,
-            has_soft_edges=file.has_soft_edges,
+            placement=placement,
+            num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,
         )
 
 
@@ -127,20 +149,185 @@ class CaseSurvey:
     channels: tuple[ChannelValues, ...]
     """Empty without an image. Of a DICOM series, only the central slices are decoded."""
     fingerprint: Fingerprint | None
-    masks: dict[str, MaskValues]
-    """By path, for all but DICOM files."""
-    overlaps: tuple[Overlap, ...]
+    masks: dict[str, MaskValues] = field(default_factory=dict)
+    """By path, for all usable files but DICOM's."""
+    overlaps: tuple[Overlap, ...] = ()
     """Of each two mask files that aren't empty, and may be different readers'."""
 
 
-def survey_case(case: Case, root: Path, known_labels: Collection[int]) -> CaseSurvey:
-    """Read a case as its layout lists it. `known_labels` are those that are declared.
+@dataclass(frozen=True, eq=False)
+class SurveyedMasks:
+    """A case whose masks have their `cut` and `coding`, or are `unusable`; and what they hold."""
 
-    Raises:
-        Dropped: If a file is unusable, or a mask doesn't fit its image.
+    case: Case
+    files: dict[str, MaskValues]
+    overlaps: tuple[Overlap, ...]
+    graded: dict[str, Shades]
+    """The files that are unusable for want of a cut."""
+
+
+@dataclass(frozen=True)
+class MaskSurveyor:
+    """Reads the masks of all readers, or of one model.
+
+    Attributes:
+        known: The values that are declared as labels.
+        background: The label of where a mask doesn't reach.
+        scales: The declared scales of graded values, by reader or model.
+        threads: Number of cases to read at a time.
+        is_model: Whether they are a model's, whose files may be unsure everywhere.
     """
-    scans = open_scans(case, root)
-    grid = read_grid(case, scans)
+
+    known: Collection[int]
+    background: int
+    scales: Mapping[str, Scale]
+    threads: int
+    is_model: bool = False
+
+    def survey(self, cases: Sequence[Case], grids: Mapping[str, CaseGrid]) -> list[SurveyedMasks]:
+        """Read the cases' masks, and again those whose values prove to be graded, or colours.
+
+        Raises:
+            InputError: If the scale of a model's graded values is unclear.
+        """
+        first = _map(lambda case: self._read(case, grids[case.name]), cases, self.threads, "masks")
+        cuts = self._choose_cuts(cases, first)
+        files = [file for one in first for file in one.files.values()]
+        names_colours = max(self.known, default=0) >= FIRST_COLOUR
+        by_colour = names_colours or _are_palettes_arbitrary(files)
+
+        def settle(source: MaskSource, found: SurveyedMasks) -> MaskSource:
+            file = found.files.get(source.path)
+            if by_colour and file and file.palette:
+                source = replace(source, coding="colours")
+            return replace(source, cut=cuts.get(source.path))
+
+        def read_again(pair: tuple[Case, SurveyedMasks]) -> SurveyedMasks:
+            case, found = pair
+            settled = replace(case, masks=tuple(settle(source, found) for source in case.masks))
+            return found if settled.masks == case.masks else self._read(settled, grids[case.name])
+
+        return _map(read_again, list(zip(cases, first, strict=True)), self.threads, "masks")
+
+    def _choose_cuts(self, cases: Sequence[Case], found: Sequence[SurveyedMasks]) -> dict[str, Cut]:
+        """Return the cut of each file that gets one. All of a reader's get the same."""
+        graded = {path: shades for one in found for path, shades in one.graded.items()}
+        paths_of = defaultdict(list)
+        for case in cases:
+            for source in case.masks:
+                if not source.is_dicom:
+                    paths_of[source.reader or ONLY_READER].append(source.path)
+
+        cuts: dict[str, Cut] = {}
+        for reader, paths in paths_of.items():
+            shades = {path: graded[path] for path in paths if path in graded}
+            declared = self.scales.get(reader)
+            if not (declared or self.is_model):
+                shades = {path: one for path, one in shades.items() if not one.may_be_image}
+            is_habit = self.is_model and len(shades) >= _MIN_GRADED_SHARE * len(paths)
+            cut = choose_cut(list(shades.values()), declared) if shades or declared else None
+            if cut:
+                cuts |= dict.fromkeys(paths if declared or is_habit else shades, cut)
+            elif self.is_model and 2 * len(shades) > len(paths):
+                raise self._scale_question(reader, shades.values())
+        return cuts
+
+    def _scale_question(self, model: str, files: Collection[Shades]) -> InputError:
+        low, high = min(file.low for file in files), max(file.high for file in files)
+        usual = [scale for scale in (100, WHITE, 1000, 65535) if scale >= high]
+        choices: Sequence[Scale] = ["logits"] if low < 0 else usual[:2] or [high]
+        return open_question(
+            f"the masks of {model} have graded values from {low:.4g} to {high:.4g}",
+            "labels, or to be told which value is a probability of 1",
+            *(f"scale_of: {json.dumps({**self.scales, model: scale})}" for scale in choices),
+        )
+
+    def _read(self, case: Case, grid: CaseGrid) -> SurveyedMasks:
+        files = {}
+        graded = {}
+        drawings = []
+        sources = {source.path: source for source in case.masks if not source.is_dicom}
+        num_rivals = Counter(source.structure for source in sources.values())
+        for path, source in sources.items():
+            try:
+                file = read_labels(source, self.known)
+                layers, placement = labels_on_grid(file, path, grid, self.background)
+            except Dropped as fault:
+                case = case.without_file(path, fault)
+                if isinstance(fault, NeedsCut):
+                    graded[path] = fault.shades
+                continue
+            files[path] = MaskValues.of(file, path, layers, placement)
+            if num_rivals[source.structure] > 1 and layers.any():
+                mask = Mask.of(np.asarray(layers.any(axis=0)))
+                drawings.append(_Drawing(source, mask, layers[0][mask.box][mask.inside]))
+        overlaps = tuple(
+            _overlap(one, other)
+            for one, other in combinations(drawings, 2)
+            if one.source.structure == other.source.structure
+        )
+        return SurveyedMasks(case, files, overlaps, graded)
+
+
+def survey_cases(
+    cases: Sequence[Case], root: Path, surveyor: MaskSurveyor
+) -> tuple[list[Case], dict[str, CaseSurvey]]:
+    """Read cases as they are listed.
+
+    Returns:
+        All cases, of which those without a usable image or mask are `dropped`; and the surveys of
+        the others, by name.
+    """
+    opened = _map(lambda case: _open_case(case, root), cases, surveyor.threads, "cases read")
+    grids = {case.name: grid for case, grid, _ in opened if grid}
+    surveys = {case.name: survey for case, _, survey in opened if survey}
+    results = [case for case, _, _ in opened if case.dropped]
+    for found in surveyor.survey([case for case, _, _ in opened if not case.dropped], grids):
+        case = found.case
+        survey = replace(surveys.pop(case.name), masks=found.files, overlaps=found.overlaps)
+        try:
+            case.require_a_usable_mask()
+            _refuse_frames(case, survey)
+            surveys[case.name] = survey
+        except Dropped as fault:
+            case = replace(case, dropped=DropReason(fault.reason, fault.detail))
+        results.append(case)
+    return results, surveys
+
+
+def _map(
+    work: Callable[[_Item], _Result], items: Sequence[_Item], threads: int, label: str
+) -> list[_Result]:
+    with ThreadPoolExecutor(threads) as pool:
+        return list(progress(pool.map(work, items), label, len(items)))
+
+
+def _open_case(case: Case, root: Path) -> tuple[Case, CaseGrid | None, CaseSurvey | None]:
+    """Return a case with its grid and the survey of its image, or else as `dropped`."""
+    try:
+        if not case.images:
+            case = _with_usual_grid_first(case)
+        scans = open_scans(case, root)
+        grid = read_grid(case, scans)
+        return case, grid, _survey_image(case, scans, grid)
+    except Dropped as fault:
+        return replace(case, dropped=DropReason(fault.reason, fault.detail)), None, None
+
+
+def _with_usual_grid_first(case: Case) -> Case:
+    """Order masks by how many share their grid, so that an odd one doesn't define the case's."""
+    if len(case.mask_files) < 3:
+        return case
+    grids = {
+        path: (geometry.shape, *np.round([geometry.spacing_mm, geometry.origin_lps_mm], 1).flat)
+        for path, geometry in read_mask_headers(case).items()
+    }
+    counts = Counter(grids.values())
+    masks = sorted(case.masks, key=lambda source: -counts[grids.get(source.path, ())])
+    return replace(case, masks=tuple(masks))
+
+
+def _survey_image(case: Case, scans: Sequence[Scan], grid: CaseGrid) -> CaseSurvey:
     channels: list[ChannelValues] = []
     image_print = None
     if scans:
@@ -156,17 +343,34 @@ def survey_case(case: Case, root: Path, known_labels: Collection[int]) -> CaseSu
                 slab = upright[:, central_slices(upright.shape[1])]
                 image_print = fingerprint(slab, whole=upright[0])
 
-    masks, overlaps = _survey_masks(case, grid, known_labels, len(channels))
-    axial = axial_geometry(grid)
+    axial = axial_geometry(grid.geometry)
     return CaseSurvey(
         shape_vox=axial.shape,
         spacing_mm=axial.spacing_mm,
-        has_spacing=bool(case.spacing_mm) or has_spacing(grid_file(case), grid),
+        has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
         channels=tuple(channels),
         fingerprint=image_print,
-        masks=masks,
-        overlaps=overlaps,
     )
+
+
+def _refuse_frames(case: Case, survey: CaseSurvey) -> None:
+    for path, file in survey.masks.items():
+        if file.num_frames == len(survey.channels) > len(case.images):
+            raise Dropped("time series", f"{path} and its image have {file.num_frames} frames")
+
+
+def _are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
+    """Return whether the colours of palettes count, because their indices mean nothing.
+
+    That is so after a PNG optimiser, which orders each file's colours anew.
+    """
+    palettes = [file.palette for file in files if file.palette]
+    if not palettes or any(len(set(one.values())) < len(one) for one in palettes):
+        return False
+    entries = {entry for palette in palettes for entry in palette.items()}
+    colours = {colour for _, colour in entries}
+    has_plain_colours = any(not file.palette and file.labels[-1] >= FIRST_COLOUR for file in files)
+    return len(colours) < len(entries) or colours <= {0, WHITE} or has_plain_colours
 
 
 def _central_slab(scan: Scan) -> Array:
@@ -199,40 +403,19 @@ class _Drawing(NamedTuple):
         return self.labels[other.mask.within(self.mask.box)[self.mask.inside]]
 
 
-def _survey_masks(
-    case: Case, grid: Geometry, known_labels: Collection[int], num_channels: int
-) -> tuple[dict[str, MaskValues], tuple[Overlap, ...]]:
-    masks = {}
-    drawings = []
-    for source in case.masks:
-        if source.is_dicom:
-            continue
-        file = read_labels(source.path, known=known_labels, by_colour=source.coding == "colours")
-        layers = labels_on_grid(file, source.path, grid, grid_file(case))
-        if len(layers) == num_channels > len(case.images) and _are_frames(layers, source.path):
-            raise Dropped("time series", f"{source.path} and its image have {len(layers)} frames")
-        masks[source.path] = MaskValues.of(file)
-        if len(case.masks) > 1 and layers.any():
-            mask = Mask.of(np.asarray(layers.any(axis=0)))
-            drawings.append(_Drawing(source, mask, layers[0][mask.box][mask.inside]))
-    overlaps = tuple(
-        _overlap(one, other)
-        for one, other in combinations(drawings, 2)
-        if one.source.structure == other.source.structure
-    )
-    return masks, overlaps
-
-
 def _are_frames(layers: Array, path: str) -> bool:
     """Return whether the layers of a NIfTI file show one structure as it moves."""
+    if len(layers) == 1:
+        return False
     pairs = pairwise(Mask.of(layer != 0) for layer in layers)
     return is_nifti(Path(path)) and all(one.dice(other) > _MIN_FRAMES_DICE for one, other in pairs)
 
 
 def _overlap(one: _Drawing, other: _Drawing) -> Overlap:
     labels, other_labels = one.labels_under(other), other.labels_under(one)
-    matches = {}
-    for label in pd.unique(labels).tolist():
-        matches[label] = int(pd.Series(other_labels[labels == label]).mode()[0])
+    step = len(labels) // _MAX_COMPARED_VOXELS + 1
+    counts = pd.DataFrame({"own": labels[::step], "other": other_labels[::step]}).value_counts()
+    # The commonest pair comes last, and so stays.
+    matches = {int(label): int(match) for label, match in counts.index[::-1]}
     paths = (one.source.path, other.source.path)
     return Overlap(paths, one.mask.dice(other.mask), one.mask.containment(other.mask), matches)

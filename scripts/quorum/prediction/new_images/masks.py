@@ -13,7 +13,7 @@ from PIL import Image
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
-from quorum.images.folder.label_files import WHITE
+from quorum.images.folder.cuts import WHITE
 from quorum.images.folder.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure

@@ -145,7 +145,7 @@ class NodulePredictor:
     ) -> None:
         """Write the findings on the grid of the image's files, with their numbers as labels."""
         scans = folder_reading.open_scans(case, root)
-        grid = folder_reading.read_grid(case, scans)
+        grid = folder_reading.read_grid(case, scans).geometry
         masks = []
         for finding in findings:
             if finding.segmentation:

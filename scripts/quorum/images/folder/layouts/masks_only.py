@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from quorum.core.errors import Dropped
-from quorum.images.folder.cases import Case, FolderQuery
+from quorum.images.folder.cases import Case, FolderQuery, MaskSource
 from quorum.images.folder.label_files import looks_like_mask, read_labels
 from quorum.images.folder.names import (
     MASK_FOLDER,
@@ -165,6 +165,8 @@ def _mean_dice(files: Mapping[tuple[str, str], Path], shared_part: int) -> float
     for pair in pairs[:_MAX_COMPARED]:
         # A damaged file is excluded later, with its reason.
         with contextlib.suppress(Dropped):
-            one, other = (Mask.of(read_labels(str(path)).layers[0] != 0) for path in pair)
+            one, other = (
+                Mask.of(read_labels(MaskSource(str(path))).layers[0] != 0) for path in pair
+            )
             scores.append(one.dice(other) if one.shape == other.shape else 0)
     return statistics.fmean(scores or [0])
