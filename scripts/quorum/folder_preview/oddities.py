@@ -50,26 +50,24 @@ def measure_masks(
 ) -> tuple[FolderDescription, Drawings]:
     """Read all masks. The returned description also excludes the cases where that fails."""
 
-    def measure(case: Case) -> dict[str, Drawing] | DropReason:
+    def measure(case: Case) -> tuple[Case, dict[str, Drawing]]:
         try:
             masks = read_masks(case, description.root)
         except Dropped as dropped:
-            return DropReason(dropped.reason, dropped.detail)
+            return replace(case, dropped=DropReason(dropped.reason, dropped.detail)), {}
         axes = zip(masks.geometry.shape, masks.geometry.spacing_mm, strict=True)
         voxel_size = math.prod(step_mm for length, step_mm in axes if length > 1)
-        return {name: _drawing(drawn, voxel_size) for name, drawn in masks.drawn.items() if drawn}
+        sizes = {name: _drawing(drawn, voxel_size) for name, drawn in masks.drawn.items() if drawn}
+        return replace(case, unusable=masks.unusable), sizes
 
     drawings: dict[str, dict[str, Drawing]] = {one.name: {} for one in description.structures}
-    usable = []
+    usable: list[Case] = []
     excluded = list(description.excluded)
     with ThreadPoolExecutor(threads) as pool:
         outcomes = progress(pool.map(measure, description.cases), "masks", len(description.cases))
-        for case, outcome in zip(description.cases, outcomes, strict=True):
-            if isinstance(outcome, DropReason):
-                excluded.append(replace(case, dropped=outcome))
-                continue
-            usable.append(case)
-            for structure, drawing in outcome.items():
+        for case, sizes in outcomes:
+            (excluded if case.dropped else usable).append(case)
+            for structure, drawing in sizes.items():
                 drawings[structure][case.name] = drawing
     surveys = {case.name: description.surveys[case.name] for case in usable}
     measured = replace(description, cases=tuple(usable), excluded=tuple(excluded), surveys=surveys)
@@ -94,6 +92,9 @@ def _drawing(masks: Mapping[str, Mask], voxel_size: float) -> Drawing:
 
 
 def _odd_images(description: FolderDescription) -> _Remarks:
+    for case in description.cases:
+        details = dict.fromkeys(file.detail for file in case.unusable)
+        yield from ((case.name, f"an unusable mask: {detail}") for detail in details)
     for first, *others in description.copies:
         yield first, f"the same image as {others[0]}"
         yield from ((other, f"the same image as {first}") for other in others)

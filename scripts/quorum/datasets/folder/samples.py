@@ -8,6 +8,7 @@ import numpy as np
 
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped
+from quorum.core.logs import LOG
 from quorum.images.folder.cases import Case
 from quorum.images.folder.description import FolderDescription
 from quorum.images.folder.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
@@ -103,7 +104,9 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
     def bits_of(names: Iterable[str]) -> int:
         return sum(1 << case.legend.readers.index(name) for name in names)
 
-    present = {source.reader for source in case.masks}
+    for file in masks.unusable:
+        LOG.warning("warning: a mask of %s counts as not drawn: %s", case.name, file.reason)
+    present = {reader for drawn in masks.drawn.values() for reader in drawn}
     sample = image_sample(case, image)
     label_map = replace(label_map, values=axial_array(label_map.values, image.geometry))
     channels = zip(

@@ -3,7 +3,7 @@
 import contextlib
 from collections import defaultdict
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -198,7 +198,6 @@ def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
             continue
         for source, mask in zip(sources, masks, strict=True):
             parts[source.structure, source.reader].append(mask)
-    case.require_a_usable_mask()
 
     # One part of a mask isn't the mask.
     drawn = {
@@ -210,6 +209,8 @@ def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
         }
         for structure in case.legend.structures
     }
+    if not any(drawn.values()):
+        replace(case, masks=()).require_a_usable_mask()
     ignored = Mask.merge(shape, ignored_parts)
     return CaseMasks(
         geometry=grid.geometry,
