@@ -7,7 +7,6 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
-from scipy.stats import rankdata
 
 from quorum.agreement.measures import MEASURES
 from quorum.core.arrays import FloatArray
@@ -99,8 +98,6 @@ def compare_pairs(
         plan: Has the significance level, and the correction for multiple tests.
         bootstrap: For the confidence intervals. Its seed is also that of the tests.
     """
-    from statsmodels.stats.multitest import multipletests
-
     rows = [row for key in COMPARED for row in _pair_rows(values, key, plan, bootstrap)]
     table = pd.DataFrame(rows, columns=column_names("pairs"))
 
@@ -109,6 +106,8 @@ def compare_pairs(
     is_tested = table["p_value"].notna()  # a pair with too few patients has no p value
     table["p_adjusted"] = np.nan
     if is_tested.any():
+        from statsmodels.stats.multitest import multipletests
+
         p_values = table["p_value"][is_tested]
         _, p_adjusted, *_ = multipletests(p_values, method=plan.experiments_correction)
         table.loc[is_tested, "p_adjusted"] = p_adjusted
@@ -261,5 +260,6 @@ def _rank(means: FloatArray, measure: str) -> FloatArray:
     rounded = np.round(means, _RANK_DECIMALS)
     # For measures outside `MEASURES`, the Brier score and the energy distance, lower is better.
     larger_is_better = measure in MEASURES and MEASURES[measure].larger_is_better
-    ranks: FloatArray = rankdata(-rounded if larger_is_better else rounded, axis=-1)
+    table = pd.DataFrame(np.atleast_2d(rounded)).rank(axis=1, ascending=not larger_is_better)
+    ranks: FloatArray = table.to_numpy().reshape(rounded.shape)
     return ranks

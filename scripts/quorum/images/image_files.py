@@ -119,5 +119,6 @@ def _read_page(image: ImageFile.ImageFile, page: int) -> Array:
         raise BadFile("unknown colours", f"Pillow's mode {image.mode}")
     upright = ImageOps.exif_transpose(image)
     values = np.array(upright.convert(_CONVERTED_MODES.get(image.mode, image.mode)))
-    values = values.astype(values.dtype.newbyteorder("="), copy=False)
-    return np.moveaxis(np.atleast_3d(values), -1, 0)
+    channels = np.moveaxis(np.atleast_3d(values), -1, 0)
+    # With each channel in one piece, all that is computed across channels is many times faster.
+    return np.ascontiguousarray(channels, values.dtype.newbyteorder("="))

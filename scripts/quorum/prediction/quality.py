@@ -8,8 +8,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import numpy as np
-from scipy.optimize import linear_sum_assignment
-from scipy.spatial.distance import cdist
+import scipy  # loads its parts on first use
 
 from quorum.agreement.consensus import dice
 from quorum.chest.rating_scales import SCALES
@@ -45,9 +44,11 @@ def f1_between_runs(marks_by_run: Sequence[Sequence[Point]]) -> float:
     """Return the mean F1 of all pairs of runs' marks. Two runs without a mark agree fully."""
     scores = []
     for first, second in itertools.combinations(marks_by_run, 2):
-        distances_mm = cdist(np.reshape(first, (-1, 3)), np.reshape(second, (-1, 3)))
+        distances_mm = scipy.spatial.distance.cdist(
+            np.reshape(first, (-1, 3)), np.reshape(second, (-1, 3))
+        )
         is_near = distances_mm <= SAME_LESION_MM
-        num_matched = is_near[linear_sum_assignment(is_near, maximize=True)].sum()
+        num_matched = is_near[scipy.optimize.linear_sum_assignment(is_near, maximize=True)].sum()
         num_marks = len(first) + len(second)
         scores.append(2 * num_matched / num_marks if num_marks else 1)
     return round(float(np.mean(scores)), 3)

@@ -32,6 +32,7 @@ _MAX_TURNED_IMAGES = 20_000
 # a crop is found from about a sixth of the image on.
 _NUM_HASHES = 256
 _NUM_HASHES_OF_CROP = 32
+_ROWS_PER_STRIP = 48
 _ODD_FACTOR = np.uint64(0x9E3779B97F4A7C15)
 
 
@@ -109,8 +110,12 @@ def find_copies(fingerprints: Mapping[str, Fingerprint]) -> tuple[tuple[str, ...
 def _lowest_hashes(image: Array) -> NDArray[np.uint64] | None:
     """Return the lowest hashes of an image's runs of pixels; None if it has too few different."""
     lowest = np.empty(0, np.uint64)
-    for plane in image:
-        hashes = plane.astype(np.float32).view(np.uint32) + _ODD_FACTOR
+    rows = image.reshape(-1, image.shape[-1])
+    # After the first strip, few hashes are low enough to be sorted.
+    for first in range(0, len(rows), _ROWS_PER_STRIP):
+        hashes = (
+            rows[first : first + _ROWS_PER_STRIP].astype(np.float32).view(np.uint32) + _ODD_FACTOR
+        )
         # Each step joins two runs to one of twice the length.
         for length in (1, 2, 4, 8):
             hashes = (hashes[:, :-length] >> 7) + hashes[:, length:]

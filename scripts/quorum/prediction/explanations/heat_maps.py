@@ -24,8 +24,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple, Protocol, TypeAlias, runtime_checkable
 
 import numpy as np
+import scipy  # loads its parts on first use
 import torch
-from scipy import stats
 from torch import Tensor, nn
 
 from quorum.config.evaluation import ExplanationMethod
@@ -298,7 +298,7 @@ def rank_correlation(first: FloatArray, second: FloatArray) -> float:
     """Return Spearman's correlation of two maps; nan if one is constant."""
     if np.ptp(first) == 0 or np.ptp(second) == 0:
         return np.nan
-    return float(stats.spearmanr(first.ravel(), second.ravel()).statistic)
+    return float(scipy.stats.spearmanr(first.ravel(), second.ravel()).statistic)
 
 
 class _CalledFromCpu(nn.Module):
