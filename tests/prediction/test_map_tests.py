@@ -103,9 +103,8 @@ def train_classifier():
     return network.eval()
 
 
-def test_the_maps_of_a_trained_classifier_find_the_planted_cause(monkeypatch):
+def test_the_maps_of_a_trained_classifier_find_the_planted_cause():
     """The classifier learns where to look from labels alone, without any mask or box."""
-    monkeypatch.setattr("quorum.prediction.explanations.map_tests.NUM_STEPS", 10)
     class_map = ClassMap(train_classifier(), output=0)
     everywhere = np.ones(SHAPE, bool)
     methods = ("cam", "grad_cam")

@@ -45,7 +45,7 @@ class ExplanationConfig(Settings):
     patch_vox: Shape = (8, 8, 8)
     """Size of the patch that occlusion hides, along z, y and x [voxels].
 
-    In large images, it grows to a sixteenth of each side.
+    In large images, it grows to an eighth of each side.
 
     Source: about a nodule's median diameter, 10 mm.
     """

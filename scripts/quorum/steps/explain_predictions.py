@@ -45,7 +45,7 @@ from quorum.training.task import AnyTask
 # ASSUME: after shifts by up to a quarter of the crop, most nodules are still inside (choice).
 _MAX_SHIFT_DIVISOR = 4
 # Each patch takes a pass of the network: with small ones, a whole image takes minutes.
-_MAX_PATCHES_PER_SIDE = 16
+_MAX_PATCHES_PER_SIDE = 8
 # If the mask is an input, finding it proves nothing: only these tests remain.
 _TESTS_WITHOUT_MASK = ("deletion", "insertion")
 

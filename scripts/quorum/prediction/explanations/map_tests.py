@@ -26,8 +26,8 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.prediction.explanations.heat_maps import HeatMaps
 
-NUM_STEPS = 50
-"""In how many steps all voxels are blurred or restored."""
+NUM_STEPS = 15
+"""In how many steps all voxels are blurred or restored. Each takes a pass of the network."""
 # ASSUME: this blur removes a nodule but keeps the crop's mean (choice; 0 HU would be tissue).
 BLUR_VOX = 8.0
 
