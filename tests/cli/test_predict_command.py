@@ -61,9 +61,11 @@ def make_run(crop_vox=(8, 16, 16), hu_window=(-1000, 400), **changes):
     return run.replace(**fields | changes)
 
 
-def segment(images, run, num_models=1, **options):
+def segment(images, run, num_models=1, is_argmax=False, **options):
     """Run the step with models of some folds of a run; return the folder that it writes."""
-    calibration = WholeImageCalibration(thresholds=[0.5] * len(run.structures))
+    calibration = WholeImageCalibration(
+        thresholds=None if is_argmax else [0.5] * len(run.structures)
+    )
     paths = [images.parent / f"fold{fold}.pt" for fold in range(num_models)]
     # The weights are substitutes: `answer_with_brightness` replaces the network.
     for fold, path in enumerate(paths):
@@ -282,6 +284,39 @@ def test_masks_have_the_users_labels_and_a_region_includes_its_core(images, monk
     assert np.array_equal(labels, np.select([hu == 300, hu == 0], [1, 2]))
     sizes = read_table(out / "structures.csv", "segmented_images")
     assert sizes["num_voxels"].tolist() == [BOX_VOX, 2 * 5 * 4]
+
+
+@pytest.mark.parametrize(
+    ("is_argmax", "large", "small"),
+    [(True, 0.4, 0.35), (False, 0.9, 0.6)],
+    ids=["softmax", "sigmoid"],
+)
+def test_exclusive_labels_compete_by_probability(images, monkeypatch, is_argmax, large, small):
+    """The small structure is possible in the box's brightest part, but less likely."""
+
+    def predict(inputs):
+        return torch.cat([large * (inputs > 0), small * (inputs > 0.6)], 1).logit(eps=1e-6)
+
+    network = LoadedNetwork(predict, torch.device("cpu"))
+    monkeypatch.setattr("quorum.prediction.new_images.masks.load_predictor", lambda _: network)
+    hu = np.minimum(bright_box(), 0)
+    hu[5:7, 15:20, 8:12] = 300
+    write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))
+    legend = Legend(structures=(Structure("large", (3,), 3), Structure("small", (7,), 7)))
+    run = make_run(structures=["large", "small"], legend=legend)
+    out = segment(images, run, num_models=2, is_argmax=is_argmax)
+    labels = sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/a.nii.gz"))
+    # After a softmax, 0.4 only beats the background where the small structure takes its share.
+    assert np.array_equal(labels, 3 * (hu == 300 if is_argmax else hu >= 0))
+
+
+def test_an_image_that_keeps_its_voxels_gets_an_unshifted_mask(images):
+    """Its spacing is within 1 % of the model's, which adds up to two voxels along x."""
+    hu = np.full((8, 16, 240), -900, np.int16)
+    hu[..., 220:230] = 300
+    write_axial(images / "a.nii.gz", hu, (1.009, 1.0, 2.0))
+    out = segment(images, make_run())
+    assert np.array_equal(sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/a.nii.gz")), hu > 0)
 
 
 @pytest.mark.parametrize(

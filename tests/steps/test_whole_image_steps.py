@@ -2,6 +2,7 @@
 
 import h5py
 import numpy as np
+import pandas as pd
 import pytest
 from model_factory import make_images, make_photographs
 
@@ -9,7 +10,7 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table, read_tables
 from quorum.images.geometry import Geometry
-from quorum.prediction import prediction_files
+from quorum.images.label_map import LabelMap
 from quorum.prediction.prediction_files import Predictions, PredictionsWriter, open_predictions
 from quorum.samples.grid import choose_spacing, to_grid
 from quorum.samples.sample import ImageSize, Sample
@@ -26,7 +27,7 @@ def images(tmp_path_factory):
     return make_images(tmp_path_factory.mktemp("images"))
 
 
-def write_first_reader(path, samples, fold, finds_tumour):
+def write_first_reader(path, samples, fold, finds_tumour, has_probabilities):
     """Write the first reader's masks of a fold's image as a run's predictions.
 
     The fold's only image has the fold's number as its index. Unless `finds_tumour`, the predicted
@@ -46,19 +47,24 @@ def write_first_reader(path, samples, fold, finds_tumour):
     if not finds_tumour:
         tumour = np.zeros_like(tumour)
     layout = {"structures": samples.structures, "cube_vox": samples.shape_vox}
-    with PredictionsWriter(path, attributes, sample_id=[f"case{fold}"], **layout) as writer:
-        for column, mask in enumerate((liver, tumour)):
-            box = [0, 0, 0, *samples.shape_vox]
-            writer.put(0, column, click=np.nan, box=box, probability=mask * 0.9)
+    masks = np.stack([liver, tumour])
+    with PredictionsWriter(
+        path, attributes, sample_id=[f"case{fold}"], has_probabilities=has_probabilities, **layout
+    ) as writer:
+        writer.put_image(
+            0, LabelMap.from_readers(masks), masks * 0.9 if has_probabilities else None
+        )
 
 
-def score_first_reader(images, folder, finds_tumour=True):
+def score_first_reader(images, folder, finds_tumour=True, has_probabilities=True):
     """Score the first reader as five runs; return the paths of each of `TABLES`."""
     folder.mkdir(exist_ok=True)
     samples = open_shards(images.shards)
     paths = {name: [folder / f"{name}{fold}.csv" for fold in range(5)] for name in TABLES}
     for fold in range(5):
-        write_first_reader(folder / "predictions.h5", samples, fold, finds_tumour)
+        write_first_reader(
+            folder / "predictions.h5", samples, fold, finds_tumour, has_probabilities
+        )
         score_predictions(
             predictions=folder / "predictions.h5",
             shards=images.shards,
@@ -108,18 +114,16 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     assert (summary["num_nodules"] <= 5).all(), "an image counts once, not once per structure"
 
 
-def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_path, monkeypatch):
+def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_path):
     def tables_in(folder, has_only_masks):
-        paths = score_first_reader(images, folder)
+        paths = score_first_reader(images, folder, has_probabilities=not has_only_masks)
         with open_predictions(folder / "predictions.h5") as file:
-            assert ("masks" in file) == has_only_masks
+            assert ("probability" not in file) == has_only_masks
         return {name: read_tables(paths[name], name) for name in TABLES}
 
     small = tables_in(tmp_path / "small", has_only_masks=False)
-    # With this limit, every image counts as large.
-    monkeypatch.setattr(prediction_files, "MAX_PROBABILITY_VOX", 1)
     large = tables_in(tmp_path / "large", has_only_masks=True)
-    assert large["scores"].equals(small["scores"])
+    pd.testing.assert_frame_equal(large["scores"], small["scores"])
     # Only the Brier score needs the probabilities.
     assert large["distributions"]["brier_band"].isna().all()
     assert large["distributions"]["ged_squared"].equals(small["distributions"]["ged_squared"])

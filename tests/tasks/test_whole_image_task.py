@@ -7,7 +7,7 @@ from model_factory import make_images, tiny_run_spec
 
 from quorum.samples.shards import open_shards
 from quorum.tasks.segmentation.calibration import calibrate_whole_images
-from quorum.tasks.segmentation.whole_images import oversample_foreground, sliding_window_probability
+from quorum.tasks.segmentation.whole_images import oversample_foreground
 from quorum.training.batches import plain_draw
 from quorum.training.store import load_store
 
@@ -30,16 +30,6 @@ def test_each_structure_has_a_threshold_of_its_own(store):
     calibration = calibrate_whole_images(see_liver_and_tumour, store, run, [0.3, 0.5])
     assert len(calibration.thresholds) == 2
     assert calibration.validation_dice > 0.9
-
-
-def test_sliding_windows_segment_every_structure_in_the_whole_image(store):
-    run = tiny_run_spec(crop_vox=[8, 16, 16], hu_window=[0.0, 255.0])
-    probability = sliding_window_probability(
-        see_liver_and_tumour, store.part(first=0, stop=1), run.settings
-    )
-    truth = store.readers[0].numpy() > 0
-    assert probability.shape == truth.shape
-    assert ((probability > 0.5) == truth).mean() > 0.97
 
 
 def test_a_third_of_the_crops_lies_on_the_foreground(store):

@@ -24,7 +24,6 @@ TOLERANCE_MM = 1.0
 
 # A distance of 1 mm is within 1 mm, despite rounding errors in its square root.
 _ROUNDING_MM = 1e-6
-_NEIGHBOURS_IN_SLICE = np.array([[[0, 1, 0], [1, 1, 1], [0, 1, 0]]], bool)
 
 
 class GridMask:
@@ -83,12 +82,12 @@ class GridMask:
     @functools.cached_property
     def surface(self) -> BoolArray:
         """The surface voxels: (z, y, x)."""
-        return self.contour if self.is_2d else self._border(neighbours=None)
+        return self.contour if self.is_2d else self._border(axes=(0, 1, 2))
 
     @functools.cached_property
     def contour(self) -> BoolArray:
         """The voxels with one of the 4 neighbours in their slice outside the mask: (z, y, x)."""
-        return self._border(_NEIGHBOURS_IN_SLICE)
+        return self._border(axes=(1, 2))
 
     @functools.cached_property
     def surface_points_mm(self) -> FloatArray:
@@ -103,15 +102,17 @@ class GridMask:
         """Return each point's distance to the nearest surface voxel: (points,)."""
         return self._query_surface(points_mm)[0]
 
-    def _border(self, neighbours: BoolArray | None) -> BoolArray:
-        from scipy.ndimage import binary_erosion
-
-        interior: BoolArray
-        if self.coverage is None:
-            interior = binary_erosion(self.mask, neighbours)
-        else:
-            # What has no data or is beyond the array counts as inside, so it makes no surface.
-            interior = binary_erosion(self.mask | ~self.coverage, neighbours, border_value=1)
+    def _border(self, axes: tuple[int, ...]) -> BoolArray:
+        """Return the voxels that have a neighbour outside the mask along one of some axes."""
+        # What has no data or is beyond the array counts as inside, so it makes no surface.
+        is_solid = self.mask if self.coverage is None else self.mask | ~self.coverage
+        interior = self.mask.copy()
+        for axis in axes:
+            lines, solid_lines = np.moveaxis(interior, axis, 0), np.moveaxis(is_solid, axis, 0)
+            lines[1:] &= solid_lines[:-1]
+            lines[:-1] &= solid_lines[1:]
+            if self.coverage is None:
+                lines[[0, -1]] = False
         return self.mask & ~interior
 
     @functools.cached_property

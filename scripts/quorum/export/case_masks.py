@@ -9,7 +9,7 @@ import pandas as pd
 
 from quorum.agreement.consensus import consensus_table, share_of_readers, staple_table
 from quorum.config.types import Consensus
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.logs import progress
 from quorum.datasets.folder import CaseSource
@@ -21,11 +21,13 @@ from quorum.images.folder.grids import from_canonical
 from quorum.images.folder.reading import CaseMasks, read_masks
 from quorum.images.folder.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry, tight_box
+from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import resample_all
 from quorum.images.series_masks import scan_around
 from quorum.images.whole_series import axial_geometry
 from quorum.samples.description import read_description
+from quorum.samples.grid import as_stored
 from quorum.samples.listing import read_listing
 from quorum.samples.source import SourceConfig
 
@@ -60,7 +62,7 @@ def export_cases(
         with reading(sample_id, "the files that the study used", "put them back", Dropped):
             masks = read_masks(case, source.root_folder or Path())
         writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
-        predicted = list(_predicted(run, sample_id, case.legend.structures, masks.geometry))
+        predicted = _predicted(run, sample_id, case.legend.structures, masks.geometry)
         writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)
         if agreed := list(_agreed(case, masks, consensus)):
             writer.write_masks(folder / "consensus", agreed, f"consensus {consensus}")
@@ -100,13 +102,10 @@ def export_stored(
         raise InputError(f"{sample_id} isn't one series", "a series' grid", fix)
 
     structures = tuple(map(Structure, samples.structures))
-    references = zip(structures, samples.consensus(index, consensus), strict=True)
+    references = _resampled(structures, samples.consensus_map(index, consensus), stored_grid, grid)
     masks_by_name = {
         "prediction": list(_predicted(run, sample_id, structures, grid)),
-        "consensus": [
-            _resampled(structure, mask, stored_grid, grid)
-            for structure, mask in itertools.compress(references, samples.drawn_by[index])
-        ],
+        "consensus": list(itertools.compress(references, samples.drawn_by[index])),
     }
     methods = {"prediction": run.subjects[1].label, "consensus": run.subjects[0].label}
     if headers is None:
@@ -140,25 +139,28 @@ def _predicted(
 ) -> Iterator[NewMask]:
     predictions = run.predictions
     stored_grid = run.cubes.geometry(run.index_of[sample_id])
-    for number, structure in enumerate(structures):
-        # Of large images, only the masks are stored.
-        if "probability" in predictions.arrays:
-            stored = predictions.probability(sample_id, number)
-            yield _resampled(structure, stored, stored_grid, grid, predictions.thresholds[number])
-        else:
-            yield _resampled(structure, predictions.masks(sample_id, number), stored_grid, grid)
+    # Of large images, only the masks are stored.
+    if "probability" not in predictions.arrays:
+        yield from _resampled(structures, predictions.label_map(sample_id), stored_grid, grid)
+        return
+    upright = as_stored(axial_geometry(grid).canonical(), stored_grid)
+    stored = predictions.probability(sample_id)
+    probabilities = from_canonical(resample_all(stored, stored_grid, upright), grid)
+    are_inside = probabilities >= predictions.thresholds[:, None, None, None]
+    if predictions.is_argmax:
+        is_highest = np.arange(len(stored))[:, None, None, None] == probabilities.argmax(axis=0)
+        are_inside = is_highest & (probabilities > 1 - probabilities.sum(axis=0))
+    yield from map(_cropped, structures, are_inside, probabilities)
 
 
 def _resampled(
-    structure: Structure,
-    stored: Array,
-    stored_grid: Geometry,
-    grid: Geometry,
-    threshold: float = 0.5,
-) -> NewMask:
-    upright = axial_geometry(grid).canonical()
-    (values,) = from_canonical(resample_all(stored[None], stored_grid, upright), grid)
-    return _cropped(structure, values >= threshold, values)
+    structures: Sequence[Structure], stored: LabelMap, stored_grid: Geometry, grid: Geometry
+) -> Iterator[NewMask]:
+    upright = stored.resampled(
+        stored_grid, as_stored(axial_geometry(grid).canonical(), stored_grid)
+    )
+    masks = LabelMap(from_canonical(upright.values, grid), upright.table)
+    return (NewMask.of(structure, masks.mask(k)) for k, structure in enumerate(structures))
 
 
 def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:

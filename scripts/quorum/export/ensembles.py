@@ -161,7 +161,8 @@ def _metadata(ensemble: Ensemble) -> dict[str, str]:
     thresholds = [model.calibration.model_dump()["thresholds"] for model in ensemble.models]
     values = {
         "outputs": run.classes if ensemble.kind == "classes" else run.structures,
-        "thresholds": np.mean(thresholds, axis=0).tolist(),
+        # After a softmax there are none: a voxel goes to the most probable structure or background.
+        "thresholds": None if None in thresholds else np.mean(thresholds, axis=0).tolist(),
         "spacing_zyx_mm": run.spacing_zyx_mm,
         "channels": [asdict(channel) for channel in run.legend.channels],
         "clinical": _categories(ensemble),

@@ -1,6 +1,8 @@
 """Pictures of a case: whole planes through its masks, in their true proportions."""
 
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 from markupsafe import Markup
@@ -10,7 +12,9 @@ from quorum.core.arrays import Array
 from quorum.images.folder.cases import Case
 from quorum.images.folder.grids import to_canonical
 from quorum.images.folder.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, Legend
+from quorum.images.mask import Mask
 from quorum.images.whole_series import axial_geometry
 from quorum.pages.pictures import Contour, Picture, View, contour_path, display_levels
 
@@ -20,6 +24,14 @@ _PLANES = ("axial", "coronal", "sagittal")
 # contours.css has so many colours.
 _NUM_COLOURS = 8
 _IGNORED = "ignored"
+
+
+class Outline(NamedTuple):
+    """A mask (z, y, x) to draw, with its name in `contour_classes` and its label."""
+
+    name: str
+    label: str
+    mask: Array
 
 
 def contour_classes(legend: Legend) -> dict[str, str]:
@@ -40,15 +52,27 @@ def draw_case(case: Case, root: Path) -> list[Markup]:
     image: Array = np.zeros((1, *masks.geometry.shape), np.uint8)
     if case.images:
         image = read_channels(case, root, scans).values
-    return draw_masks(case, image, masks)
+    all_masks = (mask for drawn in masks.drawn.values() for mask in drawn.values())
+    center = central_slices(all_masks, masks.geometry)
+    return draw_planes(case, image, masks.geometry, _outlines(case, masks), center)
 
 
-def draw_masks(case: Case, image: Array, masks: CaseMasks) -> list[Markup]:
-    """Return the pictures of `draw_case` for an image (channel, z, y, x) on the masks' grid."""
-    geometry = masks.geometry
+def central_slices(masks: Iterable[Mask], geometry: Geometry) -> list[int]:
+    """Return the upright slices (z, y, x) in which the smallest of some masks is largest."""
+    filled = (mask for mask in masks if mask.num_voxels)
+    smallest = min(filled, key=lambda mask: mask.num_voxels, default=None)
+    if smallest is None:
+        return [length // 2 for length in axial_geometry(geometry).shape]
+    voxels = np.nonzero(to_canonical(smallest.to_array(), geometry))
+    return [int(np.bincount(indices).argmax()) for indices in voxels]
+
+
+def draw_planes(
+    case: Case, image: Array, geometry: Geometry, outlines: Iterable[Outline], center: Sequence[int]
+) -> list[Markup]:
+    """Return the pictures of `draw_case` for an image (channel, z, y, x), at `central_slices`."""
     image = to_canonical(image, geometry)
     upright = axial_geometry(geometry)
-    center = _center(masks)
     axes = [upright.shape.index(1)] if 1 in upright.shape else [0, 1, 2]
     extent_mm = np.multiply(upright.shape, upright.spacing_mm)
 
@@ -58,19 +82,12 @@ def draw_masks(case: Case, image: Array, masks: CaseMasks) -> list[Markup]:
         return plane[..., ::-1, :] if axis else plane
 
     contours: dict[int, list[Contour]] = {axis: [] for axis in axes}
-
-    def add_contours(mask: Array, name: str, label: str) -> None:
+    for name, label, mask in outlines:
+        volume = to_canonical(mask, geometry)
         for axis in axes:
-            plane = cut(to_canonical(mask, geometry), axis).astype(np.float32)
+            plane = cut(volume, axis).astype(np.float32)
             path = contour_path(_fit(plane, np.delete(extent_mm, axis))[None], _VIEW)
             contours[axis].append(Contour(contour_classes(case.legend)[name], label, path))
-
-    for structure, drawn in masks.drawn.items():
-        for reader, mask in drawn.items():
-            name = reader if _is_by_reader(case.legend) else structure
-            add_contours(mask.to_array(), name, f"{structure}, {reader}")
-    if masks.ignored is not None:
-        add_contours(masks.ignored, _IGNORED, _IGNORED)
 
     is_hu = any(channel.unit == HU for channel in case.legend.channels[:1])
     pictures = []
@@ -82,18 +99,17 @@ def draw_masks(case: Case, image: Array, masks: CaseMasks) -> list[Markup]:
     return pictures
 
 
+def _outlines(case: Case, masks: CaseMasks) -> Iterator[Outline]:
+    for structure, drawn in masks.drawn.items():
+        for reader, mask in drawn.items():
+            name = reader if _is_by_reader(case.legend) else structure
+            yield Outline(name, f"{structure}, {reader}", mask.to_array())
+    if masks.ignored is not None:
+        yield Outline(_IGNORED, _IGNORED, masks.ignored)
+
+
 def _is_by_reader(legend: Legend) -> bool:
     return len(legend.structures) == 1 and len(legend.readers) > 1
-
-
-def _center(masks: CaseMasks) -> list[int]:
-    """Return the upright slices (z, y, x) in which the smallest mask is largest."""
-    filled = [mask for drawn in masks.drawn.values() for mask in drawn.values() if mask.num_voxels]
-    if not filled:
-        return [length // 2 for length in axial_geometry(masks.geometry).shape]
-    smallest = min(filled, key=lambda mask: mask.num_voxels)
-    voxels = np.nonzero(to_canonical(smallest.to_array(), masks.geometry))
-    return [int(np.bincount(indices).argmax()) for indices in voxels]
 
 
 def _fit(plane: Array, extent_mm: Array) -> Array:

@@ -345,6 +345,14 @@ def tight_box(*masks: Array, margin: int = 1) -> tuple[slice, ...]:
     return tuple(box)
 
 
+def joint_box(boxes: Iterable[tuple[slice, ...]]) -> tuple[slice, ...]:
+    """Return the box around one or more boxes."""
+    return tuple(
+        slice(min(side.start for side in sides), max(side.stop for side in sides))
+        for sides in zip(*boxes, strict=True)
+    )
+
+
 def ball_box(center_vox: FloatArray, radius_vox: float) -> FloatArray:
     """Return the box z0 y0 x0 z1 y1 x1 around a ball. The first voxel extends from 0 to 1."""
     return np.concatenate([center_vox - radius_vox, center_vox + radius_vox])

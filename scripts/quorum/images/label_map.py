@@ -8,7 +8,7 @@ import scipy  # Loads its parts on first use.
 from numpy.typing import DTypeLike
 
 from quorum.core.arrays import Array, BoolArray, IntArray, ReaderBits
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, joint_box
 from quorum.images.mask import Mask
 from quorum.images.resampling import resample_labels
 
@@ -87,17 +87,17 @@ class LabelMap:
         """
         values = np.flatnonzero(self.table[:, structure])
         boxes = [box for value in values if (box := self._value_boxes[value - 1])]
-        by_axis = zip(*boxes or [(slice(0, 1),) * 3], strict=True)
         return tuple(
-            slice(
-                max(min(side.start for side in sides) - margin, 0),
-                min(max(side.stop for side in sides) + margin, length),
+            slice(max(side.start - margin, 0), min(side.stop + margin, length))
+            for side, length in zip(
+                joint_box(boxes or [(slice(0, 1),) * 3]), self.shape, strict=True
             )
-            for sides, length in zip(by_axis, self.shape, strict=True)
         )
 
     def without(self, is_erased: BoolArray) -> "LabelMap":
         """Return the map with some voxels (z, y, x) turned into background."""
+        if not is_erased.any():
+            return self
         return _without_unused_rows(self.values * ~is_erased, self.table)
 
     def resampled(self, geometry: Geometry, grid: Geometry) -> "LabelMap":

@@ -70,6 +70,13 @@ class Legend:
     repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
     """The reader and the repeat behind each name in `readers` that is a repeated reading."""
 
+    @property
+    def has_disjoint_labels(self) -> bool:
+        """Whether each structure has labels of its own in a label map, so that none overlap."""
+        values = [value for structure in self.structures for value in structure.values]
+        have_values = all(structure.values for structure in self.structures)
+        return bool(values) and have_values and len(set(values)) == len(values)
+
     def reader_name(self, index: int) -> str:
         """Return the name of a reader, counted from 0; `reader 1` and so on without one."""
         return self.readers[index] if index < len(self.readers) else f"reader {index + 1}"

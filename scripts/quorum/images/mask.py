@@ -7,7 +7,7 @@ from typing import Self
 import numpy as np
 
 from quorum.core.arrays import BoolArray
-from quorum.images.geometry import tight_box
+from quorum.images.geometry import joint_box, tight_box
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,10 +33,7 @@ class Mask:
         filled = [mask for mask in masks if mask.num_voxels]
         if not filled:
             return cls(shape, (slice(0, 1),) * 3, np.zeros((1, 1, 1), bool))
-        box = tuple(
-            slice(min(side.start for side in sides), max(side.stop for side in sides))
-            for sides in zip(*(mask.box for mask in filled), strict=True)
-        )
+        box = joint_box(mask.box for mask in filled)
         inside = np.zeros([side.stop - side.start for side in box], bool)
         for mask in filled:
             inside[_relative(mask.box, box)] |= mask.inside

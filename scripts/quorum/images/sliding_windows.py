@@ -47,6 +47,13 @@ def blend_windows(
     return total / total_weight
 
 
+def gaussian_profile(size: int) -> FloatArray:
+    """Return a window's weights along an axis of `size` voxels: highest in its centre."""
+    from_center = np.arange(size, dtype=np.float32) - (size - 1) / 2
+    sigma = _SIGMA_PER_WINDOW * size
+    return np.exp(from_center**2 / (-2 * sigma**2))
+
+
 def _windows_along(side: int, size: int, overlap: float) -> list[slice]:
     """Return the windows of `size` voxels along an axis of `side` voxels.
 
@@ -59,11 +66,6 @@ def _windows_along(side: int, size: int, overlap: float) -> list[slice]:
 
 def _gaussian_weights(window_vox: Sequence[int]) -> FloatArray:
     """Return a window's weights (z, y, x): highest in its centre, and never quite 0."""
-    profiles = []
-    for size in window_vox:
-        from_center = np.arange(size, dtype=np.float32) - (size - 1) / 2
-        sigma = _SIGMA_PER_WINDOW * size
-        profiles.append(np.exp(from_center**2 / (-2 * sigma**2)))
-    along_z, along_y, along_x = profiles
+    along_z, along_y, along_x = map(gaussian_profile, window_vox)
     weights: FloatArray = along_z[:, None, None] * along_y[:, None] * along_x
     return weights.clip(min=_MIN_WEIGHT)

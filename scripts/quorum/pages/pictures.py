@@ -140,9 +140,9 @@ def choose_view(union: BoolArray, consensus: BoolArray) -> View:
         return View.around(center, _MIN_SIDE_VOX)
     # The z, the y and the x at which the mask's cross-section is largest.
     slices = [int(mask.sum(axis=axes).argmax()) for axes in ((1, 2), (0, 2), (0, 1))]
-    voxels = np.argwhere(union if union.any() else mask)
-    first = voxels.min(axis=0)
-    last = voxels.max(axis=0)
+    shown = union if union.any() else mask
+    filled = [np.flatnonzero(shown.any(axis=axes)) for axes in ((1, 2), (0, 2), (0, 1))]
+    first, last = np.array([indices[[0, -1]] for indices in filled]).T
     extent = (last - first).max() + 1
     side = int(np.clip(extent + _RIM_VOX, _MIN_SIDE_VOX, max(union.shape)))
     start = (first + last + 1 - side) // 2

@@ -1,6 +1,7 @@
 """Segment a study's samples with one run or an ensemble: around clicks, or in whole images."""
 
-from collections.abc import Iterator, Mapping, Sequence
+import math
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple, cast
 
@@ -14,12 +15,12 @@ from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.networks import SamplesMasks
 from quorum.prediction.loading import LoadedNetwork, load_predictor_for
 from quorum.prediction.quality import dice_between_runs
+from quorum.prediction.segmenting import MaskRule, Segmentation, segment_whole_image
 from quorum.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.samples.shards import SampleSet
 from quorum.tasks.segmentation.calibration import (
     NoduleCalibration,
     OperatingPoint,
-    WholeImageCalibration,
 )
 from quorum.tasks.segmentation.nodules import crop_probability, flip_sets
 from quorum.tasks.segmentation.postprocessing import (
@@ -30,23 +31,25 @@ from quorum.tasks.segmentation.postprocessing import (
     postprocess_probability,
     steps_of,
 )
-from quorum.tasks.segmentation.whole_images import sliding_window_probability
 from quorum.training.added_inputs import with_clinical
 from quorum.training.batches import plain_draw
 from quorum.training.crops import crop_batch
 from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel
-from quorum.training.store import MemoryStore, load_store
+from quorum.training.store import load_store
+
+# ASSUME: probabilities are kept for up to 4 million voxels and structures a sample, 8 MB (choice).
+MAX_PROBABILITY_VOX = 1 << 22
 
 # A baseline predicts 0 or 1.
 _BASELINE_OPERATING_POINT = OperatingPoint(threshold=0.5)
 
 
 class PredictedMask(NamedTuple):
-    """The prediction for one structure or click in a sample."""
+    """The prediction for one click on a nodule."""
 
     click: FloatArray
-    """(z, y, x) [voxels]; nan in a whole image."""
+    """(z, y, x) [voxels]."""
     box: IntArray
     """What the models saw: z0 y0 x0 z1 y1 x1, half-open."""
     probability: FloatArray
@@ -62,6 +65,8 @@ class NoduleSegmenter:
         threshold: The lowest probability inside a mask.
         postprocess: The steps of post-processing that it applies.
     """
+
+    keeps_probabilities = True
 
     def __init__(
         self, models: Sequence[TrainedModel], samples: SampleSet, config: PredictionConfig
@@ -123,8 +128,9 @@ class WholeImageSegmenter:
         samples: The images.
 
     Attributes:
-        threshold: The runs' mean threshold for each structure.
+        threshold: The runs' mean threshold for each structure; None after a softmax.
         postprocess: Whole images get none.
+        keeps_probabilities: Whether the images are small enough to store these.
     """
 
     postprocess = NONE
@@ -135,22 +141,24 @@ class WholeImageSegmenter:
         self._models = models
         self._networks = networks
         self._samples = samples
-        calibrations = [model.calibration_as(WholeImageCalibration) for model in models]
-        self.threshold: FloatArray = np.mean(
-            [calibration.thresholds for calibration in calibrations], axis=0
-        )
+        self.threshold = MaskRule.of(models).thresholds
+        num_values = len(samples.structures) * math.prod(samples.shape_vox)
+        self.keeps_probabilities = num_values <= MAX_PROBABILITY_VOX
 
-    def segment(self, index: int) -> Iterator[PredictedMask]:
-        """Yield an image's prediction for each structure; it is 0 where the image has no data."""
-        store = load_store(self._samples, [index])
-        clinical = _clinical_columns(self._samples, index, self._models[0])
-        means, agreements = segment_whole_image(self._models, self._networks, store, clinical)
-        is_covered = self._samples.coverage(index) > 0
-        no_click = np.full(3, np.nan)
-        for mean, agreement in zip(means, agreements, strict=True):
-            yield PredictedMask(
-                no_click, np.array([0, 0, 0, *mean.shape]), mean * is_covered, agreement
-            )
+    def segment(self, index: int) -> Segmentation:
+        """Return an image's prediction; it is 0 where the image has no data."""
+        store = load_store(self._samples, [index], arrays=("image", "coverage"))
+        masks, probabilities, agreements = segment_whole_image(
+            self._models,
+            self._networks,
+            store,
+            _clinical_columns(self._samples, index, self._models[0]),
+            keeps_probabilities=self.keeps_probabilities,
+        )
+        is_covered = store.arrays["coverage"][0].numpy() > 0
+        if probabilities is not None:
+            probabilities *= is_covered
+        return Segmentation(masks.without(~is_covered), probabilities, agreements)
 
 
 class MaskSampler:
@@ -182,34 +190,6 @@ class MaskSampler:
         with torch.inference_mode():
             logits = self._network.sample(inputs, torch_generator)
         return (logits[:, 0] > 0).cpu().numpy()
-
-
-def segment_whole_image(
-    models: Sequence[TrainedModel],
-    networks: Sequence[LoadedNetwork],
-    store: MemoryStore,
-    clinical: Mapping[str, Array],
-) -> tuple[FloatArray, list[float | None]]:
-    """Return the mean probability (structure, z, y, x), and each structure's Dice between runs.
-
-    Args:
-        models: Runs of one experiment.
-        networks: Their networks.
-        store: The image as its only sample, on the CPU.
-        clinical: The image's columns (1,) that the runs use.
-    """
-    is_covered = store.arrays["coverage"][0].numpy() > 0
-    store = store.to(networks[0].device)
-    total = np.zeros((store.columns["label_table"].shape[2], *store.shape_vox), np.float32)
-    masks_by_run = []
-    for model, network in zip(models, networks, strict=True):
-        inputs = with_clinical(store, clinical, model.run.clinical)
-        probabilities = sliding_window_probability(network.predict, inputs, model.settings)
-        total += probabilities
-        thresholds = np.array(model.calibration_as(WholeImageCalibration).thresholds)
-        masks_by_run.append((probabilities >= thresholds[:, None, None, None]) & is_covered)
-    agreements = [dice_between_runs(masks) for masks in zip(*masks_by_run, strict=True)]
-    return total / len(networks), agreements
 
 
 def num_sampled_masks(model: TrainedModel) -> int:

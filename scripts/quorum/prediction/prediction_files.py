@@ -7,14 +7,15 @@ A sample has one mask per structure and click. Nodules have several clicks at di
 from a reader's centre; whole images have none.
 
     sample_id      text     (n,)
+    size_vox       int      (n, 3)               the part of the arrays that is the sample
     structure      text     (masks,)             what each mask shows
     offsets_mm     float64  (masks,)             distance of the click from a reader's centre
     click_zyx_vox  float64  (n, masks, 3)        in voxels of the sample; nan without a click
     inside_crop    int16    (n, masks, 6)        z0 y0 x0 z1 y1 x1: the model's input, half-open
-    probability    float16  (n, masks, z, y, x)  0 outside the crop; the mask is where it is at
-                                                 least the threshold
-    masks          uint8    (n, masks, z, y, b)  instead of probabilities, if these would be too
-                                                 large: 8 voxels a byte along x (numpy.packbits)
+    probability    float16  (n, masks, z, y, x)  0 outside the crop; missing for large images. A
+                                                 nodule's mask is where it reaches the threshold
+    label_map/<row>    int    (z, y, x)          only for whole images: each voxel's row of
+    label_table/<row>  uint8  (value, masks)     this table, which has 1 for the masks it is in
     samples        uint8    (n, draws, z, y, x)  only for probabilistic models: sampled masks,
                                                  0 or 1, from the first click
 
@@ -23,7 +24,6 @@ An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed a
 """
 
 import json
-import math
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
@@ -37,18 +37,17 @@ from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.errors import InputError, reading
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.tables import Row
+from quorum.images.label_map import LabelMap
 from quorum.samples.shards import NODULE, SampleSet
 
 SCHEMA = "quorum-predictions"
-SCHEMA_VERSION = 2
+SCHEMA_VERSION = 3
 
 ENSEMBLE = -1
 """The fold and the seed of an ensemble's predictions."""
 
 # ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
 MIN_STORED_PROBABILITY = 1e-3
-# ASSUME: probabilities are kept for up to 4 million voxels a sample, 8 MB (choice).
-MAX_PROBABILITY_VOX = 1 << 22
 
 MaskIndex: TypeAlias = int | np.integer | slice | list[int] | IntArray
 """Some of a sample's masks. As in NumPy, a single number drops the axis."""
@@ -70,8 +69,11 @@ class PredictionAttributes(TypedDict):
     """`network`, or the name of a baseline."""
     made_by: Mapping[str, object]
     """The step's provenance; it is stored as JSON."""
-    threshold: float | FloatArray
-    """The lowest probability inside a mask: one number, or one per structure."""
+    threshold: float | FloatArray | None
+    """The lowest probability inside a mask: one number, or one per structure.
+
+    None, and missing in the file, if each voxel goes to the most probable structure or background.
+    """
     postprocess: NotRequired[str]
     """The steps that have been applied, as in `tasks.segmentation.postprocessing`, or `none`."""
     num_members: NotRequired[int]
@@ -94,6 +96,7 @@ class PredictionsWriter:
         structures: What is segmented in each.
         offsets_mm: Those of the clicks for each structure; the default suits whole images.
         num_samples: How many masks the model samples per nodule; 0 for deterministic models.
+        has_probabilities: False to store only the label maps of whole images.
 
     Raises:
         ValueError: If an attribute is missing.
@@ -110,18 +113,21 @@ class PredictionsWriter:
         structures: Sequence[str] = (NODULE,),
         offsets_mm: Sequence[float] = (0.0,),
         num_samples: int = 0,
+        has_probabilities: bool = True,
     ) -> None:
         if missing := PredictionAttributes.__required_keys__ - attributes.keys():
             raise ValueError(f"the attributes {sorted(missing)} are missing")
         num_masks = len(structures) * len(offsets_mm)
         self._sample_id = sample_id
         self._shape_vox = tuple(cube_vox)
-        self._thresholds = np.broadcast_to(attributes["threshold"], num_masks)
 
         self._file = h5py.File(path, "w", libver=("earliest", "v110"))
         self._file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, shape_vox=cube_vox)
         made_by = json.dumps(attributes["made_by"], sort_keys=True)
-        self._file.attrs.update({"postprocess": "none", **attributes, "made_by": made_by})
+        stored = {"postprocess": "none", **attributes, "made_by": made_by}
+        self._file.attrs.update(
+            {name: value for name, value in stored.items() if value is not None}
+        )
 
         text = h5py.string_dtype("utf-8")
         self._file["sample_id"] = np.array(sample_id, text)
@@ -131,7 +137,13 @@ class PredictionsWriter:
         self._file["size_vox"] = np.broadcast_to(
             cube_vox if size_vox is None else size_vox, (len(sample_id), 3)
         )
-        self._create_datasets(len(sample_id), num_masks, num_samples)
+        rows = (len(sample_id), num_masks)
+        self._file.create_dataset("click_zyx_vox", (*rows, 3), np.float64, fillvalue=np.nan)
+        self._file.create_dataset("inside_crop", (*rows, 6), np.int16)
+        if has_probabilities:
+            self._create_volumes("probability", (*rows, *cube_vox), np.float16)
+        if num_samples:
+            self._create_volumes("samples", (len(sample_id), num_samples, *cube_vox), np.uint8)
 
     def __enter__(self) -> Self:
         return self
@@ -157,13 +169,24 @@ class PredictionsWriter:
         _check_probability(probability, f"the model's output for {self._sample_id[row]}")
         stored = np.where(probability < MIN_STORED_PROBABILITY, 0, probability).astype(np.float16)
         start = np.asarray(box)[:3]
-        if "masks" in self._file:
-            mask = paste(stored >= self._thresholds[column], start, self._shape_vox)
-            self._file["masks"][row, column] = np.packbits(mask, axis=-1)
-        else:
-            self._file["probability"][row, column] = paste(stored, start, self._shape_vox)
+        self._file["probability"][row, column] = paste(stored, start, self._shape_vox)
         self._file["click_zyx_vox"][row, column] = click
         self._file["inside_crop"][row, column] = box
+
+    def put_image(self, row: int, masks: LabelMap, probabilities: FloatArray | None) -> None:
+        """Store a whole image's masks, and its probabilities (structure, z, y, x) if there are any.
+
+        Raises:
+            InputError: If they aren't probabilities.
+        """
+        self._file.create_dataset(
+            f"label_map/{row}", data=masks.values, compression="gzip", compression_opts=1
+        )
+        self._file[f"label_table/{row}"] = masks.table
+        box = [0, 0, 0, *masks.shape]
+        self._file["inside_crop"][row] = box
+        for column, probability in enumerate(() if probabilities is None else probabilities):
+            self.put(row, column, click=np.nan, box=box, probability=probability)
 
     def put_agreement(self, row: int, column: int, dice_between_runs: float) -> None:
         """Store how well an ensemble's runs agree on a mask of `put`."""
@@ -176,20 +199,6 @@ class PredictionsWriter:
         dataset = self._file["samples"]
         box_start_zyx = np.asarray(box)[:3]
         dataset[row] = paste(masks, (0, *box_start_zyx), dataset.shape[1:])
-
-    def _create_datasets(self, num_rows: int, num_masks: int, num_sampled_masks: int) -> None:
-        """Create the empty arrays; large images get one bit per voxel, not probabilities."""
-        rows = (num_rows, num_masks)
-        self._file.create_dataset("click_zyx_vox", (*rows, 3), np.float64, fillvalue=np.nan)
-        self._file.create_dataset("inside_crop", (*rows, 6), np.int16)
-        if num_masks * math.prod(self._shape_vox) <= MAX_PROBABILITY_VOX:
-            self._create_volumes("probability", (*rows, *self._shape_vox), np.float16)
-        else:
-            depth, height, width = self._shape_vox
-            self._create_volumes("masks", (*rows, depth, height, math.ceil(width / 8)), np.uint8)
-        if num_sampled_masks:
-            shape = (num_rows, num_sampled_masks, *self._shape_vox)
-            self._create_volumes("samples", shape, np.uint8)
 
     def _create_volumes(self, name: str, shape: tuple[int, ...], dtype: DTypeLike) -> None:
         """Create a dataset whose last three axes are z, y, x, compressed a volume at a time."""
@@ -216,6 +225,7 @@ class Predictions:
         structure: What each of a sample's masks shows: str (masks,).
         offsets_mm: The distance of each mask's click from the centre: (masks,).
         thresholds: The lowest probability inside each mask: (masks,).
+        is_argmax: Whether the masks are those of the most probable structure instead.
         central: For each structure, the mask whose click is nearest to the centre.
 
     Raises:
@@ -237,9 +247,11 @@ class Predictions:
             self.part = str(self.attributes["part"])
             self.data_kind = str(self.attributes["data_kind"])
             self.method = str(self.attributes["method"])
-            threshold = self.attributes["threshold"]
+        # Without a threshold, a probability above one half is certain to be the highest.
+        threshold = self.attributes.get("threshold", 0.5)
         self.row_of = {name: row for row, name in enumerate(self.sample_id)}
         self.thresholds: FloatArray = np.broadcast_to(threshold, self.offsets_mm.shape)
+        self.is_argmax = "threshold" not in self.attributes
         self.central: IntArray = np.flatnonzero(self.offsets_mm == self.offsets_mm.min())
 
     @property
@@ -273,12 +285,31 @@ class Predictions:
         return probability
 
     def masks(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> BoolArray:
-        """Return a sample's masks: (masks, z, y, x)."""
-        if "masks" in self.arrays:
-            packed = self.read("masks", sample_id, which)
-            depth, height, width = self.size_vox[self.row_of[sample_id]]
-            return np.unpackbits(packed[..., :depth, :height, :], axis=-1, count=width).astype(bool)
+        """Return a sample's masks: (masks, z, y, x). For many structures, use `label_map`."""
+        if "label_map" in self.arrays:
+            masks = self.label_map(sample_id)
+            is_inside: BoolArray = (masks.table.T[which] > 0)[..., masks.values]
+            return is_inside
         return self.probability(sample_id, which) >= self.thresholds[which, None, None, None]
+
+    def label_map(self, sample_id: str) -> LabelMap:
+        """Return a sample's masks of all structures; for a nodule, from the central click."""
+        if "label_map" not in self.arrays:
+            return LabelMap.from_readers(self.masks(sample_id, self.central))
+        row = self.row_of[sample_id]
+        with self._reading(), open_predictions(self.path) as file:
+            values, table = file[f"label_map/{row}"], file[f"label_table/{row}"]
+            has_size = values.shape == tuple(self.size_vox[row])
+            if (
+                has_size
+                and table.shape[1:] == self.structure.shape
+                and len(table) <= values.size + 1
+            ):
+                masks = LabelMap(values[()], table[()])
+                if 0 <= masks.values.min() <= masks.values.max() < len(masks.table):
+                    return masks
+        what = f"the label map of {sample_id} in {self.path} is damaged"
+        raise InputError(what, "one of the sample's size, with its table", _PREDICT_AGAIN)
 
     def indices_in(self, samples: SampleSet) -> list[int]:
         """Return each predicted sample's index in the shards.

@@ -141,7 +141,9 @@ def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Co
             probabilities = run.probability(sample_id, run.central)
             paths = [contour_path(probability, view, threshold) for probability in probabilities]
         else:
-            paths = [contour_path(mask, view) for mask in run.masks(sample_id, run.central)]
+            masks = run.label_map(sample_id)
+            structures = range(masks.num_structures)
+            paths = [contour_path(masks.mask(number).to_array(), view) for number in structures]
         css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
         contours.append(Contour(css_class, experiment, "".join(paths)))
     return contours

@@ -122,8 +122,7 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
         run = inputs.drawn_run(experiment, sample_id)
         if run is None:
             continue
-        all_structures = np.logical_or.reduce(run.masks(sample_id, run.central))
-        mask = _layer("model", experiment, all_structures)
+        mask = _layer("model", experiment, run.label_map(sample_id).union() > 0)
         mask["tone"] = f"tone{color}"
         mask["is_shown"] = experiment == inputs.shown_experiment
         yield mask

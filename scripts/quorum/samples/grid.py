@@ -114,9 +114,7 @@ def to_grid(
     origin_lps_mm = native.index_to_lps((new_voxel_in_native_vox - 1) / 2)
     grid = Geometry.regular(shape_vox, spacing_mm, origin_lps_mm, native.direction)
 
-    deviation = np.abs(np.array(native.spacing_mm) / spacing_mm - 1)
-    is_flat_axis = np.array(sample.shape_vox) == 1
-    if (deviation[~is_flat_axis] <= SPACING_TOLERANCE).all():
+    if _keeps_voxels(native, spacing_mm):
         return replace(sample, geometry=grid)
 
     image = resample_all(sample.image, native, grid)
@@ -147,6 +145,15 @@ def to_grid(
         geometry=grid,
         labels=labels,
     )
+
+
+def as_stored(own: Geometry, stored: Geometry) -> Geometry:
+    """Return the geometry to which a sample from `to_grid` is resampled to get its own voxels back.
+
+    That is the image's `own`, unless it has kept its voxels. Both are in canonical orientation.
+    """
+    is_unchanged = own.shape == stored.shape and _keeps_voxels(own, stored.spacing_mm)
+    return stored if is_unchanged else own
 
 
 def marked_places(masks: LabelMap | None) -> FloatArray:
@@ -181,6 +188,12 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
             return low, high
     # The image has a single value, or nearly so.
     return low, low + 1.0
+
+
+def _keeps_voxels(native: Geometry, spacing_mm: Sequence[float]) -> bool:
+    deviation = np.abs(np.divide(native.spacing_mm, spacing_mm) - 1)
+    is_flat_axis = np.array(native.shape) == 1
+    return bool((deviation[~is_flat_axis] <= SPACING_TOLERANCE).all())
 
 
 def _spread_voxels(mask: Mask) -> FloatArray:

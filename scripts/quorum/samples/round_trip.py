@@ -15,6 +15,7 @@ from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.label_map import LabelMap
 from quorum.images.resampling import resample_all
+from quorum.samples.grid import as_stored
 from quorum.samples.sample import Sample
 
 # ASSUME: a structure has vanished below a Dice of 0.25 with its file, and two have merged if less
@@ -53,10 +54,7 @@ def measure_round_trip(
     geometry = native.geometry or Geometry.regular(native.shape_vox, (1, 1, 1))
     values = flip_array(native.masks.values, geometry.canonical_flips())
     original = LabelMap(values, native.masks.table)
-    geometry = geometry.canonical()
-    if grid.shape == geometry.shape and np.allclose(grid.spacing_mm, geometry.spacing_mm, 0.02):
-        # Such an image keeps its voxels; see `to_grid`.
-        geometry = grid
+    geometry = as_stored(geometry.canonical(), grid)
     voxel_ratio = math.prod(grid.spacing_mm) / math.prod(geometry.spacing_mm)
     merged = _find_merged(original, stored, voxel_ratio, structures)
     # Only the boxes around the masks are resampled, with room for the kernel.

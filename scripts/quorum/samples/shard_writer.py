@@ -133,7 +133,7 @@ class ShardWriter:
         arrays = self._stored_arrays(sample, given, geometry)
         masks = LabelMap(arrays["label_map"], given.table)
         # The box holds ignored voxels too, since networks only see the image within it.
-        coverage_box = _covered_box(arrays["coverage"])
+        coverage_box = covered_box(arrays["coverage"])
         if sample.ignored is not None:
             ignored = flip_array(sample.ignored, geometry.canonical_flips())
             ignored = _pad_around(ignored, self._stored_size(sample), repeats_edge=False)
@@ -307,6 +307,13 @@ class ShardWriter:
                 self._create_array_dataset(field, shape, field.dtype or "int16")
 
 
+def covered_box(coverage: Array) -> NDArray[np.int16]:
+    """Return the box z0 y0 x0 z1 y1 x1 around the covered voxels (z, y, x); zeros for none."""
+    if not coverage.any():
+        return np.zeros(6, np.int16)
+    return np.array(_corners(tight_box(coverage, margin=0)), np.int16)
+
+
 class _ErrorKeepingFile(io.FileIO):
     """A file that keeps its first error, such as that of a full disk, instead of raising it.
 
@@ -353,13 +360,6 @@ def _flip_boxes(boxes: ArrayLike, flips: ArrayLike, shape_vox: tuple[int, ...]) 
     flipped_start = np.where(flips, np.subtract(shape_vox, stop), start)
     flipped_stop = np.where(flips, np.subtract(shape_vox, start), stop)
     return np.hstack([flipped_start, flipped_stop])
-
-
-def _covered_box(coverage: Array) -> NDArray[np.int16]:
-    """Return the box z0 y0 x0 z1 y1 x1 around the covered voxels (z, y, x); zeros for none."""
-    if not coverage.any():
-        return np.zeros(6, np.int16)
-    return np.array(_corners(tight_box(coverage, margin=0)), np.int16)
 
 
 def _corners(box: tuple[slice, ...]) -> list[int]:

@@ -54,6 +54,7 @@ def predict_samples(
     baseline predicts 0 or 1.
 
     In whole images, a network sees overlapping crops, and each structure has its own threshold.
+    After a softmax, each voxel goes to the most probable structure instead.
 
     An ensemble averages the probabilities and the thresholds of its runs. It applies a step of
     post-processing if more than half of the runs chose it.
@@ -114,17 +115,19 @@ def predict_samples(
             structures=first_model.run.structures or (NODULE,),
             offsets_mm=(0.0,) if is_whole else config.click_offsets_mm,
             num_samples=num_draws,
+            has_probabilities=segmenter.keeps_probabilities,
         ) as writer,
     ):
         # The file has a row per sample, and a column per click or, in whole images, per structure.
         for row, index in enumerate(progress(indices, "samples")):
-            for column, (click, box, probability, agreement) in enumerate(segmenter.segment(index)):
-                writer.put(row, column, click=click, box=box, probability=probability)
+            if isinstance(segmenter, WholeImageSegmenter):
+                masks, probabilities, agreements = segmenter.segment(index)
+                writer.put_image(row, masks, probabilities)
+            else:
+                agreements = _put_nodule(writer, row, index, segmenter, sampler)
+            for column, agreement in enumerate(agreements):
                 if agreement is not None:
                     writer.put_agreement(row, column, agreement)
-                # Masks are drawn for the first click only.
-                if sampler and column == 0:
-                    writer.put_samples(row, box, sampler.sample(index, box))
 
     if out_left_out:
         is_ablated = planned.settings.clinical and not (frozen or first_model.is_baseline)
@@ -132,6 +135,23 @@ def predict_samples(
         write_table(rows, out_left_out, "left_out")
     dropped = {"without masks, or in another part": len(samples) - len(indices)}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(indices))
+
+
+def _put_nodule(
+    writer: PredictionsWriter,
+    row: int,
+    index: int,
+    segmenter: NoduleSegmenter,
+    sampler: MaskSampler | None,
+) -> list[float | None]:
+    """Store a nodule's prediction for each click, and return the runs' agreement on each."""
+    predicted = list(segmenter.segment(index))
+    for column, (click, box, probability, _) in enumerate(predicted):
+        writer.put(row, column, click=click, box=box, probability=probability)
+    # Masks are drawn for the first click only.
+    if sampler:
+        writer.put_samples(row, predicted[0].box, sampler.sample(index, predicted[0].box))
+    return [mask.dice_between_runs for mask in predicted]
 
 
 def _ablate_inputs(model: TrainedModel, samples: SampleSet, indices: list[int]) -> pd.DataFrame:

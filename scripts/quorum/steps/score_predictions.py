@@ -20,6 +20,8 @@ from quorum.evaluation.average_mask import AverageMask
 from quorum.evaluation.comparison import central_clicks, model_against
 from quorum.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
 from quorum.evaluation.scores import reference_masks, score_structure
+from quorum.images.geometry import joint_box
+from quorum.images.label_map import LabelMap
 from quorum.prediction.prediction_files import Predictions
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.splits.split import TEST_PART, TRAINING_PART, run_parts
@@ -46,7 +48,8 @@ def score_predictions(
 
     Scores are computed on each sample's own grid, and only where the image has data.
 
-    The model's mask is where its probability reaches the threshold chosen on the validation fold.
+    The model's mask is where its probability reaches the threshold chosen on the validation fold
+    or, after a softmax, where it is the highest.
     It is compared with the consensus, each reader, the majority of the readers with each one left
     out, and the simulated true surface; for clicks farther from a nodule's centre, only with the
     consensus. Readers are compared with the majority of the others, the consensus, and each other.
@@ -131,24 +134,31 @@ class _Scorer:
         run = self.run
         samples = self.samples
         sample_id = str(samples.sample_id[index])
-        masks = run.masks(sample_id)
         probabilities = run.probability(sample_id) if "probability" in run.arrays else None
         sampled_masks = run.read("samples", sample_id) > 0 if "samples" in run.arrays else None
-        coverage = samples.coverage(index) > 0
+        is_covered = samples.coverage(index) > 0
         latent = self._optional_array("latent", index)
+        drawn = samples.label_map(index)
+        predicted = run.label_map(sample_id) if "label_map" in run.arrays else None
 
-        label_map = samples.label_map(index)
         for number, structure in enumerate(samples.structures):
-            readers = label_map.table[:, number][label_map.values]
             drawn_by = reader_indices(samples.drawn_by[index, number])
             if not drawn_by:
                 continue
-            staple = self._optional_array("staple", index) if self.consensus == "staple" else None
-            if staple is None and self.consensus == "staple":
-                staple = samples.staple_table(index)[:, number][label_map.values]
-            # The structure has one predicted mask per click; these are indices into `masks`.
+            # A large image is only scored around the structure's masks, one at a time.
+            box = tuple(slice(0, side) for side in drawn.shape)
+            if predicted and probabilities is None:
+                box = joint_box([drawn.box(number, margin=1), predicted.box(number, margin=1)])
+            readers = drawn.readers(number, box)
+            coverage = is_covered[box]
+            staple = self._staple(index, number, drawn, box) if self.consensus == "staple" else None
+            # The structure has one predicted mask per click.
             clicks = np.flatnonzero(run.structure == structure)
-            central = clicks[np.argmin(run.offsets_mm[clicks])]
+            central = np.argmin(run.offsets_mm[clicks])
+            if predicted:
+                masks = predicted.readers(number, box)[None] > 0
+            else:
+                masks = run.masks(sample_id, clicks)
             references = reference_masks(
                 readers,
                 len(drawn_by),
@@ -158,7 +168,7 @@ class _Scorer:
                 consensus=self.consensus,
             )
             scores = score_structure(
-                {float(run.offsets_mm[click]): masks[click] for click in clicks},
+                dict(zip(run.offsets_mm[clicks].tolist(), masks, strict=True)),
                 references,
                 coverage=coverage,
                 spacing_mm=samples.spacing_zyx_mm,
@@ -166,7 +176,7 @@ class _Scorer:
                 readers_distance_mm=self.readers_distance_mm,
             )
             distribution, bins = score_distribution(
-                None if probabilities is None else probabilities[central],
+                None if probabilities is None else probabilities[clicks[central]],
                 masks[[central]] if sampled_masks is None else sampled_masks,
                 readers=readers,
                 reader_indices=drawn_by,
@@ -178,6 +188,14 @@ class _Scorer:
             yield _StructureResult(
                 [row | sample_columns for row in scores], distribution | sample_columns, bins
             )
+
+    def _staple(
+        self, index: int, structure: int, drawn: LabelMap, box: tuple[slice, ...]
+    ) -> FloatArray:
+        """Return STAPLE's probability (z, y, x) of a structure, in a box of a sample."""
+        if "staple" in self.samples.arrays:
+            return self.samples.array("staple", index)[box]
+        return self.samples.staple_table(index)[:, structure][drawn.values[box]]
 
     def _optional_array(self, name: str, index: int) -> Array | None:
         return self.samples.array(name, index) if name in self.samples.arrays else None

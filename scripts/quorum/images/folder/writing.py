@@ -1,6 +1,6 @@
 """Write new masks of a case on its grid, in the format of the masks that it has."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -17,6 +17,7 @@ from quorum.images.folder.label_files import write_labels
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, as_itk, write_volume
 from quorum.images.legend import Legend, Structure
+from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 
 _DICOM_FORMATS = ("SEG", "RTSTRUCT")
@@ -32,6 +33,12 @@ class NewMask(NamedTuple):
     mask: BoolArray
     probability: FloatArray
     start: IntArray
+
+    @staticmethod
+    def of(structure: Structure, mask: Mask) -> "NewMask":
+        """Return a mask whose voxels are all certain."""
+        certain = np.broadcast_to(np.float32(1), mask.inside.shape)
+        return NewMask(structure, mask.inside, certain, np.array([side.start for side in mask.box]))
 
 
 class MaskWriter:
@@ -72,7 +79,7 @@ class MaskWriter:
                 LOG.warning("warning: %s is written as NIfTI, because %s", name, error.what)
                 self._format = ".nii.gz"
 
-    def write_masks(self, folder: Path, masks: Sequence[NewMask], method: str) -> None:
+    def write_masks(self, folder: Path, masks: Iterable[NewMask], method: str) -> None:
         """Write one DICOM file or label map or, for structures without labels, a file each.
 
         `method` says in a few words how the masks were made.
@@ -117,13 +124,15 @@ class MaskWriter:
         path.parent.mkdir(parents=True, exist_ok=True)
         return path
 
-    def _label_map(self, masks: Sequence[NewMask]) -> Array:
+    def _label_map(self, masks: Iterable[NewMask]) -> Array:
         """Return one label per voxel: the most probable, or the innermost of nested regions."""
         values = [value for structure in self._structures for value in structure.values]
         are_nested = len(set(values)) < len(values)
         labels = np.full(self._geometry.shape, self._background, np.int32)
         highest = np.zeros(self._geometry.shape, np.float32)
-        for new in sorted(masks, key=lambda new: -len(new.structure.values)):
+        if are_nested:
+            masks = sorted(masks, key=lambda new: -len(new.structure.values))
+        for new in masks:
             box = tuple(map(slice, new.start, new.start + new.mask.shape))
             wins = new.mask if are_nested else new.mask & (new.probability > highest[box])
             labels[box][wins] = new.structure.label
@@ -144,7 +153,7 @@ class MaskWriter:
         sitk.WriteImage(image, str(path), useCompression=True)
 
     def _write_dicom(
-        self, path: Path, masks: Sequence[NewMask], method: str, *, is_soft: bool = False
+        self, path: Path, masks: Iterable[NewMask], method: str, *, is_soft: bool = False
     ) -> None:
         # highdicom is slow to import, and other formats don't need it.
         from quorum.images.dicom_masks.structures import NamedMask, write_rtstruct, write_seg

@@ -102,7 +102,9 @@ class EnsembleClassifier:
             )
         _write_heat_map(folder / "heat_maps", image, heat, run.classes[output])
         remarks.append(f"heat map for {run.classes[output]}{'' if heat.any() else ': empty'}")
-        return Prediction(_TABLE, rows, agreement, remarks, {_HOT_REGION: Mask.of(heat >= 0.5)})
+        return Prediction(
+            _TABLE, rows, agreement, remarks, {_HOT_REGION: lambda: Mask.of(heat >= 0.5)}
+        )
 
     def _class_rows(self, by_run: FloatArray, is_called: BoolArray) -> list[Row]:
         """Return a row per class, from probabilities (run, output) and the calls (output,)."""

@@ -2,29 +2,31 @@
 
 import colorsys
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 from PIL import Image
 
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.arrays import Array, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.images.folder.cuts import WHITE
+from quorum.images.folder.grids import from_canonical
 from quorum.images.folder.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
-from quorum.images.mask import Mask
+from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
 from quorum.prediction.loading import load_predictor
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage
 from quorum.prediction.new_images.results import Prediction, lowest
-from quorum.prediction.predict import segment_whole_image
-from quorum.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.prediction.segmenting import segment_whole_image
 
 DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
 
@@ -42,10 +44,10 @@ class MaskFiles(NamedTuple):
     scan: Scan | None
     dicom_format: DicomFormat
 
-    def write(self, folder: Path, legend: Legend, masks: Sequence[NewMask]) -> None:
+    def write(self, folder: Path, legend: Legend, masks: Iterable[NewMask]) -> None:
         """Write into `masks` in a folder and, for a series, into `dicom`."""
         formats = {"masks": self.suffix}
-        if masks and self.scan and self.dicom_format != "none":
+        if self.scan and self.dicom_format != "none" and (masks := list(masks)):
             formats["dicom"] = self.dicom_format.upper()
         for subfolder, file_format in formats.items():
             writer = MaskWriter(
@@ -55,7 +57,7 @@ class MaskFiles(NamedTuple):
 
 
 class EnsembleSegmenter:
-    """Segments with the runs' mean probability, at their mean threshold.
+    """Segments with the runs' mean probability, by their `MaskRule`.
 
     Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
     """
@@ -64,9 +66,6 @@ class EnsembleSegmenter:
         self.ensemble = ensemble
         self._dicom_format = dicom_format
         self._networks = [load_predictor(model) for model in ensemble.models]
-        self._thresholds = np.array(
-            [model.calibration_as(WholeImageCalibration).thresholds for model in ensemble.models]
-        )
         run = ensemble.run
         numbered = (Structure(name, (k,), k) for k, name in enumerate(run.structures, start=1))
         self._legend = replace(run.legend, structures=run.legend.structures or tuple(numbered))
@@ -75,29 +74,33 @@ class EnsembleSegmenter:
 
     def predict(self, image: NewImage, clinical: Mapping[str, Array], folder: Path) -> Prediction:
         """Segment an image, and write its files into `masks` and `dicom` in a folder."""
-        mean, agreements = segment_whole_image(
-            self.ensemble.models, self._networks, image.store, clinical
+        upright, _, agreements = segment_whole_image(
+            self.ensemble.models,
+            self._networks,
+            image.store,
+            clinical,
+            weights=grid_weights(image.store_grid, image.upright_grid),
         )
-        probabilities = image.to_own_grid(mean)
-        are_inside = probabilities >= self._thresholds.mean(0)[:, None, None, None]
+        values = np.ascontiguousarray(from_canonical(upright.values, image.original.geometry))
+        masks = LabelMap(values, upright.table).without(~image.original.coverage)
         if self._has_labels:
-            are_inside = self._with_one_label_per_voxel(are_inside)
-        masks = [Mask.of(is_inside) for is_inside in are_inside]
-        self._write(image, masks, probabilities, folder)
+            masks = LabelMap(masks.values, self._as_labels(masks.table))
+        self._write(image, masks, folder)
 
         rows: list[Row] = []
         remarks = []
         geometry = image.original.geometry
         is_3d = 1 not in geometry.shape
-        for structure, mask, agreement in zip(
-            self._legend.structures, masks, agreements, strict=True
+        sizes_vox = (masks.counts @ masks.table).tolist()
+        for structure, num_voxels, agreement in zip(
+            self._legend.structures, sizes_vox, agreements, strict=True
         ):
             volume_ml = None
-            size = f"{mask.num_voxels:,} {'voxels' if is_3d else 'pixels'}"
+            size = f"{num_voxels:,} {'voxels' if is_3d else 'pixels'}"
             if is_3d and image.has_spacing:
-                volume_ml = mask.num_voxels * math.prod(geometry.spacing_mm) / _MM3_PER_ML
+                volume_ml = num_voxels * math.prod(geometry.spacing_mm) / _MM3_PER_ML
                 size = f"{volume_ml:,.0f} ml" if volume_ml >= 100 else f"{volume_ml:.3g} ml"
-            remark = f"{structure.name}: {size if mask.num_voxels else 'not found'}"
+            remark = f"{structure.name}: {size if num_voxels else 'not found'}"
             if agreement is not None:
                 remark += f"; Dice between runs {agreement:.2f}"
             remarks.append(remark)
@@ -106,37 +109,30 @@ class EnsembleSegmenter:
                     "image": image.case.name,
                     "structure": structure.name,
                     "value": structure.label if self._has_labels else None,
-                    "num_voxels": mask.num_voxels,
+                    "num_voxels": num_voxels,
                     "volume_ml": volume_ml,
                     "dice_between_runs": agreement,
                 }
             )
-        contours = dict(zip(self.contour_names, masks, strict=True))
+        contours = {name: partial(masks.mask, k) for k, name in enumerate(self.contour_names)}
         return Prediction("segmented_images", rows, lowest(agreements), remarks, contours)
 
-    def _with_one_label_per_voxel(self, masks: BoolArray) -> BoolArray:
-        """Return masks (structure, z, y, x) as a label map holds them.
+    def _as_labels(self, table: ReaderBits) -> ReaderBits:
+        """Return a table (value, structure) as a file with one label per voxel holds it.
 
-        Where they overlap, the region of fewer labels counts, and otherwise the smaller mask. A
-        region includes those inside it.
+        Where regions overlap, that of fewer labels counts. A region includes those inside it.
         """
         structures = self._legend.structures
-        labels = np.full(masks.shape[1:], self._legend.background[0], np.int32)
-        pairs = list(zip(structures, masks, strict=True))
-        pairs.sort(key=lambda pair: (-len(pair[0].values), -pair[1].sum()))
-        for structure, mask in pairs:
-            labels[mask] = structure.label
-        return np.stack([np.isin(labels, one.values, kind="sort") for one in structures])
+        labels = np.full(len(table), self._legend.background[0])
+        for number in np.argsort([-len(one.values) for one in structures], kind="stable"):
+            labels[table[:, number] > 0] = structures[number].label
+        return np.stack([np.isin(labels, one.values) for one in structures], 1).astype(np.uint8)
 
-    def _write(
-        self, image: NewImage, masks: Sequence[Mask], probabilities: FloatArray, folder: Path
-    ) -> None:
-        new_masks = []
-        for structure, mask, values in zip(
-            self._legend.structures, masks, probabilities, strict=True
-        ):
-            start = np.array([side.start for side in mask.box])
-            new_masks.append(NewMask(structure, mask.inside, values[mask.box], start))
+    def _write(self, image: NewImage, masks: LabelMap, folder: Path) -> None:
+        new_masks = (
+            NewMask.of(structure, masks.mask(number))
+            for number, structure in enumerate(self._legend.structures)
+        )
         name = image.case.name
         files = MaskFiles(
             name, image.original.geometry, image.suffix, image.scan, self._dicom_format

@@ -3,6 +3,7 @@
 import itertools
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -150,9 +151,7 @@ class NodulePredictor:
         for finding in findings:
             if finding.segmentation:
                 structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
-                mask = _on_grid(finding.segmentation, grid)
-                start = np.array([side.start for side in mask.box])
-                masks.append(NewMask(structure, mask.inside, mask.inside.astype(np.float32), start))
+                masks.append(NewMask.of(structure, _on_grid(finding.segmentation, grid)))
         files = MaskFiles(case.name, grid, ".nii.gz", scans[0] if scans else None, self._dicom)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
 
@@ -240,7 +239,7 @@ def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:
     image = _cut_out(scan, finding, _PICTURE_VOX, _PICTURE_SPACING_MM)
     contours = {}
     if nodule := finding.segmentation:
-        contours[_CONTOUR] = _on_grid(nodule, image.geometry)
+        contours[_CONTOUR] = partial(_on_grid, nodule, image.geometry)
     case = replace(case, name=f"{case.name}, finding {finding.rank}")
     return draw_contours(case, image, contours, [_CONTOUR])[0]
 

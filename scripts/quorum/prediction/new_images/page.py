@@ -2,16 +2,16 @@
 
 import bisect
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
-from quorum.folder_preview.planes import contour_classes, draw_masks
+from quorum.folder_preview.planes import Outline, central_slices, contour_classes, draw_planes
 from quorum.images.folder.cases import Case
-from quorum.images.folder.reading import CaseImage, CaseMasks
+from quorum.images.folder.reading import CaseImage
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.pages.templating import open_templates, read_style
@@ -65,13 +65,19 @@ class ReviewPage:
 
 
 def draw_contours(
-    case: Case, image: CaseImage, contours: Mapping[str, Mask], all_names: Sequence[str]
+    case: Case,
+    image: CaseImage,
+    contours: Mapping[str, Callable[[], Mask]],
+    all_names: Sequence[str],
 ) -> list[Markup]:
     """Return an image's planes with some of the page's contours."""
-    drawn = {name: {"predicted": mask} for name, mask in contours.items()}
-    masks = CaseMasks(image.geometry, drawn, ignored=None, file_format="", scan=None)
+    center = central_slices((get_mask() for get_mask in contours.values()), image.geometry)
+    outlines = (
+        Outline(name, f"{name}, predicted", get_mask().to_array())
+        for name, get_mask in contours.items()
+    )
     legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
-    return draw_masks(replace(case, legend=legend), image.values, masks)
+    return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines, center)
 
 
 def _review_order(case: CaseResult) -> tuple[float, str]:

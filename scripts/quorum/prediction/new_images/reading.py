@@ -1,11 +1,11 @@
 """Read a new image, check that it suits a model, and prepare it as in training."""
 
-import tempfile
 from dataclasses import dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
 
 import numpy as np
+import torch
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
@@ -16,18 +16,17 @@ from quorum.images.folder.grids import from_canonical, has_spacing
 from quorum.images.folder.reading import CaseImage, open_scans, read_channels
 from quorum.images.folder.settings import SETTINGS_FILE
 from quorum.images.folder.survey import ChannelValues
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, SUFFIXES
 from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan
 from quorum.images.whole_series import axial_geometry
-from quorum.samples.grid import to_grid
+from quorum.samples.grid import as_stored, to_grid
 from quorum.samples.sample import Sample
-from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import open_shards
+from quorum.samples.shard_writer import covered_box
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import MemoryStore, load_store
+from quorum.training.store import MemoryStore
 
 # ASSUME: voxels that are 30 times larger or smaller are in another unit of length (choice).
 _MAX_SPACING_RATIO = 30
@@ -101,8 +100,9 @@ def prepare_image(case: Case, original: CaseImage, scan: Scan | None, run: RunSp
     """Return an image that suits a run, with the scale and the grid of its training."""
     geometry = _as_trained(original.geometry, run)
     sample = image_sample(replace(case, labels={}), original._replace(geometry=geometry))
-    store, store_grid = _to_store(to_grid(sample, run.spacing_zyx_mm), run)
-    return NewImage(case, original, scan, store, store_grid, axial_geometry(geometry).canonical())
+    store, store_grid = _to_store(to_grid(sample, run.spacing_zyx_mm))
+    upright_grid = as_stored(axial_geometry(geometry).canonical(), store_grid)
+    return NewImage(case, original, scan, store, store_grid, upright_grid)
 
 
 def _is_spacing_known(case: Case, geometry: Geometry) -> bool:
@@ -132,13 +132,16 @@ def _require_like_spacing(case: Case, geometry: Geometry, run: RunSpec) -> None:
         raise Dropped("other spacing", f"its voxels have {axial.spacing_mm} mm, but {trained}")
 
 
-def _to_store(sample: Sample, run: RunSpec) -> tuple[MemoryStore, Geometry]:
-    """Pass a sample through a shard, so that it is flipped exactly as in training."""
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder, "image.h5")
-        with ShardWriter(path, spacing_mm=run.spacing_zyx_mm, structures=run.structures) as writer:
-            writer.add(sample)
-        samples = open_shards(path)
-        store = load_store(samples, [0])
-        samples.close()
-    return store, samples.geometry(0)
+def _to_store(sample: Sample) -> tuple[MemoryStore, Geometry]:
+    """Return a sample from `to_grid` flipped as in a shard, and its geometry then."""
+    assert sample.geometry is not None
+    flips = sample.geometry.canonical_flips()
+    coverage = np.ones(sample.shape_vox, bool) if sample.coverage is None else sample.coverage
+    coverage = flip_array(coverage, flips).astype(np.uint8)
+    arrays = {"image": flip_array(sample.image, flips).copy(), "coverage": coverage}
+    store = MemoryStore(
+        [sample.sample_id],
+        {name: torch.from_numpy(array)[None] for name, array in arrays.items()},
+        {"coverage_box": torch.from_numpy(covered_box(coverage))[None]},
+    )
+    return store, sample.geometry.flipped(flips)

@@ -25,8 +25,8 @@ class Prediction(NamedTuple):
     """How well its runs agree, from 0 to 1; None for a single run."""
     remarks: list[str]
     """The result in words."""
-    contours: dict[str, Mask]
-    """What the page draws on the image, by name."""
+    contours: dict[str, Callable[[], Mask]]
+    """Returns what the page draws on the image, by name. One mask at a time is in memory."""
 
 
 class CasePredictions(NamedTuple):

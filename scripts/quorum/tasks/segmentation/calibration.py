@@ -82,16 +82,18 @@ class NoduleCalibration(Calibration):
 class WholeImageCalibration(Calibration):
     """The calibration of a model that segments structures in whole images."""
 
-    thresholds: tuple[_Probability, ...]
-    """For each structure, the probability from which a voxel belongs to its mask."""
+    thresholds: tuple[_Probability, ...] | None
+    """For each structure, the probability from which a voxel belongs to its mask.
+
+    None after a softmax: each voxel then goes to the most probable structure, or to the background.
+    """
     validation_dice: float = float("nan")
     """Mean Dice over the structures, in crops of the validation fold."""
 
     def summary(self) -> CalibrationSummary:
         """Return the Dice and the thresholds."""
-        return CalibrationSummary(
-            validation_dice=self.validation_dice, details={"thresholds": list(self.thresholds)}
-        )
+        details = self.model_dump(mode="json", include={"thresholds"}, exclude_none=True)
+        return CalibrationSummary(validation_dice=self.validation_dice, details=details)
 
 
 def calibrate_nodules(

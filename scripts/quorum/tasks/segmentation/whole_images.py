@@ -11,15 +11,9 @@ import torch
 from torch import Tensor
 
 from quorum.agreement.consensus import consensus_table
-from quorum.config.training import TrainingConfig
-from quorum.core.arrays import FloatArray, IntArray
-from quorum.images.sliding_windows import (
-    LARGE_IMAGE_NUM_CROPS,
-    LARGE_IMAGE_WINDOW_OVERLAP,
-    WINDOW_OVERLAP,
-)
+from quorum.core.arrays import IntArray
 from quorum.training.batches import Draw, clip_starts, plain_draw
-from quorum.training.crops import EVALUATION_BATCH_SIZE, crop_batch, read_crops
+from quorum.training.crops import crop_batch, read_crops
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
 from quorum.training.store import STAPLE_TABLE, Store
@@ -95,37 +89,15 @@ def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
     return float(dice.nanmean(0).nanmean().nan_to_num())
 
 
-def sliding_window_probability(
-    predict: Predict, store: Store, settings: TrainingConfig
-) -> FloatArray:
-    """Return the probabilities in the whole of a store's only sample: (structure, z, y, x)."""
-    from monai.inferers import sliding_window_inference
-
-    # An image that is smaller than the crop is in its middle.
-    padded_vox = np.maximum(store.shape_vox, settings.crop_vox)
-    start = clip_starts(0, store.shape_vox, padded_vox)
-    inputs = crop_batch(store, plain_draw([0], start), padded_vox.tolist(), settings).inputs
-    is_large = math.prod(store.shape_vox) > LARGE_IMAGE_NUM_CROPS * math.prod(settings.crop_vox)
-    with torch.inference_mode():
-        logits = sliding_window_inference(
-            inputs,
-            roi_size=settings.crop_vox,
-            sw_batch_size=EVALUATION_BATCH_SIZE,
-            predictor=predict,
-            overlap=LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP,
-            mode="gaussian",
-        )
-    logits = logits[..., *map(slice, -start, store.shape_vox - start)]
-    num_structures = store.columns["label_table"].shape[2]
-    return structure_probabilities(logits, num_structures)[0].cpu().numpy()
-
-
 def structure_probabilities(logits: Tensor, num_structures: int) -> Tensor:
     """Return each structure's probability, the mean of its heads: (batch, structure, z, y, x).
 
     The logits are (batch, structure * head, z, y, x).
     """
-    by_head: Tensor = torch.sigmoid(logits.float()).unflatten(1, (num_structures, -1))
+    probabilities = torch.sigmoid(logits.float())
+    if probabilities.shape[1] == num_structures:
+        return probabilities
+    by_head: Tensor = probabilities.unflatten(1, (num_structures, -1))
     return by_head.mean(2)
 
 

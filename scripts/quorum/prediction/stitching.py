@@ -1,0 +1,236 @@
+"""Blend the predictions of overlapping windows, tile by tile.
+
+The probabilities of 100 structures in a whole CT would take 60 GB. So they never exist at once. The
+image is cut into tiles that the same windows cover, and a tile is handed on as soon as its last
+window is done. Only the overlaps wait in memory. The result is that of blending the whole image.
+
+Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
+"""
+
+import itertools
+import math
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple, TypeAlias
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from quorum.core.arrays import FloatArray
+from quorum.images.sliding_windows import (
+    LARGE_IMAGE_NUM_CROPS,
+    LARGE_IMAGE_WINDOW_OVERLAP,
+    WINDOW_OVERLAP,
+    gaussian_profile,
+)
+
+MAX_WAITING_BYTES = 2 << 30
+"""The most that the overlap of two layers of windows may take. Beyond it, an image is stitched in
+bands along y, and the windows between two bands are predicted twice."""
+
+Box: TypeAlias = tuple[slice, ...]
+
+
+class Window(NamedTuple):
+    """A crop that a network sees."""
+
+    start: tuple[int, ...]
+    """Its first voxel in the image, (z, y, x); negative if the image is smaller than the window."""
+    core: Box
+    """The image's voxels that are nearer to its centre than to any other window's."""
+
+
+class Tile(NamedTuple):
+    """A finished part of an image."""
+
+    box: Box
+    """Where it is on the target grid."""
+    probabilities: Tensor
+    """The blended values that it is interpolated from: (channel, z, y, x), on the image's grid."""
+    weights: list[FloatArray]
+    """The `grid_weights` from these voxels to those of the box."""
+
+
+def stitch(
+    predict: Callable[[Sequence[Window]], Iterator[Tensor]],
+    weights: Sequence[FloatArray],
+    window_vox: Sequence[int],
+    num_channels: int,
+) -> Iterator[Tile]:
+    """Yield tiles that cover a target grid. Windows count less towards their edges.
+
+    Args:
+        predict: Yields the values (channel, z, y, x) of each of some windows, in their order.
+        weights: The `grid_weights` from the image to the target grid: (target, image) voxels along
+            z, y and x. With identity matrices, the target is the image's own grid.
+        window_vox: The windows' size along z, y, x.
+        num_channels: The number of values per voxel.
+    """
+    num_voxels = math.prod(matrix.shape[1] for matrix in weights)
+    is_large = num_voxels > LARGE_IMAGE_NUM_CROPS * math.prod(window_vox)
+    overlap = LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP
+    axes = [_Axis(*pair, overlap) for pair in zip(weights, window_vox, strict=True)]
+    along_z, along_y, along_x = axes
+    row_bytes = along_z.num_waiting * along_x.length * num_channels * 4
+    for band in _bands(along_y.spans, MAX_WAITING_BYTES / max(row_bytes, 1)):
+        yield from _stitch_spans(predict, axes, [along_z.spans, band, along_x.spans])
+
+
+class _Span(NamedTuple):
+    """A tile along one axis."""
+
+    target: range
+    """Its voxels on the target grid."""
+    source: range
+    """The image's voxels that they are interpolated from."""
+    windows: range
+    """The numbers of the windows that cover any of these."""
+
+
+class _Axis:
+    """The windows and the tiles along one axis. The arguments are one axis of `stitch`'s."""
+
+    def __init__(self, weights: FloatArray, size: int, overlap: float) -> None:
+        self.weights = weights
+        self.length = weights.shape[1]
+        self.size = size
+        spare = self.length - size
+        self.starts = [spare // 2]
+        if spare > 0:
+            # As in nnU-Net, the windows are spread evenly.
+            num_steps = math.ceil(spare / max(int(size * (1 - overlap)), 1))
+            self.starts = np.linspace(0, spare, num_steps + 1).round().astype(int).tolist()
+        self.shares = self._shares()
+        self.spans = self._spans()
+
+    @property
+    def num_waiting(self) -> int:
+        """The most voxels whose tiles wait for another window."""
+        return max(
+            sum(len(span.source) for span in self.spans if window in span.windows[:-1])
+            for window in range(len(self.starts))
+        )
+
+    def covered(self, window: int, voxels: range) -> range:
+        """Return those of some voxels that a window covers."""
+        start = self.starts[window]
+        return range(max(voxels.start, start), min(voxels.stop, start + self.size))
+
+    def core(self, window: int) -> slice:
+        """Return the voxels that are nearer to a window's centre than to any other's."""
+        middles = [(one + other + self.size) // 2 for one, other in itertools.pairwise(self.starts)]
+        borders = [0, *middles, self.length]
+        return slice(borders[window], borders[window + 1])
+
+    def _shares(self) -> Tensor:
+        """Return each window's weight in each voxel, (window, voxel); a voxel's add up to 1."""
+        profile = gaussian_profile(self.size)
+        shares = np.zeros((len(self.starts), self.length), np.float32)
+        for window, start in enumerate(self.starts):
+            voxels = self.covered(window, range(self.length))
+            shares[window, _slice(voxels)] = profile[_slice(voxels, start)]
+        return torch.from_numpy(shares / shares.sum(axis=0))
+
+    def _spans(self) -> list[_Span]:
+        """Return the runs of target voxels that need the same windows."""
+        is_used = self.weights != 0
+        lowest = is_used.argmax(axis=1)
+        highest = self.length - 1 - is_used[:, ::-1].argmax(axis=1)
+        first = np.searchsorted(np.add(self.starts, self.size), lowest, side="right")
+        stop = np.searchsorted(self.starts, highest, side="right")
+        changes = np.flatnonzero(np.diff(first) | np.diff(stop)) + 1
+        return [
+            _Span(
+                target=range(begin, end),
+                source=range(lowest[begin:end].min(), highest[begin:end].max() + 1),
+                windows=range(first[begin], stop[begin]),
+            )
+            for begin, end in itertools.pairwise([0, *changes.tolist(), len(self.weights)])
+        ]
+
+
+def _bands(spans: Sequence[_Span], max_voxels: float) -> list[list[_Span]]:
+    """Return successive spans in groups of at most `max_voxels`, or of a single span."""
+    bands: list[list[_Span]] = [[]]
+    for span in spans:
+        if bands[-1] and sum(len(one.source) for one in (*bands[-1], span)) > max_voxels:
+            bands.append([])
+        bands[-1].append(span)
+    return bands
+
+
+def _stitch_spans(
+    predict: Callable[[Sequence[Window]], Iterator[Tensor]],
+    axes: Sequence[_Axis],
+    spans: Sequence[Sequence[_Span]],
+) -> Iterator[Tile]:
+    """Yield the tiles of some spans along z, y and x. Only the windows that they need are run."""
+    # For each axis: the spans that each window covers, by its number.
+    spans_of = [_by_window(own_spans) for own_spans in spans]
+    all_numbers = list(itertools.product(*spans_of))
+    windows = [
+        Window(
+            tuple(axis.starts[number] for axis, number in zip(axes, numbers, strict=True)),
+            tuple(map(_Axis.core, axes, numbers)),
+        )
+        for numbers in all_numbers
+    ]
+    waiting: dict[tuple[_Span, ...], Tensor] = {}
+    predictions = predict(windows)
+    for numbers in all_numbers:
+        values = next(predictions)
+        for tile in itertools.product(*map(dict.__getitem__, spans_of, numbers)):
+            if tile not in waiting:
+                waiting[tile] = _zeros_like(values, [len(span.source) for span in tile])
+            _add_window(waiting[tile], values, axes, tile, numbers)
+            if numbers == tuple(span.windows[-1] for span in tile):
+                yield _finished(waiting.pop(tile), axes, tile)
+        # Otherwise, they would still take memory while the next window is predicted.
+        del values
+
+
+def _by_window(spans: Sequence[_Span]) -> dict[int, list[_Span]]:
+    numbers = sorted({number for span in spans for number in span.windows})
+    return {number: [span for span in spans if number in span.windows] for number in numbers}
+
+
+def _add_window(
+    total: Tensor,
+    values: Tensor,
+    axes: Sequence[_Axis],
+    tile: Sequence[_Span],
+    numbers: Sequence[int],
+) -> None:
+    """Add a window's weighted values (channel, z, y, x) to the sum of a tile that it covers."""
+    in_tile = []
+    in_window = []
+    shares = []
+    for axis, span, number in zip(axes, tile, numbers, strict=True):
+        voxels = axis.covered(number, span.source)
+        in_tile.append(_slice(voxels, span.source.start))
+        in_window.append(_slice(voxels, axis.starts[number]))
+        shares.append(axis.shares[number, _slice(voxels)])
+    share_z, share_y, share_x = shares
+    share = share_z[:, None, None] * share_y[:, None] * share_x
+    total[:, *in_tile].addcmul_(values[:, *in_window], share.to(values.device))
+
+
+def _finished(total: Tensor, axes: Sequence[_Axis], tile: Sequence[_Span]) -> Tile:
+    box = tuple(_slice(span.target) for span in tile)
+    weights = [
+        axis.weights[_slice(span.target), _slice(span.source)]
+        for axis, span in zip(axes, tile, strict=True)
+    ]
+    return Tile(box, total, weights)
+
+
+def _zeros_like(values: Tensor, shape_vox: Sequence[int]) -> Tensor:
+    """Return zeros (channel, *shape_vox) whose channels are laid out as those of some values."""
+    # Adding arrays of different layouts takes several times as long.
+    if values.stride(0) == 1:
+        return values.new_zeros((*shape_vox, len(values))).movedim(-1, 0)
+    return values.new_zeros((len(values), *shape_vox))
+
+
+def _slice(voxels: range, origin: int = 0) -> slice:
+    return slice(voxels.start - origin, voxels.stop - origin)
