@@ -16,15 +16,20 @@ from needs import ROOT
 from shard_factory import make_shard
 
 from quorum.core.errors import InputError
+from quorum.images.label_map import LabelMap
+from quorum.samples.sample import Sample
+from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
-from quorum.training import memory, processes
+from quorum.training import local_copies, memory, processes
 from quorum.training import store as store_module
+from quorum.training.batches import clip_starts, plain_draw
+from quorum.training.crops import crop_batch, read_crops
 from quorum.training.hardware import Hardware
+from quorum.training.local_copies import copy_to_local_disk
 from quorum.training.records import load_record
 from quorum.training.step_sequence import Steps
 from quorum.training.store import (
     StreamedStore,
-    copy_to_local_disk,
     fits_memory,
     load_store,
     store_digest,
@@ -184,7 +189,7 @@ def local_disk(tmp_path, monkeypatch, caplog) -> Path:
     return folder
 
 
-def test_local_copies_equal_the_shards_and_are_removed_at_exit(
+def test_local_copies_equal_the_shards_and_are_shared_until_the_last_process_ends(
     cohort, local_disk, monkeypatch, caplog
 ):
     at_exit = []
@@ -192,7 +197,7 @@ def test_local_copies_equal_the_shards_and_are_removed_at_exit(
     def register(function, *args, **kwargs):
         at_exit.append(lambda: function(*args, **kwargs))
 
-    monkeypatch.setattr(store_module.atexit, "register", register)
+    monkeypatch.setattr(local_copies.atexit, "register", register)
     cubes = open_shards(cohort.shards)
     copies = copy_to_local_disk(cubes)
     assert len(copies.paths) == len(cohort.shards)
@@ -203,8 +208,14 @@ def test_local_copies_equal_the_shards_and_are_removed_at_exit(
     assert cubes.paths == [str(path) for path in cohort.shards]
     (message,) = caplog.messages
     assert message.startswith("2 shards, ")
-    (clean_up,) = at_exit
-    clean_up()
+
+    # Another process finds the copies, and keeps them after the first has ended.
+    assert copy_to_local_disk(cubes).paths == copies.paths
+    assert caplog.messages[-1].startswith("0 shards, ")
+    end_first, end_second = at_exit
+    end_first()
+    assert all(map(os.path.exists, copies.paths))
+    end_second()
     assert list(local_disk.iterdir()) == []
 
 
@@ -246,3 +257,29 @@ def test_a_training_that_streams_reads_the_copies_and_leaves_none(cohort, tmp_pa
     assert f"copied to {node}" in result.stderr
     assert (tmp_path / "run" / "model.pt").is_file()
     assert not list(node.glob("quorum_shards_*"))
+
+
+def test_samples_of_several_sizes_give_the_same_crops_from_memory_as_alone(tmp_path):
+    """Each is smaller than the crop along some axis, and larger along another."""
+    rng = np.random.default_rng(0)
+    with ShardWriter(tmp_path / "a.h5", spacing_mm=(1, 1, 1), structures=["a", "b"]) as writer:
+        for number, shape in enumerate([(6, 30, 12), (20, 9, 25)]):
+            masks = LabelMap.from_readers(rng.integers(0, 4, (2, *shape), np.uint8))
+            image = rng.integers(-900, 300, (1, *shape), np.int16)
+            writer.add(Sample(f"case{number}", "p", image, masks, num_readers=2))
+    samples = open_shards(tmp_path / "a.h5")
+    alone = [load_store(samples, [index]) for index in range(2)]
+    store = StreamedStore(samples, [0, 1])
+    store.keep_in_memory()
+    samples.close()
+    (tmp_path / "a.h5").unlink()
+
+    crop_vox = (8, 16, 16)
+    settings = tiny_task().settings
+    starts = clip_starts(3, samples.size_vox, crop_vox)
+    crops = crop_batch(*read_crops(store, plain_draw([0, 1], starts), crop_vox), crop_vox, settings)
+    assert crops.is_valid.sum((1, 2, 3)).tolist() == [6 * 16 * 12, 8 * 9 * 16]
+    for row, own in enumerate(alone):
+        expected = crop_batch(own, plain_draw([0], starts[row]), crop_vox, settings)
+        assert torch.equal(crops.inputs[row], expected.inputs[0])
+        assert torch.equal(crops.labels.readers[row], expected.labels.readers[0])

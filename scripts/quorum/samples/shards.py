@@ -359,13 +359,12 @@ class SampleSet:
         values = np.stack([whole_datasets[number][row] for number, row in shards_and_rows])
         return self._checked(name, values)
 
-    def keep_in_memory(self, names: Iterable[str], indices: Iterable[int]) -> None:
-        """Read some `arrays` of some samples now, so that their crops need no file."""
-        for key in itertools.product(names, indices):
-            self._cache[key] = self.array(*key)
+    def keep_in_memory(self, name: str, index: int, array: Array) -> None:
+        """Keep one of a sample's `arrays` that has been read, so that its crops need no file."""
+        self._cache[name, index] = array
 
     def is_in_memory(self, names: Iterable[str], indices: Iterable[int]) -> bool:
-        """Return whether `keep_in_memory` has read these arrays of these samples."""
+        """Return whether `keep_in_memory` has been given these arrays of these samples."""
         return all(key in self._cache for key in itertools.product(names, indices))
 
     def table(self) -> "pd.DataFrame":

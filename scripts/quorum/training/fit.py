@@ -18,6 +18,7 @@ from quorum.splits.split import RunSamples
 from quorum.training.checkpoints import find_checkpoint
 from quorum.training.crops import check_size
 from quorum.training.hardware import Hardware
+from quorum.training.local_copies import copy_to_local_disk
 from quorum.training.loop import Trainer
 from quorum.training.memory import explaining_out_of_memory
 from quorum.training.model_files import TrainedModel
@@ -30,7 +31,6 @@ from quorum.training.store import (
     Store,
     Stores,
     StreamedStore,
-    copy_to_local_disk,
     fits_memory,
     have_one_size,
     load_store,
@@ -115,9 +115,13 @@ def train(
 
     with _explaining_too_many_samples(data, device):
         is_streamed = must_stream(task, data, hardware, device)
-        if is_streamed:
+        # Samples that are too many for a GPU may still fit into the host's memory.
+        is_on_disk = is_streamed and must_stream(task, data, hardware, "cpu")
+        if is_on_disk:
             data = replace(data, samples=copy_to_local_disk(data.samples))
-        stores = open_stores(task, data, is_streamed=is_streamed, workers=hardware.threads)
+        stores = open_stores(
+            task, data, is_streamed=is_on_disk, may_stack=not is_streamed, workers=hardware.threads
+        )
         folder = None
         checkpoint = None
         if folders.checkpoints is not None:
@@ -201,19 +205,28 @@ def must_stream(task: AnyTask, data: TrainingData, hardware: Hardware, device: s
 
 
 def open_stores(
-    task: AnyTask, data: TrainingData, *, is_streamed: bool, workers: int = 0
+    task: AnyTask,
+    data: TrainingData,
+    *,
+    is_streamed: bool,
+    may_stack: bool = True,
+    workers: int = 0,
 ) -> Stores:
-    """Return the training and validation samples, streamed or in the CPU's memory."""
+    """Return the training and validation samples, streamed or in the CPU's memory.
+
+    With `may_stack`, samples of one size become one tensor, which can be moved to a GPU as a whole.
+    """
     LOG.info("%d samples, loading: %s", data.num_loaded, "workers" if is_streamed else "memory")
 
     def open_store(indices: list[int]) -> Store:
-        if not is_streamed and have_one_size(data.samples, indices):
+        if may_stack and not is_streamed and have_one_size(data.samples, indices):
             return load_store(
                 data.samples, indices, arrays=task.arrays, columns=task.columns, workers=workers
             )
-        if not is_streamed:
-            data.samples.keep_in_memory(task.arrays, indices)
-        return StreamedStore(data.samples, indices, arrays=task.arrays, columns=task.columns)
+        store = StreamedStore(data.samples, indices, arrays=task.arrays, columns=task.columns)
+        if not is_streamed and not store.is_in_memory:
+            store.keep_in_memory(workers)
+        return store
 
     return Stores(open_store(data.parts.train), open_store(data.parts.validate))
 

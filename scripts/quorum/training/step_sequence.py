@@ -11,8 +11,8 @@ from quorum.training.store import Store, StreamedStore
 from quorum.training.task import AnyTask
 from quorum.training.workers import map_in_workers
 
-# ASSUME: number of steps that each worker process reads ahead.
-_PREFETCHED_STEPS = 4
+# ASSUME: number of steps that the worker processes read ahead; each of them reads at least two.
+_PREFETCHED_STEPS = 8
 
 
 class Step(NamedTuple):
@@ -68,6 +68,6 @@ class Steps:
             self.__getitem__,
             range(len(self)),
             num_workers=max(1, num_workers),
-            prefetch_factor=_PREFETCHED_STEPS,
+            prefetch_factor=max(2, _PREFETCHED_STEPS // max(num_workers, 2)),
             pin_memory=self._pins_memory,
         )

@@ -6,19 +6,12 @@ size stay in the host's memory, unpadded. Of larger sets, only the crops of each
 worker processes that open the shards themselves.
 """
 
-import atexit
-import copy
 import functools
 import hashlib
 import math
-import os
-import shutil
-import sys
-import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
@@ -26,7 +19,6 @@ import torch
 from torch import Tensor
 
 from quorum.core.errors import InputError
-from quorum.core.logs import LOG
 from quorum.samples.shards import SampleSet
 from quorum.training import memory
 from quorum.training.processes import explaining_lost_processes
@@ -60,8 +52,6 @@ _MIN_SAMPLES_FOR_WORKERS = 64
 _SMALL_SAMPLE_VOX = 64 * 64
 # ASSUME: samples may use half of the available memory; the rest is for the network.
 _MEMORY_SHARE = 0.5
-# Other jobs on a node also use its disk: require 10 % more space than the shards need.
-_DISK_MARGIN = 1.1
 
 
 class LabelCrops(NamedTuple):
@@ -230,6 +220,17 @@ class StreamedStore(Store):
         """Whether the samples keep these arrays in memory, so that no file is read."""
         return self.samples.is_in_memory(self._array_names, self.indices)
 
+    def keep_in_memory(self, workers: int = 0) -> None:
+        """Read the whole samples into the host's memory now, with so many processes."""
+        read = functools.partial(_read_arrays, self.samples, self._array_names)
+        num_workers = workers if len(self) >= _MIN_SAMPLES_FOR_WORKERS else 0
+        with explaining_lost_processes():
+            all_arrays = map_in_workers(read, self.indices, num_workers)
+            for index, arrays in zip(self.indices, all_arrays, strict=True):
+                for name, array in arrays.items():
+                    # A copy, because each tensor in shared memory keeps a file open.
+                    self.samples.keep_in_memory(name, index, array.numpy().copy())
+
     def to(self, device: Device) -> "StreamedStore":
         """Return a store that loads its samples to another device."""
         return self._streamed(self.indices, device)
@@ -358,38 +359,6 @@ def fits_memory(
     available_mb = min(host_mb / num_processes, device_mb)
     needed_mb = num_voxels * bytes_per_vox / memory.MEGABYTE
     return needed_mb <= _MEMORY_SHARE * available_mb
-
-
-def copy_to_local_disk(samples: SampleSet) -> SampleSet:
-    """Return the samples with their shards copied to the node's local disk, if it has the space.
-
-    Clusters set $TMPDIR to that disk. /tmp doesn't count: it is the default on every machine, and
-    often in memory. Each process has its own copies, which are deleted when it ends.
-    """
-    if sys.platform == "darwin":
-        # macOS always sets $TMPDIR, to the disk that has the shards.
-        return samples
-    local_disk = Path(os.environ.get("TMPDIR", "/tmp"))
-    if not local_disk.is_dir() or local_disk.resolve() == Path("/tmp").resolve():
-        return samples
-    size_mb = sum(Path(path).stat().st_size for path in samples.paths) / 1e6
-    free_mb = shutil.disk_usage(local_disk).free / 1e6
-    if size_mb * _DISK_MARGIN > free_mb:
-        LOG.info(
-            "shards of %.1f MB not copied: %.1f MB are free in %s", size_mb, free_mb, local_disk
-        )
-        return samples
-
-    folder = Path(tempfile.mkdtemp(prefix="quorum_shards_", dir=local_disk))
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    samples.close()
-    local_samples = copy.copy(samples)
-    local_samples.paths = [
-        shutil.copyfile(path, str(folder / f"{number:02d}_{Path(path).name}"))
-        for number, path in enumerate(samples.paths)
-    ]
-    LOG.info("%d shards, %.1f MB, copied to %s", len(samples.paths), size_mb, folder)
-    return local_samples
 
 
 def _sample_ids(samples: SampleSet, indices: list[int]) -> list[str]:

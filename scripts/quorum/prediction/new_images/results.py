@@ -1,6 +1,6 @@
 """What ensembles say of one new image."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from markupsafe import Markup
@@ -25,7 +25,7 @@ class Prediction(NamedTuple):
     """How well its runs agree, from 0 to 1; None for a single run."""
     remarks: list[str]
     """The result in words."""
-    contours: dict[str, Callable[[], Mask]]
+    contours: Mapping[str, Callable[[], Mask]]
     """Returns what the page draws on the image, by name. One mask at a time is in memory."""
 
 
