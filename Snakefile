@@ -22,16 +22,16 @@ configfile: str(PROJECT / "config" / "config.yaml")
 
 STUDY = load_study(config, OVERRIDES)
 
-# A study that this one needs, or that a paper names, adds its rules with a prefix, as in
-# `needed_train_model` and `luna16_train_model`.
-for rule_prefix, included_study in STUDY.included_studies().items():
+# The study that a paper names adds its rules, with the paper's name as in `luna16_train_model`.
+for paper_name, paper_study in STUDY.paper_studies.ready.items():
+    rule_prefix = f"{paper_name}_"
 
     module:
         name: rule_prefix
         snakefile:
-            "workflow/rules/included_study.smk"
+            "workflow/rules/paper_study.smk"
         config:
-            included_study.as_module_config()
+            paper_study.as_module_config()
 
     use rule * from rule_prefix exclude reproduce_papers as rule_prefix*
 

@@ -1,7 +1,7 @@
 # Snakemake loads this profile from next to the Snakefile, unless --workflow-profile names another.
-# Those for clusters are in workflow/profiles.
+# The profiles for clusters are in workflow/profiles.
 
-# Each is a whole in thousandths, of which a job takes its share.
+# Each resource has 1,000 units, so that a job can request a fraction of it.
 resources:
   # With n GPUs, a job that runs a network takes 1000 / n.
   gpu_share: 1000
@@ -9,6 +9,9 @@ resources:
   download_share: 1000
   image_share: 1000
 
-# A rule's new command or conda environment must not download a collection again. New code of a step
-# still counts, because its digest is a param.
-rerun-triggers: [mtime, params, input]
+# The default scheduler needs PuLP's solver, an Intel program that Apple silicon can't run without
+# Rosetta (snakemake#3007). The greedy one also starts jobs by priority, which streaming relies on.
+scheduler: greedy
+
+# Snakemake's defaults without `software-env`: a new conda environment must not repeat downloads.
+rerun-triggers: [mtime, params, input, code]

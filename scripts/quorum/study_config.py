@@ -130,8 +130,8 @@ class StudyConfig(Settings):
     needs: dict[str, str] = Field(default_factory=dict)
     """The configuration file of a study whose models this one needs, by this one's `source.kind`.
 
-    Its rules join the DAG, so its outputs can be inputs here. If both studies have final models,
-    these are collected for reading new scans.
+    Its results can be inputs here. `quorum train` runs that study first, as far as this one needs
+    it. If both studies have final models, these are collected for reading new scans.
 
     It downloads from this one's `source.endpoint`, by this one's `source.index`. If both are on
     LIDC-IDRI's nodules, it also reads the copy in this one's `source.root`.

@@ -1,4 +1,4 @@
-"""Benchmark of `make run DATA=folder`, as a ratio to ten minutes, beside what `make plan` expected.
+"""Benchmark of `make run DATA=folder`, as a ratio to ten minutes.
 
     python tests/bench/bench_first_run.py photographs chests small
 
@@ -56,7 +56,7 @@ def small(folder: Path):
 
 
 def main(fill, workspace: Path):
-    """Have `fill(folder)` write a data set, plan and run it, and print the longest jobs."""
+    """Have `fill(folder)` write a data set, run it, and print the longest jobs."""
     fill(workspace / "own")
     flags = [
         "--data",
@@ -65,12 +65,10 @@ def main(fill, workspace: Path):
         f"pathvars={{results: {workspace / 'results'}}}",
     ]
     environment = os.environ | {"PYTHONPATH": str(ROOT / "scripts")}
-    for command in ("plan", "train"):
-        start = time.perf_counter()
-        subprocess.run(
-            [sys.executable, "-m", "quorum", command, *flags], cwd=ROOT, env=environment, check=True
-        )
-    seconds = time.perf_counter() - start  # of the last command, train, alone
+    start = time.perf_counter()
+    argv = [sys.executable, "-m", "quorum", "train", *flags]
+    subprocess.run(argv, cwd=ROOT, env=environment, check=True)
+    seconds = time.perf_counter() - start
     print(read_jobs(workspace / "results").nlargest(8, "s").to_string(index=False))
     print(f"{fill.__name__}: {seconds:.0f} s, {seconds / LIMIT_S:.2f} of {LIMIT_S} s")
 

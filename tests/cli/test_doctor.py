@@ -160,7 +160,7 @@ def test_an_unfit_partition_is_an_error_only_if_the_profile_is_used(tmp_path, gp
     profile = four_gpu_profile(tmp_path)
     (check,) = readiness.check_partitions(profile, is_used=True)
     assert (check.level, check.outcome) == (Level.ERROR, problem)
-    assert f"correct train_model in {profile.path}" in check.remedy
+    assert f"correct the resources of train_model in {profile.path}" in check.remedy
     assert readiness.check_partitions(profile, is_used=False)[0].level == Level.WARNING
 
 

@@ -1,7 +1,5 @@
 """The code digest, which decides whether changed code triggers a rerun."""
 
-import re
-
 import pytest
 
 from quorum.core import code_digest as code
@@ -104,6 +102,8 @@ def test_imports_inside_functions_and_packages_are_followed(project, statement, 
 FULL_HELPER = """\
 from math import floor as to_int
 from quorum import __version__
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 TABLE = {}
 TABLE["limit"] = 7
 def register(function):
@@ -186,23 +186,78 @@ def test_an_import_for_type_checkers_is_not_followed(project):
     assert digest() == before
 
 
-def test_the_package_has_no_imports_that_the_digest_cannot_follow(root):
-    """Relative imports, and imports by a computed name, can't be followed."""
-    package = root / "scripts" / "quorum"
-    # These may import by a computed name. The first three load plugins, which the rules pass to the
-    # digest themselves; no rule imports through the other three.
-    names = (
-        "core/registry.py",
-        "config/network.py",
-        "training/task.py",
-        "__init__.py",
-        "cli/__init__.py",
-        "export/bundle_parts.py",
-    )
-    allowed = [package / name for name in names]
-    for path in sorted(package.rglob("*.py")):
-        text = path.read_text(encoding="utf-8")
-        # The argument is an f-string or a variable.
-        imports_by_computed_name = re.search(r"import_module\((f|[a-z_])", text)
-        assert not imports_by_computed_name or path in allowed, path
-        assert "\nfrom ." not in text, path
+RETURN_ONE = "def add(number):\n    return 1\n"
+IMPORTS_OF_MESSAGES = """\
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG, progress
+"""
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"helper.py": "from .deep.inner import add"},
+        {"helper.py": "from . import deep\nadd = deep.inner.add"},
+        {"helper.py": "from .deep import add", "deep/__init__.py": "from .inner import add"},
+        {"helper.py": "from .deep.up import add", "deep/up.py": "from ..deep.inner import add"},
+        {"helper.py": "from quorum.deep.inner import *"},
+        {"helper.py": "from quorum.deep.inner import *\nplus = add\nadd = lambda n: plus(n)"},
+        {"helper.py": "import importlib\nadd = importlib.import_module(NAME).add"},
+        {"helper.py": "import sys\nadd = sys.modules[NAME].add"},
+        {"helper.py": "def __getattr__(name):\n    return __import__(name)"},
+    ],
+)
+def test_code_counts_however_it_is_imported(project, files):
+    (project / "quorum" / "deep").mkdir()
+    for name, text in {"deep/__init__.py": "", "deep/inner.py": RETURN_ONE, **files}.items():
+        (project / "quorum" / name).write_text(text)
+    before = digest()
+    (project / "quorum" / "deep" / "inner.py").write_text(RETURN_ONE.replace("1", "2"))
+    assert digest() != before
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "return MeanSquaredError(1)",
+        "return metrics.AbsoluteError('l1')",
+        "raise EarlyStopError(1)",
+        "raise InputError(f'{queue.pop(1)}', '', '')",
+        "LOG.info('%s', queue.pop(1))",
+        "f'{queue.pop(1)}'",
+        "return reading(1)",
+        "progress = print; progress('', 1)",
+        "name = 'l1'; return locals()",
+        "class Loss: name = 'l1'",
+    ],
+)
+def test_what_only_looks_like_a_message_counts(project, body):
+    helper = f"{IMPORTS_OF_MESSAGES}def add(number):\n    {body}\n"
+    (project / "quorum" / "helper.py").write_text(helper)
+    before = digest()
+    (project / "quorum" / "helper.py").write_text(helper.replace("1", "2"))
+    assert digest() != before
+
+
+def test_a_function_counts_if_a_decorator_of_another_module_may_register_it(project):
+    (project / "quorum" / "step.py").write_text("import quorum.other\n" + SCRIPT)
+    other = "from quorum.helper import add\n@add.register\ndef _add_text(text):\n    return 1\n"
+    (project / "quorum" / "other.py").write_text(other)
+    before = digest()
+    (project / "quorum" / "other.py").write_text(other.replace("1", "2"))
+    assert digest() != before
+
+
+def test_a_table_next_to_a_module_that_reads_it_counts(project):
+    (project / "quorum" / "helper.py").write_text("add = load(Path(__file__).with_name('a.yaml'))")
+    (project / "quorum" / "a.yaml").write_text("limit: 1")
+    before = digest()
+    (project / "quorum" / "a.yaml").write_text("limit: 2")
+    assert digest() != before
+
+
+def test_no_bundled_step_depends_on_the_whole_package(root, monkeypatch):
+    """It would if it imported by a computed name, and every upgrade would then repeat it."""
+    forget_files()
+    monkeypatch.setattr(code, "_whole_package", pytest.fail)
+    code.code_digest(*(f"quorum.steps.{path.stem}" for path in root.glob("scripts/*.py")))

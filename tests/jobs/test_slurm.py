@@ -2,6 +2,7 @@
 
 import os
 import types
+import uuid
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,7 @@ from quorum.core.errors import InputError
 from quorum.jobs import slurm
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.hooks import check_test_set_is_logged
-from quorum.jobs.profiles import SLURM_PROFILE, Profile
+from quorum.jobs.profiles import SLURM_PROFILE, Site
 from quorum.jobs.study import Study
 
 SHARED = SharedFSUsage.all()
@@ -44,27 +45,38 @@ def test_the_test_set_is_not_opened_where_the_access_would_not_be_logged():
 
 
 def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
-    from snakemake.cli import parse_set_resources
-
     profile_flags = ["--workflow-profile", str(SLURM_PROFILE)]
-    flags = [*profile_flags, "--set-resources", "train_model:gpu=4"]
-    # The merged entries follow the first three words, which end with --set-resources.
-    resources = parse_set_resources(list(SnakemakeCall.build(flags).flags[3:]))
-    assert resources["train_model"]["gpu"].raw == 4
-    assert resources["train_model"]["slurm_partition"].raw == "gpu"
-    assert resources["predict_samples"]["gpu"].raw == 1
+    flags = [*profile_flags, "--default-resources", "gpu_partition=a100"]
+    # The merged entries follow the first three words, which end with --default-resources.
+    site = Site.parse(SnakemakeCall.build(flags).flags[3:])
+    assert site.gpu_resources() == {"gpu": 1, "slurm_partition": "a100"}
     assert SnakemakeCall.build(profile_flags).flags == tuple(profile_flags)
 
 
-def test_an_included_study_without_the_trainings_resources_gets_a_warning():
-    (warning,) = Profile.find(SLURM_PROFILE).unset_rule_warnings(["recipe2021_", "my_paper_"])
-    assert "my_paper_train_model" in warning
+@pytest.mark.parametrize(
+    ("entries", "resources"),
+    [
+        ("", {"gpu": 0}),
+        ("gpus_per_job=0 gpu_partition=gpu", {"gpu": 0}),
+        ("gpus_per_job=1 gpu_account='012'", {"gpu": 1, "slurm_account": "012"}),
+        ("gpus_per_job=1 gpu_gres=gpu:a100:1", {"gpu": 0, "gres": "gpu:a100:1"}),
+    ],
+)
+def test_a_site_names_its_gpus_once(entries, resources):
+    assert Site.parse(entries.split()).gpu_resources() == resources
+
+
+def test_a_retry_gets_more_time_up_to_the_sites_limit():
+    runtime = Site.parse(["max_runtime=500"]).runtime(240)
+    assert [runtime(None, attempt) for attempt in (1, 2, 3)] == [240, 480, 500]
 
 
 @pytest.fixture
 def squeue(tmp_path, monkeypatch):
-    """A squeue that knows two jobs of this folder and one of another."""
-    lines = f"12|RUNNING|{Path.cwd()}\\n13_4|PENDING|{Path.cwd()}\\n99|RUNNING|/elsewhere"
+    """A squeue with a run's two jobs in this folder, the run itself, and a job elsewhere."""
+    name = uuid.uuid4()
+    rows = [f"12|RUNNING|{name}", f"13_4|PENDING|{name}", "11|RUNNING|run.sh"]
+    lines = "".join(f"{row}|{Path.cwd()}\\n" for row in rows) + f"99|RUNNING|{name}|/elsewhere"
     (tmp_path / "squeue").write_text(f"#!/bin/sh\nprintf '{lines}\\n'\n")
     (tmp_path / "squeue").chmod(0o755)
     # A substitute, for the check that sbatch is installed.

@@ -3,6 +3,7 @@
 import re
 import shutil
 import sys
+from collections import Counter
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,7 +14,7 @@ from workflow_copy import ROOT, quorum, snakemake
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.jobs.call import SnakemakeCall, find_study
+from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import plan_run
 
 
@@ -39,7 +40,7 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):
     config = "source={kind: local, root: " + str(tmp_path) + "}"
     flags = ["--workflow-profile", PROFILE, "--configfile", "config/studies/lidc.yaml", "--config"]
     call = SnakemakeCall.build([*flags, config, "experiments=[unet]", "seeds=[0]"])
-    counts = plan_run(call).count_jobs()
+    counts = Counter(job.rule for job in plan_run(call).jobs if job.rule != "all")
     assert counts["make_samples"] == 32
     assert counts["train_model"] == 5
     grouped = set(load_yaml(ROOT / PROFILE / "config.yaml")["groups"])
@@ -74,7 +75,7 @@ def test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_requ
             assert part in job(rule, "unet")
     for rule in ("fit_baseline", "predict_baseline"):
         assert "slurm_partition=cpu" in job(rule, "ball")
-        for part in ("gpu=", "gres", "QUORUM_DEVICE"):
+        for part in (" gpu=", "gres", "QUORUM_DEVICE"):
             assert part not in job(rule, "ball")
     # The values of `site` at the first attempt.
     for part in ("gres=gpu:a100:1", "mem_mb=9000", "runtime=480"):
@@ -98,7 +99,7 @@ class Request(NamedTuple):
 REQUESTS = [
     Request("gpu=4", "--devices 4 --nodes 1", demands_gpu=True),
     Request("gpu=0 gres=gpu:a100:2", "--devices 2 --nodes 1", demands_gpu=True),
-    Request("mpi=srun nodes=2 tasks=8", "--devices 4 --nodes 2", demands_gpu=False, uses_srun=True),
+    Request("mpi=srun nodes=2 tasks=8", "--devices 4 --nodes 2", demands_gpu=True, uses_srun=True),
     Request("gpu=0", "--devices 1 --nodes 1", demands_gpu=False),
 ]
 
@@ -127,75 +128,32 @@ def resources() -> dict[str, dict[str, int]]:
     return {rule: {name: int(value) for name, value in asked} for rule, asked in pairs.items()}
 
 
-def resources_in_profile(name: str):
-    """Return the resources that a profile sets, by rule."""
-    return load_yaml(ROOT / "workflow" / "profiles" / name / "config.yaml")["set-resources"]
-
-
-def read_gpu_rules() -> set[str]:
-    """Return the rules that have the resource `gpu`, whichever study or paper uses them."""
-    return {name for name, body in read_rules().items() if re.search(r"^ +gpu=", body, re.M)}
-
-
-def test_the_slurm_profile_gives_a_gpu_to_each_rule_that_can_use_one():
-    gpu_rules = read_gpu_rules()
-    assert {"train_model", "train_paper_network", "generate_nodules"} <= gpu_rules
-    by_rule = resources_in_profile("slurm")
-    assert {rule for rule, asked in by_rule.items() if asked["gpu"] == 1} >= gpu_rules
-    assert all(rule.endswith(tuple(gpu_rules)) for rule in by_rule)
-
-
-def test_the_kubernetes_profile_gives_each_gpu_rule_a_manufacturer():
-    """Kubernetes' plugin fails on rules that set `gpu` without a manufacturer, even if it is 0."""
-    by_rule = resources_in_profile("kubernetes")
-    assert {by_rule[rule]["gpu_manufacturer"] for rule in read_gpu_rules()} == {"nvidia"}
-
-
-def test_each_gpu_rule_counts_against_a_workstations_gpus():
-    rules = read_rules()
-    assert [rule for rule in read_gpu_rules() if "gpu_share=GPU_SHARE" not in rules[rule]] == []
-
-
 def test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one():
     """With plain `python`, a job that was given a GPU could fall back to the CPU."""
     rules = {name: body for name, body in read_rules().items() if "shell:" in body}
-    counted = {name for name, body in rules.items() if "gpu_share=GPU_SHARE" in body}
+    counted = {name for name, body in rules.items() if re.search("GPU_SHARE|ON_GPU", body)}
     started_for_gpu = {name for name, body in rules.items() if "{params.python}" in body}
     # Its script also serves train_paper_network, which is counted.
     assert counted == started_for_gpu - {"run_paper"}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("study", "prefix"),
-    [
-        ("from_pretrained", "needed_"),
-        ("pretrained", "needed_"),
-        ("few_nodules", "needed_"),
-        ("config", "recipe2021_"),
-    ],
-)
-def test_the_profile_also_serves_included_studies(tmp_path, study, prefix):
-    flags = ["-n", "--workflow-profile", ROOT / PROFILE, "--configfile", find_study(study)]
-    if study == "config":
-        flags += ["--config", "papers=all", f"fetch_paper_files={{copies: {{luna16: {tmp_path}}}}}"]
-        flags += ["--", "reproduce_papers"]
+def test_the_sites_gpus_also_serve_the_papers_studies(tmp_path):
+    flags = ["-n", "--workflow-profile", ROOT / PROFILE, "--config", "papers=all"]
+    flags += [f"fetch_paper_files={{copies: {{luna16: {tmp_path}}}}}", "--", "reproduce_papers"]
     result = snakemake(ROOT, "--directory", tmp_path, *flags)
     assert result.returncode == 0, result.stdout
     assert "gpu=0" not in result.stdout
-    training = re.search(
-        rf"^rule {prefix}train_model:.*?resources: .*?$", result.stdout, re.M | re.S
-    )
-    for part in ("gpu=1", "slurm_partition=gpu"):
-        assert part in training[0]
-    # The rules of a group are indented.
-    assert f"\n    rule {prefix}make_samples:" in result.stdout
+    for rule in ("recipe2021_train_model", "luna16_score_experiment", "train_paper_network"):
+        job = re.search(rf"^rule {rule}:.*?resources: .*?$", result.stdout, re.M | re.S)
+        assert " gpu=1" in job[0]
+        assert "slurm_partition=gpu" in job[0]
 
 
 def test_rules_request_their_measured_memory_and_time_plus_a_margin(resources):
     """Memory 1.5 times, plus 400 MB for Snakemake's processes in a job; time ten times."""
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
-    largest = measured.groupby("rule")[["max_wall_s", "max_memory_mb"]].max()
+    largest = measured.set_index("rule")
     assert {"make_samples", "train_model", "write_report"} <= set(largest.index) & set(resources)
     submitted = set(resources) - read_local_rules() - {"all"}
     for rule in sorted(submitted):
@@ -203,13 +161,6 @@ def test_rules_request_their_measured_memory_and_time_plus_a_margin(resources):
         assert asked["mem_mb"] >= 1.5 * largest.loc[rule, "max_memory_mb"] + 400, rule
         # Snakemake's runtime is in minutes.
         assert asked["runtime"] * 60 >= 10 * largest.loc[rule, "max_wall_s"], rule
-
-
-def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):
-    """Otherwise, `make plan` wouldn't know its time."""
-    monkeypatch.chdir(project)
-    measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
-    assert set(plan_run(SnakemakeCall(flags=())).count_jobs()) <= set(measured["rule"])
 
 
 @pytest.mark.slow

@@ -1,13 +1,16 @@
 """Retries, resuming and locks on a real SLURM, and jobs that it could never run."""
 
 import contextlib
+import json
 import re
+import shlex
 import shutil
 
 import pytest
 from slurm_cluster import MEMORY_MB, wait_for
 from slurm_runs import (
     ACCEPTED,
+    ON_CPU,
     PATIENCE_S,
     TOO_LITTLE_MEMORY,
     TRAINED,
@@ -24,7 +27,11 @@ from slurm_runs import (
     wait_for_success,
     wait_until_idle,
 )
-from workflow_copy import quorum
+from substitute_steps import rules_run, substitute_steps
+from workflow_copy import call, quorum
+
+from quorum.core.errors import InputError
+from quorum.jobs import locks
 
 
 @pytest.fixture
@@ -89,7 +96,8 @@ def test_a_training_that_times_out_resumes_in_a_job_with_twice_the_time(cluster,
         interrupt(process)
         wait_until_idle(cluster)
     runtimes_min = re.findall(
-        r"slurm_partition=gpu, runtime=(\d+)", (untrained / "submit.txt").read_text()
+        r"resources: (?=.*slurm_partition=gpu).* runtime=(\d+)",
+        (untrained / "submit.txt").read_text(),
     )
     assert int(runtimes_min[1]) == 2 * int(runtimes_min[0])
 
@@ -131,6 +139,33 @@ def test_a_new_run_is_refused_while_a_killed_snakemakes_job_is_still_running(
     assert f"scancel {job}" in result.stdout
     cluster.run("scancel", job)
     wait_until_idle(cluster)
+
+
+@pytest.mark.slow
+def test_a_run_inside_sbatch_submits_its_jobs_and_its_lock_ends_with_it(cluster, tmp_path):
+    """Many sites allow no long process on the head node. Another job of the user is no obstacle."""
+    folder = fresh_project(tmp_path / "project")
+    substitute_steps(folder)
+    notebook = call(folder, "sbatch", "--parsable", "--hold", "--wrap=true").stdout.strip()
+    argv = ["python", "-m", "quorum", "train", "results/list_series/series.csv"]
+    command = shlex.join([*argv, *submit_argv()[1:]])
+    sbatch = ["sbatch", "--wait", "--parsable", "--mem=1000", "--output=run.txt", "--wrap", command]
+    result = call(folder, *sbatch, **ON_CPU, PYTHONPATH=str(folder / "scripts"))
+    assert result.returncode == 0, (folder / "run.txt").read_text()
+    assert rules_run(folder) == ["list_series"]
+    log = "".join(path.read_text() for path in folder.glob(".snakemake/log/*"))
+    assert log.count("has been submitted with SLURM jobid") == 1
+
+    # As if SLURM had killed the run on another node.
+    owner = locks.read_owner(folder)._replace(host="another")
+    assert owner.slurm_job == result.stdout.strip()
+    (folder / locks.RUN_LOCK).touch()
+    (folder / locks.LOCK_OWNER).write_text(json.dumps(owner._replace(slurm_job=notebook)._asdict()))
+    with pytest.raises(InputError, match="a run on the machine another holds the lock"):
+        locks.refuse_live_run(folder)
+    cluster.run("scancel", notebook)
+    wait_until_idle(cluster)
+    locks.refuse_live_run(folder)
 
 
 @pytest.mark.slow

@@ -96,6 +96,8 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
     images = folder / "my {x} & images"  # a name that commands must quote
     images.mkdir()
     (folder / "needed.yaml").write_text("pathvars: {results: other}\nfinal_models: [unet]\n")
+    for needed_file in ("write_report", "train_model/unet/fold5_seed0/model.pt"):
+        (folder / "other" / needed_file).mkdir(parents=True)
     settings = [
         "plan_shards={num_shards: 1}",
         "experiments=[unet, suspicion]",

@@ -1,12 +1,10 @@
 """What users of Snakemake expect of any workflow."""
 
 import os
-import re
 import shutil
 from pathlib import Path
 
 import pytest
-import yaml
 from needs import require
 from workflow_copy import ROOT, TINY, failed_logs, planned_jobs, snakemake, tiny
 
@@ -46,22 +44,6 @@ def test_another_workflow_can_plan_it_as_a_module(tmp_path):
     result = snakemake(tmp_path, "-n", "quorum_all")
     assert {"quorum_train_model:unet", "quorum_write_report"} <= planned_jobs(result)
     assert "log: from_quorum/logs/write_report" in result.stdout
-
-
-def test_a_study_has_the_models_of_the_study_that_it_needs_as_inputs(project):
-    needed = {"pathvars": {"results": "results/first"}, "experiments": ["unet"]}
-    (project / "first.yaml").write_text(yaml.safe_dump(needed))
-    model = "results/first/train_model/unet/fold0_seed0/model.pt"
-    (project / "config/experiments/tuned.yaml").write_text(f"start_from: {{weights: {model}}}")
-    study = {
-        "pathvars": {"results": "results/second"},
-        "needs": {"phantom": "first.yaml"},
-        "experiments": ["tuned"],
-    }
-    (project / "second.yaml").write_text(yaml.safe_dump(study))
-    result = snakemake(project, "-n", "--configfile", "second.yaml")
-    assert {"needed_train_model:unet", "train_model:tuned"} <= planned_jobs(result)
-    assert model in re.search(r"^rule train_model:\n    input: (.*)", result.stdout, re.M)[1]
 
 
 def test_optional_results_join_the_dag_on_request_and_not_because_their_files_exist(project):

@@ -9,12 +9,14 @@ from needs import quick_only
 from workflow_copy import (
     failed_logs,
     planned_jobs,
+    quorum,
     snakemake,
     study_file,
 )
 
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import study_paths
+from quorum.jobs.needs import ASSUME_NEEDED_FILES
 from quorum.samples.shards import open_shards
 
 
@@ -49,7 +51,8 @@ def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, na
         '{"kind": "phantom", "root": null, "volumes": null}'
     )
     last_rule = "write_comparison" if name == "interobserver" else "write_report"
-    assert last_rule in planned_jobs(snakemake(project, *flags, QUORUM_REAL_DATA=""))
+    variables = {"QUORUM_REAL_DATA": "", ASSUME_NEEDED_FILES: "1"}
+    assert last_rule in planned_jobs(snakemake(project, *flags, **variables))
 
 
 @pytest.mark.parametrize("name", quick_only(["skin", "readers"], "skin"))
@@ -61,8 +64,11 @@ def test_a_study_without_its_files_says_where_to_get_them(project, name):
 @pytest.mark.parametrize("name", quick_only(STUDIES_WITH_NEEDS, "few_nodules"))
 def test_a_study_plans_the_training_of_the_study_that_it_needs(project, name):
     provide_empty_data(project)
-    result = snakemake(project, "-n", "--configfile", study_file(project, name))
-    assert any(job.startswith("needed_train_model:") for job in planned_jobs(result))
+    result = quorum(project, "train", "-n", "--configfile", study_file(project, name))
+    assert result.returncode == 0, result.stdout
+    needed, _, own = result.stdout.partition("this study: ")
+    assert "rule train_model:" in needed
+    assert "rule train_model:" in own
 
 
 @pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", "full"}))

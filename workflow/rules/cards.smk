@@ -25,7 +25,7 @@ rule describe_splits:
     resources:
         # Measured: 1 s of CPU and 200 MB for 61 series; headers are read one shard at a time.
         mem_mb=per_attempt(1500),
-        runtime=per_attempt(10),
+        runtime=SITE.runtime(10),
     params:
         script=script("describe_splits"),
         code=step_code("describe_splits"),
@@ -77,8 +77,8 @@ rule export_pretrained:
     """Package final models as the pretrained models, with a model card."""
     input:
         "<results>/write_report",
-        RUNS.reports_of_needed_studies(),
-        models=[*RUNS.final_models_of_needed_studies(), *FINAL_MODELS],
+        needed_input(STUDY, needed_reports(STUDY)),
+        models=needed_input(STUDY, [*needed_final_models(STUDY), *FINAL_MODELS]),
     output:
         pretrained=directory("<results>/export_pretrained"),
     log:

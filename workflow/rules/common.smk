@@ -13,7 +13,9 @@ from quorum.jobs.inputs.papers import PaperInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.inputs.scans import ScanInputs
+from quorum.jobs.needs import needed_final_models, needed_input, needed_reports
 from quorum.jobs.params import (
+    DownloadCommand,
     as_flags,
     files_digest,
     hardware_flags,
@@ -28,6 +30,7 @@ from quorum.jobs.params import (
     step_code,
     untracked_flags,
 )
+from quorum.jobs.profiles import Site
 from quorum.report import (
     CARD_FILES,
     CARD_TEMPLATES,
@@ -38,6 +41,7 @@ from quorum.report import (
 from quorum.report.folders import REPORT_TEMPLATES, report_template_folders
 
 CONFIG = STUDY.config
+SITE = Site.parse(getattr(workflow.resource_settings.default_resources, "args", []))
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
 PAPERS = PaperInputs(STUDY)
@@ -63,6 +67,9 @@ XML_FILES = optional_path(CONFIG.read_annotations.xml, "read_annotations.xml", L
 DIAGNOSES = optional_path(
     CONFIG.label_malignancy.diagnosis, "label_malignancy.diagnosis", LIDC_PAGE
 )
+
+# The data set's folders that a needed study makes.
+NEEDED_FOLDERS = list(filter(STUDY.is_from_needed_study, SOURCE.watched_folders()))
 
 SHARDS = DATA.shards
 SHARD_FILES = expand("<results>/make_samples/{shard}.h5", shard=SHARDS)
@@ -92,7 +99,10 @@ IMAGE_SHARE = SHARD_SHARE if SOURCE.is_streamed else 0
 
 # ---- Experiments and their runs ----
 
+# On a workstation, only as many jobs with this share run at once as it has GPUs.
 GPU_SHARE = share_among(count_gpus())
+# The resources of a rule that trains or applies a network.
+ON_GPU = {"gpu_share": GPU_SHARE, **SITE.gpu_resources()}
 EXPERIMENTS = RUNS.experiments
 SEGMENTATIONS = RUNS.segmentations
 OTHER_TASKS = [name for name in EXPERIMENTS if name not in SEGMENTATIONS]

@@ -48,7 +48,7 @@ rule list_masks:
     threads: 2
     resources:
         mem_mb=per_attempt(4000),
-        runtime=per_attempt(240),
+        runtime=SITE.runtime(240),
     params:
         script=script("list_masks"),
         code=step_code("list_masks"),
@@ -78,7 +78,7 @@ rule compare_masks:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(4000),
-        runtime=per_attempt(240),
+        runtime=SITE.runtime(240),
     params:
         script=script("compare_masks"),
         code=step_code("compare_masks"),
@@ -114,7 +114,7 @@ rule write_comparison:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(4000),
-        runtime=per_attempt(60),
+        runtime=SITE.runtime(60),
     params:
         script=script("write_comparison"),
         code=step_code("write_comparison"),

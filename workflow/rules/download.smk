@@ -23,7 +23,7 @@ rule download_images:
     resources:
         # A shard is 4 GB, so 240 minutes allow for 0.3 MB/s.
         mem_mb=per_attempt(1000),
-        runtime=per_attempt(240),
+        runtime=SITE.runtime(240),
         # A shard's images stay on disk until its samples are made. Linking one shard's samples to the
         # next shard's images by a file would download that shard again whenever they are
         # remade, and `ancient` would hide missing files.
@@ -44,16 +44,18 @@ rule download_images:
             is_kept=SOURCE.keep_dicom,
         ),
     shell:
-        "python {params.script:q}"
-        " --assignment {input.assignment:q}"
-        " --series {input.series:q}"
-        " {params.optional}"
-        " --out-files {output.files:q}"
-        " --out-manifest {output.manifest:q}"
-        " --out-folder {output.folder:q}"
-        " {params.server}"
-        " {params.flags}"
-        " 2>&1 | tee {log:q}"
+        DownloadCommand(
+            "python {params.script:q}"
+            " --assignment {input.assignment:q}"
+            " --series {input.series:q}"
+            " {params.optional}"
+            " --out-files {output.files:q}"
+            " --out-manifest {output.manifest:q}"
+            " --out-folder {output.folder:q}"
+            " {params.server}"
+            " {params.flags}"
+            " 2>&1 | tee {log:q}"
+        )
 
 
 rule download_dataset:
@@ -73,11 +75,13 @@ rule download_dataset:
         flags=as_flags(download=SOURCE.download),
         local_copy=untracked_flags(root=ROOT),
     shell:
-        "python {params.script:q}"
-        " --out-folder {output.folder:q}"
-        " {params.local_copy}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DownloadCommand(
+            "python {params.script:q}"
+            " --out-folder {output.folder:q}"
+            " {params.local_copy}"
+            " {params.flags}"
+            " > {log:q} 2>&1"
+        )
 
 
 rule download_cubes:
@@ -102,13 +106,15 @@ rule download_cubes:
         # If series are downloaded too, the endpoint is their bucket's.
         server=untracked_flags(endpoint=None if COLLECTION else SOURCE.endpoint),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " --checksums {input.checksums:q}"
-        " --out-folder {output.folder:q}"
-        " {params.server}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DownloadCommand(
+            "python {params.script:q}"
+            " --nodules {input.nodules:q}"
+            " --checksums {input.checksums:q}"
+            " --out-folder {output.folder:q}"
+            " {params.server}"
+            " {params.flags}"
+            " > {log:q} 2>&1"
+        )
 
 
 rule list_dataset:

@@ -50,7 +50,7 @@ rule score_predictions:
     resources:
         # Measured: 190 MB; 5 s for 113 real nodules.
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(30),
+        runtime=SITE.runtime(30),
     params:
         script=script("score_predictions"),
         code=step_code("score_predictions"),
@@ -218,9 +218,8 @@ rule score_external_model:
     threads: 2
     resources:
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(240),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(240),
+        **ON_GPU,
     params:
         script=script("score_external_model"),
         code=step_code("score_external_model"),
@@ -253,7 +252,7 @@ rule measure_radiomics:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(120),
+        runtime=SITE.runtime(120),
     params:
         script=script("measure_radiomics"),
         code=step_code("measure_radiomics"),
@@ -280,7 +279,7 @@ rule score_radiomics:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(20),
+        runtime=SITE.runtime(20),
     params:
         script=script("score_radiomics"),
         code=step_code("score_radiomics"),

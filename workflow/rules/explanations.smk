@@ -25,7 +25,7 @@ rule explain_predictions:
     resources:
         # Measured: 1.1 GB; 17 s of CPU for the tiny run.
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(30),
+        runtime=SITE.runtime(30),
         gpu_share=GPU_SHARE,
     params:
         script=script("explain_predictions"),

@@ -44,10 +44,12 @@ rule download_weights:
         script=script("download_weights"),
         flags=RUNS.published_weights_flags,
     shell:
-        "python {params.script:q}"
-        " --out-weights {output.weights:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DownloadCommand(
+            "python {params.script:q}"
+            " --out-weights {output.weights:q}"
+            " {params.flags}"
+            " > {log:q} 2>&1"
+        )
 
 
 rule train_model:
@@ -79,10 +81,8 @@ rule train_model:
     resources:
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
         mem_mb=per_attempt(3500),
-        runtime=per_attempt(240),
-        gpu=0,
-        # On a workstation, only as many such jobs run at once as it has GPUs.
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(240),
+        **ON_GPU,
     params:
         script=script("train_model"),
         code=step_code("train_model"),
@@ -137,9 +137,8 @@ rule predict_samples:
     resources:
         # Measured: 710 MB; 50 s per run for 113 real nodules on 2 cores, a network with 4 flips.
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(120),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(120),
+        **ON_GPU,
     params:
         script=script("predict_samples"),
         code=step_code("predict_samples"),
@@ -186,9 +185,8 @@ rule score_experiment:
     resources:
         # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
         mem_mb=per_attempt(4000),
-        runtime=per_attempt(240),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(240),
+        **ON_GPU,
     params:
         script=script("score_experiment"),
         code=step_code("score_experiment"),
@@ -222,7 +220,7 @@ use rule train_model as fit_baseline with:
     resources:
         # Measured: 680 MB and 22 s for 476 real nodules.
         mem_mb=per_attempt(3500),
-        runtime=per_attempt(60),
+        runtime=SITE.runtime(60),
 
 
 use rule predict_samples as predict_baseline with:
@@ -235,7 +233,7 @@ use rule predict_samples as predict_baseline with:
         run=RUN_OR_ENSEMBLE,
     resources:
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(120),
+        runtime=SITE.runtime(120),
 
 
 ruleorder: fit_baseline > train_model

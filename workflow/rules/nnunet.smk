@@ -25,9 +25,8 @@ rule train_nnunet:
     threads: 2
     resources:
         mem_mb=per_attempt(8000),
-        runtime=per_attempt(1440),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(1440),
+        **ON_GPU,
     params:
         script=script("train_nnunet"),
         code=step_code("train_nnunet", "quorum.baselines.nnunet_job"),

@@ -18,11 +18,13 @@ rule fetch_paper_files:
         flags=PAPERS.paper_files_flag,
         local_copy=PAPERS.paper_copy_flag,
     shell:
-        "python {params.script:q}"
-        " --out-folder {output.folder:q}"
-        " {params.local_copy}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DownloadCommand(
+            "python {params.script:q}"
+            " --out-folder {output.folder:q}"
+            " {params.local_copy}"
+            " {params.flags}"
+            " > {log:q} 2>&1"
+        )
 
 
 rule run_paper:
@@ -39,7 +41,7 @@ rule run_paper:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(30),
+        runtime=SITE.runtime(30),
     params:
         python=python,
         checkpoints=resolve("<results>/.checkpoints/run_paper/{paper}"),
@@ -69,9 +71,8 @@ use rule run_paper as train_paper_network with:
     threads: 2
     resources:
         mem_mb=per_attempt(8000),
-        runtime=per_attempt(480),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(480),
+        **ON_GPU,
 
 
 ruleorder: train_paper_network > run_paper

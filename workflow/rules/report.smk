@@ -63,7 +63,7 @@ rule write_cards:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(10),
+        runtime=SITE.runtime(10),
     params:
         script=script("write_cards"),
         code=step_code("write_cards", *plugin_modules(SUMMARIES)),
@@ -109,7 +109,7 @@ rule write_report:
     resources:
         # Measured: 230 MB and 18 s for 706 real nodules and six experiments.
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(20),
+        runtime=SITE.runtime(20),
     params:
         script=script("write_report"),
         code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),

@@ -4,7 +4,7 @@
 rule make_samples:
     """Make one shard's samples: images with their readers' masks and geometry."""
     input:
-        STUDY.outputs_of_needed_study(SOURCE.watched_folders()),
+        needed_input(STUDY, NEEDED_FOLDERS),
         folder=IMAGE_FOLDER,
         published_files=branch(SOURCE.downloaded_files, f"<results>/{SOURCE.downloaded_files}"),
         assignment=DATA.shard_assignment,
@@ -29,24 +29,27 @@ rule make_samples:
         # One image at a time. Measured: 400 MB for 706 real cut-outs in one shard.
         mem_mb=per_attempt(3000),
         # Measured: 0.1 s of CPU per nodule for full series, 35 ms for cut-outs; half of it is gzip.
-        runtime=per_attempt(120),
+        runtime=SITE.runtime(120),
     params:
         script=script("make_samples"),
         code=DATA.code_unless_streamed("make_samples", SOURCE_MODULE),
         optional=optional_inputs("folder", "issues", "slices"),
         flags=as_flags(**CONFIG.make_samples.non_defaults(), root=ROOT),
     shell:
-        "python {params.script:q}"
-        " --assignment {input.assignment:q}"
-        " --description {input.description:q}"
-        " {params.optional}"
-        " --out-shard {output.shard:q}"
-        " --out-pairs {output.pairs:q}"
-        " --out-samples {output.samples:q}"
-        " --out-structure-agreement {output.structure_agreement:q}"
-        " --out-dropped {output.dropped:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DATA.command_unless_streamed(
+            "make_samples",
+            "python {params.script:q}"
+            " --assignment {input.assignment:q}"
+            " --description {input.description:q}"
+            " {params.optional}"
+            " --out-shard {output.shard:q}"
+            " --out-pairs {output.pairs:q}"
+            " --out-samples {output.samples:q}"
+            " --out-structure-agreement {output.structure_agreement:q}"
+            " --out-dropped {output.dropped:q}"
+            " {params.flags}"
+            " > {log:q} 2>&1",
+        )
 
 
 rule require_samples:
@@ -117,7 +120,7 @@ rule check_samples:
     resources:
         # Measured: 420 MB and 9 s for 706 real cubes (256 are held in memory at a time).
         mem_mb=per_attempt(1200),
-        runtime=per_attempt(20),
+        runtime=SITE.runtime(20),
     params:
         script=script("check_samples"),
         code=step_code("check_samples"),
@@ -181,7 +184,7 @@ rule cut_out_nodules:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(1200),
-        runtime=per_attempt(20),
+        runtime=SITE.runtime(20),
     params:
         script=script("cut_out_nodules"),
         code=step_code("cut_out_nodules"),

@@ -8,7 +8,7 @@ rule select_nodules:
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
         files=branch(IS_LOCAL, "<results>/find_images/files.csv"),
-        splits=CONFIG.select_nodules.held_out_in or [],
+        splits=needed_input(STUDY, [CONFIG.select_nodules.held_out_in]),
     output:
         nodules="<results>/select_nodules/nodules.csv",
         attrition=report(

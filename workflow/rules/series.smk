@@ -21,7 +21,7 @@ rule simulate_images:
     resources:
         # Measured: 415 MB, also with 465 slices; 0.5 s per series of 40 slices.
         mem_mb=per_attempt(1100),
-        runtime=per_attempt(20),
+        runtime=SITE.runtime(20),
     params:
         script=script("simulate_images"),
         code=step_code("simulate_images"),
@@ -55,7 +55,7 @@ rule find_images:
     threads: 2
     resources:
         mem_mb=per_attempt(1500),
-        runtime=per_attempt(60),
+        runtime=SITE.runtime(60),
     params:
         script=script("find_images"),
         code=step_code("find_images"),
@@ -98,23 +98,26 @@ rule check_images:
     resources:
         image_share=IMAGE_SHARE,
         mem_mb=per_attempt(1500),
-        runtime=per_attempt(20),
+        runtime=SITE.runtime(20),
     params:
         script=script("check_images"),
         code=DATA.code_unless_streamed("check_images"),
         optional=optional_inputs("slices"),
         flags=as_flags(**CONFIG.check_images.non_defaults(), root=ROOT),
     shell:
-        "python {params.script:q}"
-        " --assignment {input.assignment:q}"
-        " --files {input.files:q}"
-        " --series {input.series:q}"
-        " {params.optional}"
-        " --out-issues {output.issues:q}"
-        " --out-slices {output.slices:q}"
-        " --out-headers {output.headers:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DATA.command_unless_streamed(
+            "check_images",
+            "python {params.script:q}"
+            " --assignment {input.assignment:q}"
+            " --files {input.files:q}"
+            " --series {input.series:q}"
+            " {params.optional}"
+            " --out-issues {output.issues:q}"
+            " --out-slices {output.slices:q}"
+            " --out-headers {output.headers:q}"
+            " {params.flags}"
+            " > {log:q} 2>&1",
+        )
 
 
 rule summarize_series:

@@ -4,7 +4,7 @@
 rule list_samples:
     """List the samples of the data set, with all that is needed to make them."""
     input:
-        STUDY.outputs_of_needed_study(SOURCE.watched_folders()),
+        needed_input(STUDY, NEEDED_FOLDERS),
         tables=[*LISTING_TABLES, *branch(COLLECTION, [SERIES_INDEX])],
     output:
         samples="<results>/list_samples/samples.parquet",
@@ -24,7 +24,7 @@ rule list_samples:
     resources:
         # Measured: 300 MB and 2 s for the 897 nodules of LIDC-IDRI.
         mem_mb=per_attempt(2000),
-        runtime=per_attempt(60),
+        runtime=SITE.runtime(60),
     params:
         script=script("list_samples"),
         code=step_code("list_samples", SOURCE_MODULE),

@@ -19,7 +19,7 @@ checkpoint list_scans:
     resources:
         # Only the headers of new files are read: 1 ms of CPU each.
         mem_mb=per_attempt(4000),
-        runtime=per_attempt(240),
+        runtime=SITE.runtime(240),
     params:
         script=script("list_scans"),
         code=step_code("list_scans"),
@@ -59,7 +59,7 @@ rule download_scans:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(1000),
-        runtime=per_attempt(240),
+        runtime=SITE.runtime(240),
         image_share=SCAN_SHARE,
         download_share=SHARD_SHARE,
     params:
@@ -67,12 +67,14 @@ rule download_scans:
         flags=as_flags(source="idc", partial=resolve("<results>/.partial")),
         server=untracked_flags(endpoint=SOURCE.endpoint),
     shell:
-        "python {params.script:q}"
-        " --scans {input.scans:q}"
-        " --out-folder {output.folder:q}"
-        " {params.server}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        DownloadCommand(
+            "python {params.script:q}"
+            " --scans {input.scans:q}"
+            " --out-folder {output.folder:q}"
+            " {params.server}"
+            " {params.flags}"
+            " > {log:q} 2>&1"
+        )
 
 
 rule read_scans:
@@ -93,7 +95,7 @@ rule read_scans:
         image_share=SCAN_SHARE,
         # One scan at a time. Measured on 200 scans of up to 484 slices: 2,000 MB, 5 s of CPU each.
         mem_mb=per_attempt(4000),
-        runtime=per_attempt(10 + 3 * CONFIG.list_scans.scans_per_shard),
+        runtime=SITE.runtime(10 + 3 * CONFIG.list_scans.scans_per_shard),
         gpu_share=GPU_SHARE,
     params:
         script=script("read_scans"),
@@ -130,7 +132,7 @@ rule follow_nodules:
         "../../envs/quorum.yaml"
     resources:
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(120),
+        runtime=SITE.runtime(120),
     params:
         script=script("follow_nodules"),
         code=step_code("follow_nodules"),

@@ -12,16 +12,12 @@ from quorum.core import advice
 from quorum.core.errors import InputError
 from quorum.core.files import remove
 from quorum.core.logs import LOG
-from quorum.core.paths import WORKFLOW
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.console import failed_job_lines
 from quorum.jobs.launch import run_workflow
 from quorum.jobs.locks import read_owner, refuse_live_run, wait_for_jobs
 from quorum.jobs.slurm import QueuedJob, read_queue
 from quorum.jobs.status import RunStatus
-
-COSTS = WORKFLOW / "profiles" / "costs.csv"
-"""Table `costs`: the measured time and memory of rules."""
 
 _LEFTOVER_PATTERNS = (".checkpoints", ".partial", ".verified", ".*.[0-9]*.tmp*")
 _METADATA_SUFFIX = "-metadata.json"
@@ -55,25 +51,23 @@ def plan(
     *,
     study: str | None = None,
     data: Path | None = None,
-    costs: Path = COSTS,
-    line_mbit: float = 100,
     snakemake_flags: Sequence[str] = (),
 ) -> None:
-    """Estimate what a study will take: jobs, hours and disk space. Other flags go to Snakemake.
+    """Show what a study will need: jobs, memory, downloads, disk space and training time.
 
-    It times a few training steps on this machine's GPU or CPU, which can take a minute.
+    It times a few training steps on this machine's GPU or CPU, which can take a minute. All other
+    flags go to Snakemake.
 
     Args:
         study: One of the bundled studies.
         data: A folder of your own images.
-        costs: Table `costs`, the measured time of each rule.
-        line_mbit: Speed of downloads [Mbit/s].
         snakemake_flags: The flags for Snakemake.
     """
     from quorum.jobs.estimate import estimate_run
 
     call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
-    print("\n".join(estimate_run(call, costs, line_mbit).lines()))
+    for estimate in estimate_run(call):
+        print("\n".join(estimate.lines()))
 
 
 def status(*, folder: Path = Path()) -> None:
@@ -92,7 +86,7 @@ def status(*, folder: Path = Path()) -> None:
     owner = read_owner(folder)
     # A run that was refused before its first job has events, but never became the owner.
     was_refused = run.pid and not run.jobs
-    if owner and owner != (run.host, run.pid) and not was_refused:
+    if owner and (owner.host, owner.pid) != (run.host, run.pid) and not was_refused:
         raise InputError(
             f"the newest run in {folder.resolve()} didn't record its progress",
             "a run with Quorum's logger",

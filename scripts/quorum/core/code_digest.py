@@ -2,7 +2,8 @@
 
 It covers a module's functions, classes and constants, and all that these use of Quorum and its
 extensions. It is the same after a new version number, a reworded message, a move to another file,
-or a change to a function that the step doesn't use.
+or a change to a function that the step doesn't use. Where it can't tell what is used, as with an
+import by a computed name, it covers the whole package.
 
 Every job computes one, and every start of Snakemake computes those of all rules. What a file
 yields is therefore cached by its content, beside Python's own compiled files.
@@ -13,6 +14,7 @@ import atexit
 import contextlib
 import functools
 import hashlib
+import importlib.util
 import itertools
 import json
 import sys
@@ -20,16 +22,19 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.core import code_summary
-from quorum.core.code_summary import ON_IMPORT, FileSummary
+from quorum.core.code_summary import ANYTHING, DATA_FILES, ON_IMPORT, FileSummary
 from quorum.core.errors import InputError
 from quorum.core.extensions import find_extensions
-from quorum.core.files import atomic_file, sha256_text
+from quorum.core.files import atomic_file, sha256_file, sha256_text
 from quorum.core.paths import PACKAGE
 
 _CACHE_FILE = PACKAGE / "__pycache__" / f"code_summaries.{sys.implementation.cache_tag}.json"
 _MAX_CACHED_FILES = 2000
 # These only record how an output was made, or report an error.
 _BOOKKEEPING = (__name__, "quorum.core.provenance", "quorum.core.errors")
+# These import plugins by name, and each rule passes those that it uses to `code_digest`.
+_PLUGIN_LOADERS = ("quorum.core.registry", "quorum.config.network", "quorum.training.task")
+_DATA_SUFFIXES = (".csv", ".json", ".txt", ".yaml", ".yml")
 
 _unsaved_keys: set[str] = set()
 
@@ -51,8 +56,8 @@ def code_digest(*modules: str) -> str:
         InputError: If a file isn't valid Python.
     """
     pending = [definition for module in modules for definition in _resolve(module)]
-    for module in import_closure(*modules):
-        pending += _resolve(f"{module}.{ON_IMPORT}")
+    for module in import_closure(*modules).keys() - set(_BOOKKEEPING):
+        pending += _resolve_in(module, ON_IMPORT)
     descriptions: dict[_Definition, str] = {}
     while pending:
         definition = pending.pop()
@@ -60,6 +65,15 @@ def code_digest(*modules: str) -> str:
             descriptions[definition], used = _describe(definition)
             pending += used
     return sha256_text("\n".join(sorted(descriptions.values())))[:16]
+
+
+def script_digest(path: Path) -> str:
+    """Return 8 hexadecimal digits that change with a script's own statements and imports.
+
+    Raises:
+        InputError: If it isn't valid Python.
+    """
+    return sha256_text(json.dumps(_summarize_file(path), sort_keys=True))[:8]
 
 
 def import_closure(*modules: str) -> dict[str, Path]:
@@ -103,6 +117,8 @@ def _describe(definition: _Definition) -> tuple[str, list[_Definition]]:
     parts = [_digest_of(definition)]
     used: list[_Definition] = []
     for name in summary.uses[definition.name]:
+        if name == DATA_FILES:
+            parts += map(sha256_file, _data_files(definition.module))
         targets = _resolve_in(definition.module, name)
         parts += sorted(map(_digest_of, targets))
         used += targets
@@ -124,17 +140,39 @@ def _resolve(full_name: str) -> set[_Definition]:
         module = module.rpartition(".")[0]
     if not module or module in _BOOKKEEPING:
         return set()
+    summary = _summarize(module)
     if module == full_name:
-        return {_Definition(module, name) for name in _summarize(module).digests}
-    return _resolve_in(module, full_name.removeprefix(f"{module}."))
+        return {_Definition(module, name) for name in summary.digests}
+    name = full_name.removeprefix(f"{module}.")
+    if name.partition(".")[0] in summary.digests or _imported_as(summary, name):
+        return _resolve_in(module, name)
+    # A name that the module doesn't spell out may come from `import *` or from `__getattr__`.
+    return _resolve_in(module, ANYTHING if "*" in summary.imports else "__getattr__")
 
 
 def _resolve_in(module: str, name: str) -> set[_Definition]:
     """Return our definitions that a dotted name stands for in a module's code."""
+    if name == ANYTHING:
+        return set() if module in _PLUGIN_LOADERS else _whole_package(module)
     summary = _summarize(module)
     first_part = name.partition(".")[0]
     definitions = {_Definition(module, first_part)} if first_part in summary.digests else set()
     return definitions.union(*map(_resolve, _imported_as(summary, name)))
+
+
+def _whole_package(module: str) -> set[_Definition]:
+    """Return all definitions in a module's top-level package."""
+    folder = _package_folders()[module.partition(".")[0]]
+    paths = (path.relative_to(folder.parent).with_suffix("") for path in folder.rglob("*.py"))
+    modules = (".".join(path.parts).removesuffix(".__init__") for path in paths)
+    return set().union(*map(_resolve, modules))
+
+
+def _data_files(module: str) -> list[Path]:
+    """Return the tables and settings in the folder of one of our modules."""
+    path = _source_file(module)
+    assert path is not None
+    return sorted(file for file in path.parent.iterdir() if file.suffix in _DATA_SUFFIXES)
 
 
 def _imported_as(summary: FileSummary, name: str) -> list[str]:
@@ -174,12 +212,20 @@ def _package_folders() -> dict[str, Path]:
 
 @functools.cache
 def _summarize(module: str) -> FileSummary:
-    """Return the summary of one of our modules.
-
-    A file with the same content as in an earlier process is looked up in the cache, not parsed.
-    """
+    """Return the summary of one of our modules, with its relative imports made absolute."""
     path = _source_file(module)
     assert path is not None
+    package = module if path.stem == "__init__" else module.rpartition(".")[0]
+    summary = _summarize_file(path)
+    imports = {
+        name: [importlib.util.resolve_name(origin, package) for origin in origins]
+        for name, origins in summary.imports.items()
+    }
+    return summary._replace(imports=imports)
+
+
+def _summarize_file(path: Path) -> FileSummary:
+    """Return a file's summary; from the cache, if an earlier process has seen the same content."""
     source = path.read_bytes()
     key = hashlib.sha256(_own_digest() + source).hexdigest()
     cache = _load_cache()

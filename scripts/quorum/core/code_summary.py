@@ -1,6 +1,7 @@
 """What a Python file defines and uses, without what can't change a result.
 
-That is its comments, docstrings, layout, and the wording of its messages.
+That is its comments, docstrings, layout, and the wording of its errors and logs. Anything that
+could have another effect is kept.
 """
 
 import ast
@@ -12,15 +13,31 @@ from typing import NamedTuple
 ON_IMPORT = "<import>"
 """The name under which a module's statements are listed that define no name."""
 
-# Which positional arguments of a function are only there for its message.
+ANYTHING = "<anything>"
+"""Among a definition's `uses`: it finds code by a computed name, so it may use any."""
+DATA_FILES = "__file__"
+"""Among a definition's `uses`: it may read the files next to its module."""
+
+# By a function's full name, which of its positional arguments are only there for a message.
 _MESSAGE_ARGUMENTS = {
-    "Dropped": slice(1, 2),
-    "DropReason": slice(1, 2),
-    "check_name": slice(2, 4),
-    "log_counts": slice(0, 1),
-    "progress": slice(1, 2),
-    "reading": slice(0, 3),
+    "quorum.core.errors.InputError": slice(0, 3),
+    "quorum.core.errors.check_name": slice(2, 4),
+    "quorum.core.errors.reading": slice(0, 3),
+    "quorum.core.logs.log_counts": slice(0, 1),
+    "quorum.core.logs.progress": slice(1, 2),
 }
+_LOG_METHODS = {f"quorum.core.logs.LOG.{level}" for level in ("debug", "info", "warning", "error")}
+_COMPUTED_LOOKUPS = {
+    "__import__",
+    "eval",
+    "exec",
+    "globals",
+    "importlib.import_module",
+    "runpy.run_module",
+    "runpy.run_path",
+    "sys.modules",
+}
+_EXPRESSIONS_WITH_EFFECTS = (ast.Call, ast.NamedExpr, ast.Await, ast.Yield, ast.YieldFrom)
 
 
 class FileSummary(NamedTuple):
@@ -30,83 +47,153 @@ class FileSummary(NamedTuple):
     uses: dict[str, list[str]]
     """The dotted names that each definition mentions, as written; no local or built-in ones."""
     imports: dict[str, list[str]]
-    """The full dotted names that each imported name stands for, also inside functions."""
+    """The full dotted names that each imported name stands for, also inside functions.
+
+    A relative one keeps its leading dots. The modules of `import *` are listed under "*".
+    """
 
 
 def summarize(tree: ast.Module) -> FileSummary:
     """Return the summary of a syntax tree, which is changed on the way."""
-    simplifier = _Simplifier()
-    simplifier.visit(tree)
+    imports = _find_imports(tree)
+    _Simplifier(tree, imports).visit(tree)
     statements: defaultdict[str, list[ast.stmt]] = defaultdict(list)
     for statement in tree.body:
-        # A decorator of this module may put what it decorates into a table.
+        # One of our own decorators may put what it decorates into a table.
         decorators = getattr(statement, "decorator_list", [])
-        names = {name.partition(".")[0] for node in decorators for name in _used_names(node)}
-        if not names.isdisjoint(statements):
-            statements[ON_IMPORT].append(statement)
+        for name in {name for node in decorators for name in _used_names(node)}:
+            is_ours = _full_name(name, imports).startswith(("quorum", "."))
+            if is_ours or name.partition(".")[0] in statements:
+                statements[ON_IMPORT].append(statement)
+                break
         statements[_defined_name(statement)].append(statement)
     # Outputs record the version, but it changes no result.
-    statements.pop("__version__", None)
+    if "__version__" in statements:
+        statements["__version__"] = []
 
-    global_names = {name.partition(".")[0] for name in [*statements, *simplifier.imports]}
+    global_names = {name.partition(".")[0] for name in [*statements, *imports, DATA_FILES]}
     digests = {}
     uses = {}
     for name, nodes in statements.items():
         digests[name] = hashlib.sha256(_dump(nodes).encode()).hexdigest()[:16]
         mentioned = {used for node in nodes for used in _used_names(node)}
         uses[name] = sorted(used for used in mentioned if used.partition(".")[0] in global_names)
-    return FileSummary(digests, uses, dict(simplifier.imports))
+        if "*" in imports:
+            uses[name] += ["*", ANYTHING]
+        elif any(_looks_up_computed_names(node, imports) for node in nodes):
+            uses[name].append(ANYTHING)
+    return FileSummary(digests, uses, imports)
 
 
 class _Simplifier(ast.NodeTransformer):
-    """Removes docstrings and messages from a tree, and moves its imports to `imports`."""
+    """Removes imports, docstrings and the wording of messages from a tree."""
 
-    def __init__(self) -> None:
-        self.imports: defaultdict[str, list[str]] = defaultdict(list)
+    def __init__(self, tree: ast.Module, imports: dict[str, list[str]]) -> None:
+        # A name that is also a variable somewhere may not be the imported function.
+        variables = {name for node in ast.walk(tree) if (name := _bound_name(node))}
+        self._imports = {name: imports[name] for name in imports.keys() - variables}
+        self._names_in_messages: set[str] = set()
 
     def visit_Import(self, node: ast.Import) -> None:
-        for alias in node.names:
-            self.imports[alias.asname or alias.name].append(alias.name)
+        return None
 
     def visit_ImportFrom(self, node: ast.ImportFrom) -> None:
-        for alias in node.names:
-            self.imports[alias.asname or alias.name].append(f"{node.module}.{alias.name}")
+        return None
 
     def visit_If(self, node: ast.If) -> ast.AST | None:
-        if _dotted_name(node.test) == "TYPE_CHECKING" and not node.orelse:
-            return None
-        return self.generic_visit(node)
+        return None if _is_for_type_checkers(node) else self.generic_visit(node)
 
-    def visit_Expr(self, node: ast.Expr) -> ast.AST | None:
-        called = _dotted_name(node.value.func) if isinstance(node.value, ast.Call) else ""
-        if _is_text(node.value) or called.startswith("LOG."):
+    def visit_Expr(self, node: ast.Expr) -> ast.AST | list[ast.Expr] | None:
+        if isinstance(node.value, ast.Constant):
             return None
+        if isinstance(node.value, ast.Call) and self._called(node.value) in _LOG_METHODS:
+            return [ast.Expr(call) for call in self._without_wording(node.value.args)]
         return self.generic_visit(node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        name = _dotted_name(node.func)
-        if name.endswith("Error"):
-            node.args = []
-        elif name in _MESSAGE_ARGUMENTS:
-            del node.args[_MESSAGE_ARGUMENTS[name]]
+        if message := _MESSAGE_ARGUMENTS.get(self._called(node)):
+            node.args[message] = self._without_wording(node.args[message])
         return self.generic_visit(node)
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
-        """Blank the texts of the variables that only messages used."""
+        """Also remove the wording from the variables that only messages used."""
+        self._names_in_messages = set()
         self.generic_visit(node)
-        used = {name.partition(".")[0] for name in _used_names(node)}
+        still_used = {name.partition(".")[0] for name in _used_names(node)}
+        only_in_messages = self._names_in_messages - still_used
         for inner in ast.walk(node):
             match inner:
-                case ast.Assign([ast.Name(name)], value) if _is_text(value) and name not in used:
-                    inner.value = ast.Constant("")
+                case ast.Assign([ast.Name(name)], value) if name in only_in_messages:
+                    inner.value = ast.Tuple(list(_effects(value)))
         return node
+
+    def _called(self, call: ast.Call) -> str:
+        return _full_name(_dotted_name(call.func), self._imports)
+
+    def _without_wording(self, messages: list[ast.expr]) -> list[ast.expr]:
+        self._names_in_messages |= {each.id for each in messages if isinstance(each, ast.Name)}
+        return [effect for message in messages for effect in _effects(message)]
+
+
+def _find_imports(tree: ast.Module) -> dict[str, list[str]]:
+    """Return `FileSummary.imports`. Imports for type checkers don't count."""
+    imports: defaultdict[str, list[str]] = defaultdict(list)
+    pending: list[ast.AST] = [tree]
+    while pending:
+        match node := pending.pop():
+            case ast.Import(aliases):
+                for alias in aliases:
+                    imports[alias.asname or alias.name].append(alias.name)
+            case ast.ImportFrom(module, aliases, level):
+                for alias in aliases:
+                    parts = [part for part in (module, alias.name) if part and part != "*"]
+                    imports[alias.asname or alias.name].append("." * level + ".".join(parts))
+            case _ if not _is_for_type_checkers(node):
+                pending += ast.iter_child_nodes(node)
+    return dict(imports)
+
+
+def _is_for_type_checkers(node: ast.AST) -> bool:
+    if not isinstance(node, ast.If) or node.orelse:
+        return False
+    return _dotted_name(node.test) == "TYPE_CHECKING"
+
+
+def _full_name(name: str, imports: dict[str, list[str]]) -> str:
+    """Return a dotted name with the origin of its first part, if that is imported from one."""
+    first, dot, rest = name.partition(".")
+    origins = set(imports.get(first, []))
+    return origins.pop() + dot + rest if len(origins) == 1 else name
+
+
+def _looks_up_computed_names(statement: ast.stmt, imports: dict[str, list[str]]) -> bool:
+    names = (_dotted_name(node) for node in ast.walk(statement))
+    return any(_full_name(name, imports) in _COMPUTED_LOOKUPS for name in names if name)
+
+
+def _effects(node: ast.AST) -> Iterator[ast.expr]:
+    """Yield the parts of an expression that can do more than give a value, such as calls."""
+    if isinstance(node, _EXPRESSIONS_WITH_EFFECTS):
+        yield node
+    else:
+        for child in ast.iter_child_nodes(node):
+            yield from _effects(child)
+
+
+def _bound_name(node: ast.AST) -> str | None:
+    match node:
+        case ast.Name(name, ast.Store()) | ast.arg(name):
+            return name
+        case ast.FunctionDef(name) | ast.ClassDef(name):
+            return name
+    return None
 
 
 def _defined_name(statement: ast.stmt) -> str:
     match statement:
         case ast.FunctionDef(name) | ast.ClassDef(name):
             return name
-        case ast.Assign([ast.Name(name)]) | ast.AnnAssign(ast.Name(name)):
+        case ast.Assign([ast.Name(name)]) | ast.AnnAssign(ast.Name(name)) if name != "_":
             return name
     return ON_IMPORT
 
@@ -131,12 +218,6 @@ def _dotted_name(node: ast.AST) -> str:
     if isinstance(node, ast.Attribute) and (owner := _dotted_name(node.value)):
         return f"{owner}.{node.attr}"
     return node.id if isinstance(node, ast.Name) else ""
-
-
-def _is_text(node: ast.AST) -> bool:
-    if isinstance(node, ast.Constant):
-        return isinstance(node.value, str)
-    return isinstance(node, ast.JoinedStr)
 
 
 def _dump(node: object) -> str:

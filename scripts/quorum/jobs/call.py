@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import json
+import math
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -17,6 +18,7 @@ from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG, PACKAGE, PROJECT
 from quorum.core.yaml_files import Block, merge
 from quorum.jobs.gpus import GPU_SHARE
+from quorum.jobs.needs import ASSUME_NEEDED_FILES, find_prerequisites
 from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
 
@@ -28,6 +30,14 @@ _FLAGS_THAT_LIMIT_JOBS = ("--workflow-profile", "--profile", "--executor", "-e")
 _DEPLOYMENT_KEYS = ("sdm", "software-deployment-method", "use-conda", "use-apptainer")
 # Snakemake drops a profile's whole block if the command line has the same flag.
 _MERGED_PROFILE_BLOCKS = ("set-resources", "default-resources", "set-threads", "groups")
+# These select a study's settings or its jobs, so they aren't passed on to a study that it needs.
+_FLAGS_OF_ONE_STUDY = {
+    *("--config", "-C", "--configfile", "--configfiles"),
+    *("--force", "-f", "--forceall", "-F", "--forcerun", "-R"),
+    *("--until", "-U", "--omit-from", "-O", "--prioritize", "-P", "--allowed-rules", "--batch"),
+    *("--report", "--report-after-run", "--delete-all-output", "--delete-temp-output"),
+    *("--touch", "-t"),
+}
 
 
 @dataclass(frozen=True)
@@ -72,6 +82,21 @@ class SnakemakeCall:
                 assignments.append(f"{name}={json.dumps(given, ensure_ascii=False)}")
         return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", *assignments)))
 
+    def needed_calls(self, study: Study) -> list[tuple[Study, "SnakemakeCall"]]:
+        """Return the studies that must run before this call's `study`, in order, with their calls.
+
+        They get the flags that say how and where jobs run, such as `--cores` and the profile.
+        """
+        if study.needed is None:
+            return []
+        shared_flags, targets = _split_flags(self.flags)
+        with contextlib.chdir(self.folder):
+            prerequisites = find_prerequisites(study, targets)
+        return [
+            (needed, SnakemakeCall((*files, *shared_flags, *needed.flags)))
+            for needed, files in prerequisites
+        ]
+
     @property
     def folder(self) -> Path:
         """The working directory of the run."""
@@ -108,7 +133,9 @@ class SnakemakeCall:
         flags = _with_first_values(flags, "--logger", "quorum")
         end = flags.index("--") if "--" in flags else len(flags)
         flags[end:end] = last_flags
-        return [*_SNAKEMAKE, *self.cores_flags(), "--rerun-incomplete", "--nolock", *flags]
+        # profiles/default/config.yaml says why the scheduler is greedy.
+        defaults = ["--scheduler=greedy", "--rerun-incomplete", "--nolock"]
+        return [*_SNAKEMAKE, *self.cores_flags(), *defaults, *flags]
 
     def load_profile(self) -> Profile | None:
         """Return the profile, if the flags name one by its path.
@@ -191,9 +218,11 @@ def failure_message(exit_status: int, output: str) -> str:
     return output.rstrip()
 
 
-def snakemake_environment() -> dict[str, str]:
+def snakemake_environment(*, is_dry_run: bool) -> dict[str, str]:
     """Return the environment variables for Snakemake, with which it finds Quorum's logger."""
     variables = {STARTED_BY: "quorum", **os.environ}
+    if is_dry_run:
+        variables[ASSUME_NEEDED_FILES] = "1"
     is_clone = PACKAGE.is_relative_to(PROJECT)
     if is_clone:
         folders = [str(PACKAGE.parent), variables.get("PYTHONPATH")]
@@ -220,6 +249,30 @@ def find_study(name: str) -> Path:
     paths = study_paths()
     check_name(name, paths, "study", "correct the name, or pass your own file with --configfile")
     return paths[name]
+
+
+def _split_flags(flags: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Return the flags that aren't in `_FLAGS_OF_ONE_STUDY`, with their values; and the targets."""
+    from snakemake.cli import get_argument_parser
+
+    actions = get_argument_parser()._actions
+    nargs_by_flag = {flag: action.nargs for action in actions for flag in action.option_strings}
+    max_values_by_nargs: dict[object, float] = {0: 0, None: 1, "?": 1}
+    shared_flags, targets = [], []
+    num_values_left: float = 0
+    is_shared = False
+    for word in flags:
+        if word.startswith("-"):
+            num_values_left = max_values_by_nargs.get(nargs_by_flag.get(word, 0), math.inf)
+            is_shared = word.partition("=")[0] not in {*_FLAGS_OF_ONE_STUDY, "--"}
+        elif num_values_left:
+            num_values_left -= 1
+        else:
+            targets.append(word)
+            continue
+        if is_shared:
+            shared_flags.append(word)
+    return shared_flags, targets
 
 
 def _wrong_flag_error(complaint: str) -> InputError:

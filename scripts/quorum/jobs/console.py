@@ -107,12 +107,12 @@ def closing_line(status: RunStatus) -> str:
 
 
 def other_study_lines(study: Study, folder: Path) -> list[str]:
-    """Return which papers weren't run, which samples are outdated, and included studies' cases.
+    """Return which papers weren't run, which samples are outdated, and the other studies' cases.
 
     `folder` is the run's working directory.
     """
     lines = []
-    for each in study.with_needed_studies():
+    for each in [study, *study.other_studies()]:
         for name, reason in each.paper_studies.left_out.items():
             lines.append(f"the paper {name} is not run: {reason}")
         lines += outdated_sample_lines(each, folder)

@@ -3,7 +3,6 @@
 import itertools
 import subprocess
 import tempfile
-from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,14 +29,6 @@ class Plan:
         """All jobs."""
         return list(itertools.chain(*self.groups))
 
-    def count_jobs(self) -> Counter[str]:
-        """Return the number of jobs of each rule that does something."""
-        return Counter(job.rule for job in self.jobs if job.rule not in ("all", "samples"))
-
-    def count_runs(self, rule: str) -> Counter[str]:
-        """Return the number of a rule's jobs by experiment."""
-        return Counter(job.wildcards["experiment"] for job in self.jobs if job.rule == rule)
-
     def submitted_groups(self) -> list[list[JobStarted]]:
         """Return the groups that would go to a cluster's nodes."""
         return [group for group in self.groups if not group[0].is_local]
@@ -59,7 +50,8 @@ def plan_run(call: SnakemakeCall, attempt: int = 1) -> Plan:
         # With a plain --quiet, of the user or of a profile, a dry run wouldn't list its jobs.
         flags = ["--dry-run", "--quiet=rules", f"--attempt={attempt}"]
         argv = call.argv(*flags, f"--logger-quorum-path={path}")
-        dry_run = subprocess.run(argv, env=snakemake_environment(), capture_output=True, text=True)
+        variables = snakemake_environment(is_dry_run=True)
+        dry_run = subprocess.run(argv, env=variables, capture_output=True, text=True)
         if dry_run.returncode:
             output = dry_run.stdout + dry_run.stderr
             raise DryRunError(failure_message(dry_run.returncode, output))

@@ -62,7 +62,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         check_test_set_is_logged(workflow, study)
         if workflow.executor_plugin.name == "slurm":
             check_slurm()
-        for each in study.with_needed_studies():
+        for each in [study, *study.paper_studies.ready.values()]:
             lock_results(each.config.results)
             claim_results(each.config.results, each.config.source)
             check_rule_folders(each.config.results)
@@ -73,7 +73,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
 
 def finish_run(study: Study) -> list[str]:
     """Remove leftover images, and return the lines that tell the user the outcome."""
-    for each in study.with_needed_studies():
+    for each in [study, *study.paper_studies.ready.values()]:
         _remove_leftover_images(each)
     return other_study_lines(study, Path()) + outcome_lines(study.config.results)
 

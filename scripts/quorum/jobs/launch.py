@@ -9,6 +9,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from types import FrameType
 
@@ -39,6 +40,8 @@ _EXIT_BY_SIGNAL = 128
 def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     """Run Snakemake, also after a crash, and print where the results are.
 
+    If the study needs other studies, these run first.
+
     Args:
         call: Snakemake's flags.
         wait_s: How long to wait for jobs that a killed run left behind [s].
@@ -55,16 +58,20 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     study = call.load_study()
 
     warnings = Warnings()
-    if profile := call.load_profile():
-        warnings.show(profile.unset_rule_warnings(study.included_studies()))
-    _look_ahead(call, warnings)
+    needed_calls = call.needed_calls(study)
+    for each, each_call in [*needed_calls, (study, call)]:
+        if needed_calls:
+            role = "this study" if each is study else "a study that is needed first"
+            print(f"{role}: {each.config.results}", flush=True)
+        _look_ahead(each_call, warnings)
+        if exit_status := _run_snakemake(each_call, call.folder / each.config.results, warnings):
+            return exit_status
+
     results = call.folder / study.config.results
-    exit_status = _run_snakemake(call, results, warnings)
-    if exit_status == 0:
-        for line in other_study_lines(study, call.folder) + outcome_lines(results):
-            if line not in warnings.shown:
-                print(line)
-    return exit_status
+    for line in other_study_lines(study, call.folder) + outcome_lines(results):
+        if line not in warnings.shown:
+            print(line)
+    return 0
 
 
 def _look_ahead(call: SnakemakeCall, warnings: Warnings) -> None:
@@ -91,7 +98,7 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
     """Run Snakemake, showing progress and errors instead of its output; return the exit status."""
     snakemake = subprocess.Popen(
         call.argv(),
-        env=snakemake_environment(),
+        env=snakemake_environment(is_dry_run=call.is_dry_run),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         bufsize=0,
@@ -102,10 +109,9 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
         target=shutil.copyfileobj, args=(snakemake.stdout, captured), daemon=True
     )
     copier.start()
-    received_signals = _relay_signals(snakemake)
-
-    status = _follow(snakemake, call.folder, results, captured, warnings)
-    copier.join(_WAIT_FOR_OUTPUT_S)
+    with _relayed_signals(snakemake) as received_signals:
+        status = _follow(snakemake, call.folder, results, captured, warnings)
+        copier.join(_WAIT_FOR_OUTPUT_S)
     output = captured.getvalue().decode(errors="replace")
 
     if status.jobs:
@@ -121,10 +127,11 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
     return snakemake.returncode
 
 
-def _relay_signals(snakemake: subprocess.Popen[bytes]) -> list[int]:
-    """Install handlers that note SIGINT and SIGTERM, and leave it to Snakemake to end its jobs.
+@contextlib.contextmanager
+def _relayed_signals(snakemake: subprocess.Popen[bytes]) -> Iterator[list[int]]:
+    """During a block, only note SIGINT and SIGTERM, and leave it to Snakemake to end its jobs.
 
-    The returned list is empty at first; the handlers append each signal's number to it. Ctrl-C
+    The yielded list is empty at first; the handlers append each signal's number to it. Ctrl-C
     reaches Snakemake directly. SIGTERM may reach only this process, so it is passed on.
     """
     received: list[int] = []
@@ -134,9 +141,12 @@ def _relay_signals(snakemake: subprocess.Popen[bytes]) -> list[int]:
         if signal_number == signal.SIGTERM:
             snakemake.send_signal(signal_number)
 
-    signal.signal(signal.SIGINT, relay)
-    signal.signal(signal.SIGTERM, relay)
-    return received
+    previous = {number: signal.signal(number, relay) for number in (signal.SIGINT, signal.SIGTERM)}
+    try:
+        yield received
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, handler)
 
 
 def _follow(

@@ -2,7 +2,8 @@
 
 Snakemake's own lock doesn't name its owner, so after a crash nobody can tell that it is stale.
 `quorum train` therefore runs with `--nolock`. On this machine, the process table shows who is at
-work. For other machines, a run leaves a file with its host's name.
+work. For other machines, a run leaves a file with its host's name and, if it was started
+by `sbatch`, its job's ID.
 """
 
 import atexit
@@ -22,11 +23,12 @@ import psutil
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
+from quorum.jobs import slurm
 
 RUN_LOCK = Path(".snakemake", "quorum.lock")
 """Exists from a run's first job to its end."""
 LOCK_OWNER = Path(".snakemake", "owner.json")
-"""The `host` and `pid` of the newest run, however it was started."""
+"""The `RunOwner` of the newest run, however it was started."""
 
 RUN_FOLDER_VARIABLE = "QUORUM_RUN"
 """Set for all jobs of a run, so that they can be found if Snakemake was killed."""
@@ -57,12 +59,14 @@ class RunOwner(NamedTuple):
 
     host: str
     pid: int
+    slurm_job: str | None = None
 
 
 def mark_run() -> None:
     """Record that this process runs the workflow in the working directory, and mark its jobs."""
     os.environ[RUN_FOLDER_VARIABLE] = os.getcwd()
-    write_text(LOCK_OWNER, json.dumps({"host": socket.gethostname(), "pid": os.getpid()}))
+    owner = RunOwner(socket.gethostname(), os.getpid(), slurm.OWN_JOB_ID)
+    write_text(LOCK_OWNER, json.dumps(owner._asdict()))
     RUN_LOCK.touch()
     atexit.register(RUN_LOCK.absolute().unlink, missing_ok=True)
 
@@ -121,7 +125,7 @@ def refuse_live_run(folder: Path = Path()) -> None:
     if not lock.exists():
         return
     owner = read_owner(folder)
-    if owner and owner.host != socket.gethostname():
+    if owner and _may_run_elsewhere(owner.host, owner.slurm_job):
         raise InputError(
             f"a run on the machine {owner.host} holds the lock of {real_folder}",
             "one run at a time per folder",
@@ -154,26 +158,26 @@ def wait_for_jobs(wait_s: float, folder: Path = Path()) -> None:
 def lock_results(results: Path) -> None:
     """Lock a results folder until this process ends, since two clones of Quorum may share it.
 
-    An existing lock is taken over if it is from this machine, and no other run or job is active in
-    the working directory that it names.
+    An existing lock is taken over if it is from this machine or from a SLURM job that has ended,
+    and no other run or job is active in the working directory that it names.
 
     Raises:
         InputError: If another run holds it.
     """
     lock = results / ".lock"
-    host = socket.gethostname()
     # A lock that is missing, or isn't valid JSON, has no owner.
     with contextlib.suppress(FileNotFoundError, ValueError):
         owner = json.loads(lock.read_text(encoding="utf-8"))
-        # The processes of another machine can't be seen, so its lock always counts as held.
+        is_elsewhere = _may_run_elsewhere(owner["host"], owner.get("slurm_job"))
         # `live_processes` returns two lists, runs and jobs; `any` asks whether either has entries.
-        if owner["host"] != host or any(live_processes(Path(owner["folder"]))):
+        if is_elsewhere or any(live_processes(Path(owner["folder"]))):
             raise InputError(
                 f"another run writes to {results}: on {owner['host']}, in {owner['folder']}",
                 "one run at a time per results folder",
                 f"wait until it has ended; if it is dead, remove {lock}",
             )
-    write_text(lock, json.dumps({"host": host, "folder": os.getcwd()}) + "\n")
+    ours = {"host": socket.gethostname(), "folder": os.getcwd(), "slurm_job": slurm.OWN_JOB_ID}
+    write_text(lock, json.dumps(ours) + "\n")
     atexit.register(lock.absolute().unlink, missing_ok=True)
 
 
@@ -184,6 +188,13 @@ def end_on_sigterm() -> None:
     thread holds it. It would also wait hours for a cluster's jobs.
     """
     signal.signal(signal.SIGTERM, _terminate_jobs)
+
+
+def _may_run_elsewhere(host: str, slurm_job: str | None) -> bool:
+    """Return whether a run may be alive on another machine, whose processes can't be seen."""
+    if host == socket.gethostname():
+        return False
+    return not (slurm_job and slurm.has_job_ended(slurm_job))
 
 
 def _terminate_jobs(signal_number: int, frame: FrameType | None) -> None:

@@ -5,12 +5,14 @@ import hashlib
 import json
 import os
 import shlex
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.core.code_digest import code_digest
+from quorum.core.code_digest import code_digest, script_digest
 from quorum.core.errors import one_line_errors
+from quorum.core.extensions import extension_files
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.paths import PRETRAINED, PROJECT
 from quorum.core.registry import Plugin, Registry
@@ -26,6 +28,25 @@ CODE_LABEL = "code_digest="
 
 # As in profiles/default/config.yaml.
 _WHOLE_RESOURCE = 1000
+
+
+class DownloadCommand(str):
+    """A rule's shell command whose edits repeat nothing, because that would download files again.
+
+    Snakemake repeats a rule if the command that it has recorded `!=` the rule's command. It has no
+    switch for single rules, so this text never says that it differs.
+
+    Attributes:
+        warning: What to tell the user, once, if the command was edited.
+    """
+
+    warning: str | None = None
+
+    def __ne__(self, recorded: object) -> bool:
+        if self.warning and super().__ne__(recorded):
+            print(self.warning, file=sys.stderr)
+            self.warning = None
+        return False
 
 
 def script(rule: str, project: Path = PROJECT) -> Callable[["Wildcards", "ResourceList"], str]:
@@ -59,9 +80,15 @@ def step_code(rule: str, *other_modules: str) -> str:
 
 
 def module_code(*modules: str) -> str:
-    """Return `step_code` for any modules, such as an extension's step, by their dotted names."""
+    """Return `step_code` for any modules, such as an extension's step, by their dotted names.
+
+    A step's script, which has the name of its module, counts too.
+    """
+    names = [module.rpartition(".")[2] for module in modules if ".steps." in module]
+    patterns = [f"scripts/{name}.py" for name in names]
+    scripts = [path for each in patterns for path in (*PROJECT.glob(each), *extension_files(each))]
     with one_line_errors():
-        return CODE_LABEL + code_digest(*modules)
+        return CODE_LABEL + code_digest(*modules) + "".join(map(script_digest, scripts))
 
 
 def plugin_modules(registry: Registry[Plugin]) -> list[str]:
@@ -161,7 +188,7 @@ def hardware_flags(wildcards: "Wildcards", resources: "ResourceList") -> str:
 
 
 def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
-    """Return a job's memory or time, which grows by `amount` each time that it is retried."""
+    """Return a job's memory, which grows by `amount` each time that it is retried."""
     return lambda wildcards, attempt: amount * attempt
 
 

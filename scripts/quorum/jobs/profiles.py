@@ -1,6 +1,6 @@
 """Read a Snakemake profile: what a site has set for its cluster."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
@@ -18,6 +18,54 @@ DEFAULT_PROFILE = PROJECT / "profiles" / "default"
 SLURM_PROFILE = PROJECT / "workflow" / "profiles" / "slurm"
 
 _FILE_NAMES = ("profile.yaml", "config.yaml")
+# The entries of `default-resources` for jobs that use a GPU, and the resources that they set there.
+_RESOURCE_BY_GPU_ENTRY = {
+    "gpus_per_job": "gpu",
+    "gpu_partition": "slurm_partition",
+    "gpu_account": "slurm_account",
+    "gpu_qos": "qos",
+    "gpu_constraint": "constraint",
+    "gpu_type": "gpu_model",
+    "gpu_gres": "gres",
+    "gpu_accelerator": "nvidia_gpu",
+}
+
+
+@dataclass(frozen=True)
+class Site:
+    """A cluster, as the block `default-resources` describes it. In rules, this is `SITE`.
+
+    Snakemake can only give different resources to different rules by their names. So the rules
+    ask the site instead, and a profile names its GPUs and its time limit once.
+    """
+
+    defaults: ResourceValues
+
+    @classmethod
+    def parse(cls, entries: Iterable[str]) -> "Site":
+        """Return the site for entries such as `gpu_partition=a100`."""
+        return cls(dict(map(_parse_assignment, entries)))
+
+    def gpu_resources(self) -> ResourceValues:
+        """Return the resources of a job that runs a network; `gpu` is 0 if the site has none."""
+        if not self.defaults.get("gpus_per_job"):
+            return {"gpu": 0}
+        resources = {
+            resource: self.defaults[entry]
+            for entry, resource in _RESOURCE_BY_GPU_ENTRY.items()
+            if entry in self.defaults
+        }
+        # SLURM takes either --gres or --gpus.
+        return resources | {"gpu": 0} if "gres" in resources else resources
+
+    def runtime(self, minutes: int) -> Callable[[object, int], int]:
+        """Return a job's time limit, which grows by `minutes` per attempt up to `max_runtime`."""
+        limit = self.defaults.get("max_runtime")
+
+        def of_attempt(wildcards: object, attempt: int) -> int:
+            return min(minutes * attempt, int(limit)) if limit else minutes * attempt
+
+        return of_attempt
 
 
 @dataclass(frozen=True)
@@ -66,28 +114,19 @@ class Profile:
         return entries
 
     def resources(self) -> dict[str, ResourceValues]:
-        """Return the resources by rule: the profile's defaults, changed by `set-resources`.
-
-        The key `other rules` is no rule's name: it has the defaults alone, which apply to every
-        rule that the profile doesn't name.
-        """
-        defaults = dict(_parse_assignment(entry) for entry in self.entries("default-resources"))
-        by_rule = {"other rules": defaults}
+        """Return the resources of `CPU jobs`, of `GPU jobs`, and of each rule in set-resources."""
+        site = Site.parse(self.entries("default-resources"))
+        on_gpu = site.defaults | site.gpu_resources()
+        own_by_rule: dict[str, ResourceValues] = {}
         for entry in self.entries("set-resources"):
             rule, _, assignment = entry.partition(":")
             name, value = _parse_assignment(assignment)
-            by_rule.setdefault(rule, dict(defaults))[name] = value
-        return by_rule
-
-    def unset_rule_warnings(self, prefixes: Iterable[str]) -> list[str]:
-        """Return a warning for each included study that lacks the resources of train_model."""
-        rules = self.resources()
-        return [
-            f"warning: the resources of train_model don't apply to {prefix}train_model; "
-            f"set them under that name too, in {self.path}."
-            for prefix in prefixes
-            if "train_model" in rules and f"{prefix}train_model" not in rules
-        ]
+            own_by_rule.setdefault(rule, {})[name] = value
+        by_rule = {
+            rule: (on_gpu if own.get("gpu") or own.get("gres") else site.defaults) | own
+            for rule, own in own_by_rule.items()
+        }
+        return {"CPU jobs": site.defaults, "GPU jobs": on_gpu, **by_rule}
 
 
 def _assignment(name: str, value: object) -> str:

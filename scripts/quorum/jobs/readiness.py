@@ -132,9 +132,9 @@ def check_disk(results: Path, budget_gb: float | None) -> Check:
 
 
 def check_servers(study: Study) -> list[Check]:
-    """Check the servers that a study and those it includes download from; if none, the bucket."""
+    """Check the servers that a study and its other studies download from; if none, the bucket."""
     checks = []
-    for each in study.with_needed_studies():
+    for each in [study, *study.other_studies()]:
         source = each.config.source
         if source.download_url and not source.root:
             checks.append(_check_file(source.download_url))
@@ -189,7 +189,8 @@ def check_partitions(profile: Profile, *, is_used: bool) -> list[Check]:
             "SLURM",
             problem,
             level,
-            f"correct {', '.join(rules)} in {profile.path}; the partitions are {choices}",
+            f"correct the resources of {', '.join(rules)} in {profile.path}; "
+            f"the partitions are {choices}",
         )
         for problem, rules in rules_by_problem.items()
     ]
@@ -234,7 +235,7 @@ def _check_time(
         "SLURM",
         f"{job} asks for {runtime_min} minutes, but the partition {requested} allows {limit_min:g}",
         _level(stops_run=attempt == 1),
-        f"set a shorter `runtime` or another partition under set-resources in {profile.path}",
+        f"set `max_runtime: {limit_min // len(group):g}` or another partition in {profile.path}",
     )
 
 

@@ -45,16 +45,21 @@ def outdated_sample_lines(study: Study, folder: Path) -> list[str]:
         paths = results.glob(f"{rule}/*.csv-metadata.json")
         made_by = [json.loads(path.read_bytes())["made_by"] for path in paths]
         if any(each.get("code_digest", current) != current for each in made_by):
-            return [
-                f"warning: the code of {rule} has changed since the samples in {results} were "
-                "made. They are kept, because remaking them downloads their images again. "
-                f"To remake them, run their study with: {advice.flags(f'--forcerun {rule}')}"
-            ]
+            return [kept_samples_warning(rule, results)]
     return []
 
 
+def kept_samples_warning(rule: str, results: Path) -> str:
+    """Return the warning that a rule isn't repeated, although its code or command has changed."""
+    return (
+        f"warning: the code of {rule} has changed since the samples in {results} were made. "
+        "They are kept, because remaking them would download their images again. "
+        f"To remake them, run their study with: {advice.flags(f'--forcerun {rule}')}"
+    )
+
+
 def _cause_of(job: JobStarted, planned_outputs: set[str]) -> str:
-    if CODE_LABEL in job.reason:
+    if CODE_LABEL in job.reason or "Code has changed" in job.reason:
         return _NEW_CODE
     if planned_outputs.intersection(job.inputs):
         return _FOLLOWING

@@ -1,6 +1,7 @@
 """Problems that Snakemake's SLURM executor doesn't report: jobs that can't start."""
 
 import math
+import os
 import re
 import shutil
 import subprocess
@@ -11,6 +12,11 @@ from typing import NamedTuple
 from quorum.core.errors import InputError
 from quorum.jobs.events import JobStarted
 
+OWN_JOB_ID = os.environ.get("SLURM_JOB_ID")
+"""The job that this process runs in, if any. Snakemake's executor later deletes the variable."""
+
+# Snakemake's executor names all its jobs after the run's UUID.
+_SNAKEMAKE_JOB_NAME = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 # Such as `gpu:2` or `gpu:a100:2`.
 _GPUS_IN_GRES = re.compile(r"\bgpu(?::[^:(,]*[^:(,\d][^:(,]*)?:(\d+)")
 _SBATCH_FLAG_BY_RESOURCE = {
@@ -21,6 +27,7 @@ _SBATCH_FLAG_BY_RESOURCE = {
     "runtime": "time",
     "gpu": "gpus",
     "gres": "gres",
+    "constraint": "constraint",
     "nodes": "nodes",
     "tasks": "ntasks",
 }
@@ -88,13 +95,31 @@ def check_requests(jobs: Iterable[JobStarted]) -> None:
 
 
 def read_queue() -> dict[str, QueuedJob]:
-    """Return the user's SLURM jobs by their ID; none if SLURM doesn't respond."""
+    """Return the jobs that Snakemake has submitted for this user, by their ID.
+
+    The user's other jobs don't count, such as the one in which Snakemake itself runs. If SLURM
+    doesn't respond, the result is empty.
+    """
     if shutil.which("squeue") is None:
         return {}
-    # A line per job, without a header: ID|state|working folder.
-    listing = _run(["squeue", "-h", "-r", "--me", "-o", "%i|%T|%Z"])
-    rows = (line.split("|", 2) for line in listing.stdout.splitlines())
-    return {slurm_id: QueuedJob(state, Path(folder)) for slurm_id, state, folder in rows}
+    # A line per job, without a header: ID|state|name|working folder.
+    listing = _run(["squeue", "-h", "-r", "--me", "-o", "%i|%T|%j|%Z"])
+    rows = (line.split("|", 3) for line in listing.stdout.splitlines())
+    return {
+        slurm_id: QueuedJob(state, Path(folder))
+        for slurm_id, state, name, folder in rows
+        if _SNAKEMAKE_JOB_NAME.search(name)
+    }
+
+
+def has_job_ended(job_id: str) -> bool:
+    """Return whether SLURM confirms that a job is over, or has requeued it as this very job."""
+    if job_id == OWN_JOB_ID:
+        return True
+    if shutil.which("squeue") is None:
+        return False
+    listing = _run(["squeue", "-h", "--all", "-o", "%A"])
+    return listing.returncode == 0 and job_id not in listing.stdout.split()
 
 
 def read_partitions() -> dict[str, Partition]:
@@ -122,10 +147,13 @@ def requested_gpus(resources: Mapping[str, int | float | str | None]) -> int:
 
 def _refuse_endless_wait(job: JobStarted) -> None:
     """Raise an InputError if `sbatch --test-only` says that no node can ever run a job."""
+    resources = dict(job.resources)
+    if model := resources.get("gpu_model"):
+        resources["gpu"] = f"{model}:{resources.get('gpu', 1)}"
     flags = [
-        f"--{flag}={job.resources.get(resource)}"
+        f"--{flag}={resources[resource]}"
         for resource, flag in _SBATCH_FLAG_BY_RESOURCE.items()
-        if job.resources.get(resource)
+        if resources.get(resource)
     ]
     trial = _run(["sbatch", "--test-only", f"--cpus-per-task={job.threads}", *flags, "--wrap=true"])
     if trial.returncode:
@@ -133,7 +161,7 @@ def _refuse_endless_wait(job: JobStarted) -> None:
         raise InputError(
             f"SLURM can't run {job.rule} with {' '.join(flags)} ({reason})",
             "a partition with suitable nodes and limits",
-            "correct the rule's lines in workflow/profiles/slurm/config.yaml",
+            "correct `default-resources` in your profile, or set `max_runtime` there",
         )
 
 

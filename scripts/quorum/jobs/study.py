@@ -1,9 +1,9 @@
 """A study as the workflow sees it: its settings, checked as a whole, and its experiments."""
 
 import glob
+import json
 import os
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import yaml
@@ -48,13 +48,15 @@ class Study:
     Attributes:
         config: Its settings.
         needed: The study whose outputs it needs, if any.
-        paper_studies: The studies that its `papers` name.
+        paper_studies: The studies that its `papers` name. The Snakefile includes their rules.
+        flags: If another study has loaded this one, the flags with which Snakemake runs it alone.
     """
 
     config: StudyConfig
     needed: "Study | None"
     paper_studies: PaperStudies
     _content: Block = field(repr=False)
+    flags: tuple[str, ...] = ()
     _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
 
     @classmethod
@@ -99,33 +101,17 @@ class Study:
         """Return the experiments that the study runs."""
         return [self.experiment(name) for name in self.config.experiment_names()]
 
-    def with_needed_studies(self) -> Iterator["Study"]:
-        """Yield this study, the one that it needs, those of its papers, and so on."""
-        yield from self.by_rule_prefix().values()
+    def needed_studies(self) -> list["Study"]:
+        """Return the study that this one needs, the one that that one needs, and so on."""
+        return [self.needed, *self.needed.needed_studies()] if self.needed else []
 
-    def by_rule_prefix(self) -> dict[str, "Study"]:
-        """Return `with_needed_studies` by what the Snakefile puts before their rules' names.
-
-        This study has the prefix "", the one that it needs "needed_", and a paper's "luna16_".
-        """
-        included = {"needed": self.needed} if self.needed else {}
-        studies = {"": self}
-        for name, study in (included | self.paper_studies.ready).items():
-            for prefix, each in study.by_rule_prefix().items():
-                studies[f"{name}_{prefix}"] = each
-        return studies
-
-    def included_studies(self) -> dict[str, "Study"]:
-        """Return `by_rule_prefix` without this study."""
-        return {prefix: study for prefix, study in self.by_rule_prefix().items() if prefix}
+    def other_studies(self) -> list["Study"]:
+        """Return the needed studies, and those of the papers."""
+        return [*self.needed_studies(), *self.paper_studies.ready.values()]
 
     def is_from_needed_study(self, path: str | Path) -> bool:
-        """Return whether a path is in the results of the study that this one needs."""
-        return self.needed is not None and Path(path).is_relative_to(self.needed.config.results)
-
-    def outputs_of_needed_study(self, paths: Iterable[str | Path]) -> list[str]:
-        """Return those of the paths that the needed study makes."""
-        return [str(path) for path in paths if self.is_from_needed_study(path)]
+        """Return whether a path is in the results of a study that this one needs."""
+        return any(Path(path).is_relative_to(each.config.results) for each in self.needed_studies())
 
     def num_threads(self, name: str) -> int:
         """Return the number of threads for an experiment's jobs.
@@ -303,6 +289,13 @@ def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
             if config.papers != "all":
                 raise
             studies.left_out[name] = str(error)
+    for name, study in studies.ready.items():
+        if study.other_studies():
+            raise InputError(
+                f"the study of the paper {name} depends on other studies",
+                "a study that runs by itself",
+                "remove `needs` and `papers` from its file",
+            )
     return studies
 
 
@@ -338,14 +331,19 @@ def _load_other_study(path: str, copy: Block, config: StudyConfig, depth: int) -
         )
     content = _read_other_study(path)
     mirror = _shared_mirror(config.source, DATASETS.parse(content["source"]))
-    needed = Study.from_config(merge(content, {"source": mirror | copy}), depth=depth + 1)
+    shared = {key: value for key, value in (mirror | copy).items() if value is not None}
+    overrides = merge(read_config_file(find_config_file(path)), {"source": shared})
+    needed = Study.from_config(merge(content, overrides), overrides, depth + 1)
     if needed.config.results == config.results:
         raise InputError(
             f"this study and {path}, which it needs, both write to {config.results}",
             "one results folder per study",
             "set pathvars.results in one of them",
         )
-    return needed
+    flags = ["--configfile", str(find_config_file(path))]
+    if shared:
+        flags += ["--config", f"source={json.dumps(shared, ensure_ascii=False)}"]
+    return replace(needed, flags=tuple(flags))
 
 
 def _read_other_study(path: str) -> Block:

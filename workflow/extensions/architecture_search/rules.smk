@@ -25,9 +25,8 @@ rule search_skips:
     threads: 2
     resources:
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(240),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(240),
+        **ON_GPU,
     params:
         script=script("search_skips", Path(workflow.snakefile).parent),
         code=module_code("quorum_architecture_search.steps.search_skips"),

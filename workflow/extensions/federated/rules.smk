@@ -20,9 +20,8 @@ rule infer_membership:
     threads: RUNS.num_threads
     resources:
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(60),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(60),
+        **ON_GPU,
     params:
         script=script("infer_membership", Path(workflow.snakefile).parent),
         code=module_code("quorum_federated.steps.infer_membership"),

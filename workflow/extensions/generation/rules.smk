@@ -19,9 +19,8 @@ rule generate_nodules:
     threads: RUNS.num_threads
     resources:
         mem_mb=per_attempt(3000),
-        runtime=per_attempt(60),
-        gpu=0,
-        gpu_share=GPU_SHARE,
+        runtime=SITE.runtime(60),
+        **ON_GPU,
     params:
         script=script("generate_nodules", Path(workflow.snakefile).parent),
         code=module_code("quorum_generation.steps.generate_nodules"),

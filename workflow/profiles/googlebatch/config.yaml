@@ -32,21 +32,11 @@ storage-gcs-project: my-project
 # The image with envs/requirements.txt installed.
 container-image: my-registry/quorum:latest
 
-# GPUs by rule; without these lines, CPUs are used. The plugin needs `nvidia_gpu`, a GPU model that the
-# region offers; the rules need `gpu`.
-# set-resources:
-#   train_model:
-#     nvidia_gpu: nvidia-tesla-t4
-#     gpu: 1
-#   predict_samples:
-#     nvidia_gpu: nvidia-tesla-t4
-#     gpu: 1
-#   score_experiment:
-#     nvidia_gpu: nvidia-tesla-t4
-#     gpu: 1
-#   train_nnunet:
-#     nvidia_gpu: nvidia-tesla-t4
-#     gpu: 1
+default-resources:
+  # To give GPUs to the jobs that train or apply a network, set this to 1.
+  gpus_per_job: 0
+  # A GPU model that the region offers.
+  gpu_accelerator: nvidia-tesla-t4
 
 # Restart preempted machines, with more memory and time.
 retries: 2
@@ -54,8 +44,9 @@ retries: 2
 # Continue with other shards and folds if one fails.
 keep-going: true
 
-# An upgrade repeats no download; see profiles/default/config.yaml.
-rerun-triggers: [mtime, params, input]
+# profiles/default/config.yaml explains these two.
+scheduler: greedy
+rerun-triggers: [mtime, params, input, code]
 
 # These rules run on one machine per shard, because they share large files.
 groups:
@@ -63,16 +54,7 @@ groups:
   download_images: "{shard}"
   check_images: "{shard}"
   make_samples: "{shard}"
-  # The same for included studies.
-  needed_download_images: "{shard}"
-  needed_check_images: "{shard}"
-  needed_make_samples: "{shard}"
-  needed_needed_download_images: "{shard}"
-  needed_needed_check_images: "{shard}"
-  needed_needed_make_samples: "{shard}"
-  needed_needed_needed_download_images: "{shard}"
-  needed_needed_needed_check_images: "{shard}"
-  needed_needed_needed_make_samples: "{shard}"
+  # The same for the study of the paper recipe2021.
   recipe2021_download_images: "{shard}"
   recipe2021_check_images: "{shard}"
   recipe2021_make_samples: "{shard}"

@@ -8,7 +8,8 @@ from snakemake.iocontainers import Wildcards
 
 from quorum.core.files import listing_digest, sha256_file, sha256_text
 from quorum.jobs.inputs.paths import expand_paths, optional_path
-from quorum.jobs.params import step_code
+from quorum.jobs.params import DownloadCommand, step_code
+from quorum.jobs.repeats import kept_samples_warning
 from quorum.jobs.study import Study
 
 # These settings of `source` change how images arrive, but not the images.
@@ -49,6 +50,14 @@ class DataInputs:
         return sha256_text(
             source.model_dump_json(exclude=_TRANSFER_SETTINGS, exclude_defaults=True)
         )
+
+    def command_unless_streamed(self, rule: str, command: str) -> str:
+        """Return a rule's shell command. As with `code_unless_streamed`, an edit may only warn."""
+        if not self._config.source.is_streamed:
+            return command
+        kept = DownloadCommand(command)
+        kept.warning = kept_samples_warning(rule, self._config.results)
+        return kept
 
     def source_files_digest(self) -> list[str]:
         """Return digests that change when a file in the data set's own folders does."""

@@ -11,6 +11,7 @@ from quorum.config.training import TrainingConfig
 from quorum.core.errors import one_line_errors
 from quorum.core.files import sha256_file
 from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
+from quorum.jobs.needs import existing_inputs
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study, planned_network
 from quorum.networks import FeatureSourceConfig
@@ -204,7 +205,7 @@ class RunInputs:
     def rater_model(self, wildcards: Wildcards) -> Paths:
         """Return another study's model that rates nodules, if the task names one."""
         model = self.settings_of(wildcards.experiment).task.rater_model()
-        return str(model) if model else []
+        return existing_inputs(self._study, [model])
 
     def is_native(self, wildcards: Wildcards) -> bool:
         """Return whether nnU-Net trains on the native images instead of our cubes."""
@@ -259,18 +260,8 @@ class RunInputs:
     def weights_of_needed_study(self, wildcards: Wildcards) -> list[str]:
         """Return an experiment's starting weights if the needed study makes them."""
         weights = self.settings_of(wildcards.experiment).start_from.weights
-        return self._study.outputs_of_needed_study([weights]) if weights else []
-
-    def final_models_of_needed_studies(self) -> list[str]:
-        """Return the final models of the needed study, of the one that it needs, and so on."""
-        return [model for study in self._needed_studies() for model in study.final_models()]
-
-    def reports_of_needed_studies(self) -> list[str]:
-        """Return those studies' reports. Each is written after all its study's scores."""
-        return [str(study.config.results / "write_report") for study in self._needed_studies()]
-
-    def _needed_studies(self) -> list[Study]:
-        return list(self._study.needed.with_needed_studies()) if self._study.needed else []
+        is_needed = weights and self._study.is_from_needed_study(weights)
+        return existing_inputs(self._study, [weights]) if is_needed else []
 
     def _is_encoder(self, experiment: str) -> bool:
         """Return whether an experiment's network is an encoder whose features others can use."""

@@ -1,4 +1,4 @@
-"""The studies that a run includes: where their images come from, and what is said of them."""
+"""Needed studies and those of papers: what runs first, where their images come from."""
 
 from pathlib import Path
 
@@ -22,51 +22,76 @@ def call_of(*settings: str, study: str | None = None) -> SnakemakeCall:
 
 
 def sources_of(*settings: str, study: str | None = None) -> dict:
-    """Return the source of each included study, by the prefix of its rules."""
-    studies = call_of(*settings, study=study).load_study().by_rule_prefix()
-    return {prefix: each.config.source for prefix, each in studies.items() if prefix}
+    """Return the source of each other study, by the name of its results folder."""
+    studies = call_of(*settings, study=study).load_study().other_studies()
+    return {each.config.results.name: each.config.source for each in studies}
+
+
+def needed_calls(*flags: str, study: str) -> dict[str, SnakemakeCall]:
+    call = SnakemakeCall.build(flags, study=study)
+    return {each.config.results.name: first for each, first in call.needed_calls(call.load_study())}
+
+
+def test_needed_studies_run_in_order_and_only_as_far_as_they_are_needed():
+    assert list(needed_calls(study="pretrained")) == ["pretrained_detector", "pretrained_lungs"]
+    assert not needed_calls("samples", study="pretrained")
+    # It takes a split and a model of `pretrained`, for which no detector is needed.
+    (call,) = needed_calls(study="from_pretrained").values()
+    assert [Path(word).name for word in call.flags[:2]] == ["splits.csv", "model.pt"]
+    (call,) = needed_calls("samples", study="from_pretrained").values()
+    assert "model.pt" not in " ".join(call.flags)
+
+
+def test_a_needed_study_gets_the_flags_for_the_machine_and_the_mirror_but_no_others():
+    flags = ["-k", "all", "--cores", "all", "-R", "train_model", "--resources", "a=1", "b=2"]
+    flags += ["--config", "seeds=[7]", f"source={{endpoint: '{MIRROR}'}}"]
+    (call,) = needed_calls(*flags, study="from_pretrained").values()
+    assert call.flags[2:9] == ("-k", "--cores", "all", "--resources", "a=1", "b=2", "--configfile")
+    config = call.load_study().config
+    assert (config.results.name, config.seeds) == ("pretrained", (0,))
+    assert config.source.endpoint == MIRROR
 
 
 def test_a_mirror_serves_needed_studies_and_those_of_papers():
     source = f"source={{endpoint: '{MIRROR}', index: other.parquet}}"
     sources = sources_of(source, "papers=[recipe2021]", study="pretrained_lungs")
-    assert list(sources) == ["needed_", "recipe2021_"]
+    assert list(sources) == ["pretrained_detector", "recipe2021"]
     assert {(each.endpoint, each.index) for each in sources.values()} == {(MIRROR, "other.parquet")}
 
 
 @pytest.mark.parametrize("kind", ["tcia", "medmnist"])
 def test_another_kind_of_server_is_not_taken_for_a_mirror_of_the_bucket(kind):
     sources = sources_of(f"source={{kind: {kind}, endpoint: '{MIRROR}'}}", "papers=[recipe2021]")
-    assert sources["recipe2021_"].endpoint is None
+    assert sources["recipe2021"].endpoint is None
 
 
 def test_a_copy_of_lidc_idri_serves_a_needed_study_on_its_nodules(tmp_path):
     Path("other.yaml").write_text("pathvars: {results: other}\nsource: {kind: idc}\n")
     source = f"source={{kind: idc, root: {tmp_path}, volumes: v.csv}}"
-    needed = sources_of(source, "needs={idc: other.yaml}")["needed_"]
+    needed = sources_of(source, "needs={idc: other.yaml}")["other"]
     assert (needed.root, needed.volumes) == (str(tmp_path), "v.csv")
 
 
 def test_a_mirror_of_the_cubes_serves_only_a_needed_study_on_cubes():
     sources = sources_of(f"source={{endpoint: '{MIRROR}'}}", study="from_pretrained")
-    assert (sources["needed_"].endpoint, sources["needed_needed_"].endpoint) == (MIRROR, None)
+    assert (sources["pretrained"].endpoint, sources["pretrained_lungs"].endpoint) == (MIRROR, None)
 
 
 def test_a_copy_of_the_cubes_serves_a_needed_study_on_cubes(tmp_path):
     sources = sources_of(f"source={{root: {tmp_path}}}", study="from_pretrained")
-    assert sources["needed_"].root == str(tmp_path)
+    assert sources["pretrained"].root == str(tmp_path)
     # The whole lungs are of six collections.
-    assert sources["needed_needed_"].series_rule == "download_images"
+    assert sources["pretrained_lungs"].series_rule == "download_images"
 
 
 def test_a_needed_study_keeps_its_own_copy(tmp_path):
     Path("own").mkdir()
     Path("other.yaml").write_text("pathvars: {results: other}\nsource: {kind: idc, root: own}\n")
     sources = sources_of(f"source={{kind: idc, root: {tmp_path}}}", "needs={idc: other.yaml}")
-    assert sources["needed_"].root == "own"
+    assert sources["other"].root == "own"
 
 
-def test_the_last_lines_say_what_included_studies_left_out(monkeypatch, capsys):
+def test_the_last_lines_say_what_other_studies_left_out(monkeypatch, capsys):
     """They do so with `quorum train`, which hides Snakemake's output, and with Snakemake alone."""
     for study in ("pretrained_lungs", "recipe2021"):
         tables = Path("results/studies", study, "check_samples")
@@ -81,4 +106,4 @@ def test_the_last_lines_say_what_included_studies_left_out(monkeypatch, capsys):
     assert "the paper luna16 is not run: LUNA16 isn't in data/luna16" in printed
     assert "results/studies/pretrained_lungs: 2 of 3 cases used; 1 left out" in printed
     assert "results/studies/recipe2021: 2 of 3 cases used; 1 left out" in printed
-    assert finish_run(call.load_study()) == printed.splitlines()
+    assert finish_run(call.load_study()) == printed.splitlines()[2:]  # after the studies' names

@@ -1,4 +1,4 @@
-# The module of a study whose outputs another study or a paper needs.
+# The module of the study that a paper names.
 from quorum.jobs.hooks import load_study
 
 STUDY = load_study(config)

@@ -1,0 +1,118 @@
+"""Which jobs Snakemake starts, and in what order: the real rules, with substitutes for steps."""
+
+import shlex
+
+import pytest
+import yaml
+from substitute_steps import read_events, rules_run, substitute_steps
+from workflow_copy import failed_logs, quorum, snakemake
+
+from quorum.core.yaml_files import load_yaml
+
+pytestmark = pytest.mark.slow
+
+# As on Apple silicon without Rosetta: PuLP finds its solver, but the system can't execute it.
+FOREIGN_SOLVER = """\
+import errno, sys
+
+def refuse(event, arguments):
+    if event == "subprocess.Popen" and str(arguments[0]).endswith("cbc"):
+        raise OSError(errno.ENOEXEC, "Bad CPU type in executable")
+
+sys.addaudithook(refuse)
+"""
+STREAMED = ("--config", "source={kind: idc, concurrent_shards: 2}")
+
+
+@pytest.fixture
+def project(project):
+    substitute_steps(project)
+    return project
+
+
+@pytest.fixture
+def foreign_solver(tmp_path) -> dict[str, str]:
+    (tmp_path / "sitecustomize.py").write_text(FOREIGN_SOLVER)
+    return {"PYTHONPATH": str(tmp_path)}
+
+
+def shards(count: int) -> list[str]:
+    return [f"results/make_samples/shard{number:02d}.h5" for number in range(count)]
+
+
+def succeed(result, project) -> str:
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    return result.stdout
+
+
+def edit(path, old: str, new: str):
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+def test_streaming_keeps_two_shards_on_disk_and_needs_no_solver(project, foreign_solver):
+    """There are free cores for more downloads, so only the shares and priorities limit them."""
+    flags = [*shards(12), "--cores", "6", *STREAMED, "plan_shards={num_shards: 12}"]
+    with_solver = snakemake(project, "--scheduler=ilp", *flags, **foreign_solver)
+    assert "Bad CPU type" in with_solver.stdout
+
+    succeed(snakemake(project, *flags, **foreign_solver), project)
+    events = read_events(project)
+    assert sum(rule == "make_samples" for rule, _, _ in events) == 12
+    assert max(num_shards for _, _, num_shards in events) == 2
+    assert not list(project.glob("results/download_images/shard??"))
+
+
+def test_quorum_needs_no_solver_with_a_profile_of_the_user(project, foreign_solver):
+    (project / "own.yaml").write_text("cores: 2\n")
+    flags = ["results/group_annotations/nodules.csv", "--workflow-profile", "own.yaml"]
+    succeed(quorum(project, "train", *flags, **foreign_solver), project)
+
+
+def test_every_bundled_profile_has_the_defaults_scheduler_and_triggers(root):
+    default = load_yaml(root / "profiles/default/config.yaml")
+    for path in root.glob("workflow/profiles/*/config.yaml"):
+        for key in ("scheduler", "rerun-triggers"):
+            assert load_yaml(path)[key] == default[key], path
+
+
+def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
+    targets = [*shards(1), "results/split_patients/splits.csv"]
+    flags = [*targets, "--cores", "2", *STREAMED, "plan_shards={num_shards: 1}"]
+    succeed(snakemake(project, *flags), project)
+    assert "download_images" in rules_run(project)
+
+    rules = project / "workflow" / "rules"
+    edit(rules / "splits.smk", '" --out-splits ', '" --edited --out-splits ')
+    edit(rules / "download.smk", '" --out-manifest ', '" --edited --out-manifest ')
+    edit(rules / "samples.smk", '" --out-pairs ', '" --edited --out-pairs ')
+    printed = succeed(snakemake(project, *flags), project)
+    assert rules_run(project) == ["split_patients"]
+    assert printed.count("--forcerun make_samples") == 1
+
+    edit(project / "scripts" / "split_patients.py", "0.03", "0.02")
+    succeed(snakemake(project, *flags), project)
+    assert rules_run(project) == ["split_patients"]
+
+
+def test_a_needed_study_runs_first_or_is_named(project):
+    model = "results/first/train_model/unet/fold0_seed0/model.pt"
+    small = {"plan_shards": {"num_shards": 1}}
+    first = {"pathvars": {"results": "results/first"}, "experiments": ["unet"]}
+    second = {"needs": {"phantom": "first.yaml"}, "experiments": ["tuned"]}
+    (project / "first.yaml").write_text(yaml.safe_dump(first | small))
+    (project / "second.yaml").write_text(yaml.safe_dump(second | small))
+    (project / "config/experiments/tuned.yaml").write_text(f"start_from: {{weights: {model}}}")
+    tuned = "results/train_model/tuned/fold0_seed0/model.pt"
+    flags = [tuned, "--cores", "2", "--configfile", "second.yaml"]
+
+    refused = snakemake(project, *flags)
+    assert refused.returncode != 0
+    command = refused.stdout.rpartition("first run `")[2].partition("`")[0]
+    assert shlex.split(command) == f"snakemake --cores all {model} --configfile first.yaml".split()
+    assert not read_events(project)
+
+    succeed(quorum(project, "train", *flags), project)
+    trained = [output for rule, output, _ in read_events(project) if rule == "train_model"]
+    assert trained == [model, tuned]
+    assert "Nothing to be done" in succeed(snakemake(project, *flags), project)
