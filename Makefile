@@ -83,7 +83,7 @@ page: env  ## write a page that reads chest CTs in any browser; OUT=folder, MODE
 doctor: env  ## check that this machine is ready: torch, GPUs, disk, network, SLURM
 	@$(QUORUM) doctor $(OWN) $(ARGS)
 
-plan: env  ## estimate jobs, hours and disk space of a run
+plan: env  ## show the jobs, memory, downloads and disk space of a run
 	@$(QUORUM) plan $(OWN) $(ARGS)
 
 status: env  ## show progress, failures and time left of a run

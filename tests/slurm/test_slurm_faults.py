@@ -147,14 +147,13 @@ def test_a_run_inside_sbatch_submits_its_jobs_and_its_lock_ends_with_it(cluster,
     folder = fresh_project(tmp_path / "project")
     substitute_steps(folder)
     notebook = call(folder, "sbatch", "--parsable", "--hold", "--wrap=true").stdout.strip()
-    argv = ["python", "-m", "quorum", "train", "results/list_series/series.csv"]
-    command = shlex.join([*argv, *submit_argv()[1:]])
+    argv = ["python", "-m", "quorum", "train", "results/run_paper/yang2023_breast.csv"]
+    command = shlex.join([*argv, *submit_argv()[1:], "--config", "papers=[yang2023_breast]"])
     sbatch = ["sbatch", "--wait", "--parsable", "--mem=1000", "--output=run.txt", "--wrap", command]
     result = call(folder, *sbatch, **ON_CPU, PYTHONPATH=str(folder / "scripts"))
     assert result.returncode == 0, (folder / "run.txt").read_text()
-    assert rules_run(folder) == ["list_series"]
-    log = "".join(path.read_text() for path in folder.glob(".snakemake/log/*"))
-    assert log.count("has been submitted with SLURM jobid") == 1
+    assert rules_run(folder) == ["fetch_paper_files", "run_paper"]
+    assert "gpu" in {job.partition for job in cluster.jobs()}
 
     # As if SLURM had killed the run on another node.
     owner = locks.read_owner(folder)._replace(host="another")

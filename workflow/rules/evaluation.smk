@@ -217,9 +217,9 @@ rule score_external_model:
         "../../envs/quorum.yaml"
     threads: 2
     resources:
+        **ON_GPU,
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(240),
-        **ON_GPU,
     params:
         script=script("score_external_model"),
         code=step_code("score_external_model"),

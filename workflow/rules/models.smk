@@ -79,10 +79,10 @@ rule train_model:
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
     threads: RUNS.num_threads
     resources:
+        **ON_GPU,
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
         mem_mb=per_attempt(3500),
         runtime=SITE.runtime(240),
-        **ON_GPU,
     params:
         script=script("train_model"),
         code=step_code("train_model"),
@@ -135,10 +135,10 @@ rule predict_samples:
         "../../envs/quorum.yaml"
     threads: RUNS.num_threads
     resources:
+        **ON_GPU,
         # Measured: 710 MB; 50 s per run for 113 real nodules on 2 cores, a network with 4 flips.
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(120),
-        **ON_GPU,
     params:
         script=script("predict_samples"),
         code=step_code("predict_samples"),
@@ -183,10 +183,10 @@ rule score_experiment:
         "../../envs/quorum.yaml"
     threads: RUNS.num_threads
     resources:
+        **ON_GPU,
         # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
         mem_mb=per_attempt(4000),
         runtime=SITE.runtime(240),
-        **ON_GPU,
     params:
         script=script("score_experiment"),
         code=step_code("score_experiment"),

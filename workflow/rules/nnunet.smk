@@ -24,9 +24,9 @@ rule train_nnunet:
         "../../envs/quorum.yaml"
     threads: 2
     resources:
+        **ON_GPU,
         mem_mb=per_attempt(8000),
         runtime=SITE.runtime(1440),
-        **ON_GPU,
     params:
         script=script("train_nnunet"),
         code=step_code("train_nnunet", "quorum.baselines.nnunet_job"),

@@ -70,9 +70,9 @@ use rule run_paper as train_paper_network with:
         paper=one_of(PAPERS.papers_with_networks()),
     threads: 2
     resources:
+        **ON_GPU,
         mem_mb=per_attempt(8000),
         runtime=SITE.runtime(480),
-        **ON_GPU,
 
 
 ruleorder: train_paper_network > run_paper

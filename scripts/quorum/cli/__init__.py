@@ -109,7 +109,7 @@ SUBCOMMANDS = {
         passes_flags_on=True,
     ),
     "plan": Subcommand(
-        "estimate a study's jobs, hours and disk space",
+        "show a study's jobs, memory, downloads and disk space",
         "quorum.cli.workflow",
         "plan",
         extra="train",

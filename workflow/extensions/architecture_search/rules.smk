@@ -24,9 +24,9 @@ rule search_skips:
         "../../../envs/quorum.yaml"
     threads: 2
     resources:
+        **ON_GPU,
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(240),
-        **ON_GPU,
     params:
         script=script("search_skips", Path(workflow.snakefile).parent),
         code=module_code("quorum_architecture_search.steps.search_skips"),

@@ -19,9 +19,9 @@ rule infer_membership:
         "../../../envs/quorum.yaml"
     threads: RUNS.num_threads
     resources:
+        **ON_GPU,
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(60),
-        **ON_GPU,
     params:
         script=script("infer_membership", Path(workflow.snakefile).parent),
         code=module_code("quorum_federated.steps.infer_membership"),

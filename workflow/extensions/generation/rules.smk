@@ -18,9 +18,9 @@ rule generate_nodules:
         "../../../envs/quorum.yaml"
     threads: RUNS.num_threads
     resources:
+        **ON_GPU,
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(60),
-        **ON_GPU,
     params:
         script=script("generate_nodules", Path(workflow.snakefile).parent),
         code=module_code("quorum_generation.steps.generate_nodules"),
