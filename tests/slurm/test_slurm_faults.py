@@ -148,9 +148,12 @@ def test_a_run_inside_sbatch_submits_its_jobs_and_its_lock_ends_with_it(cluster,
     substitute_steps(folder)
     notebook = call(folder, "sbatch", "--parsable", "--hold", "--wrap=true").stdout.strip()
     argv = ["python", "-m", "quorum", "train", "results/run_paper/yang2023_breast.csv"]
+    # The node has two cores, of which the run takes one.
+    argv += ["--set-threads", "train_paper_network=1"]
+    argv += ["--set-resources", "train_paper_network:mem_mb=2000"]
     command = shlex.join([*argv, *submit_argv()[1:], "--config", "papers=[yang2023_breast]"])
-    sbatch = ["sbatch", "--wait", "--parsable", "--mem=1000", "--output=run.txt", "--wrap", command]
-    result = call(folder, *sbatch, **ON_CPU, PYTHONPATH=str(folder / "scripts"))
+    sbatch = ["sbatch", "--wait", "--parsable", "--mem=1000", "--time=10", "--output=run.txt"]
+    result = call(folder, *sbatch, "--wrap", command, **ON_CPU, PYTHONPATH=str(folder / "scripts"))
     assert result.returncode == 0, (folder / "run.txt").read_text()
     assert rules_run(folder) == ["fetch_paper_files", "run_paper"]
     assert "gpu" in {job.partition for job in cluster.jobs()}
