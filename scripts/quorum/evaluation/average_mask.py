@@ -48,7 +48,8 @@ class AverageMask:
             ((np.arange(num_points) + 0.5) * length / num_points).astype(int)
             for num_points, length in zip(grid, label_map.shape, strict=True)
         ]
-        return label_map.table[label_map.values[np.ix_(*voxels)].ravel()].T > 0
+        values = label_map.values[np.ix_(*voxels)].ravel()
+        return np.asarray(label_map.table[values].T > 0)
 
 
 def _best_cut(masks: BoolArray) -> BoolArray:

@@ -163,7 +163,7 @@ def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
 
 
 def _require_values(image: Array, is_segmented: BoolArray) -> None:
-    has_value = np.isfinite(image).all(axis=0)[is_segmented]
+    has_value = np.asarray(np.isfinite(image).all(axis=0))[is_segmented]
     num_without = np.count_nonzero(~has_value)
     if num_without > _MAX_SHARE_WITHOUT_IMAGE * has_value.size:
         raise Dropped("contours without image", f"{num_without} segmented voxels have no value")
