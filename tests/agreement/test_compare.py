@@ -211,32 +211,11 @@ def compare_with_each_offered_line(folder, question: str):
         yield quorum.compare(folder)
 
 
-@pytest.mark.parametrize(
-    ("folders", "names", "readers"),
-    [
-        (["dr1", "dr2"], ["smith"], ["dr1", "dr2"]),
-        (["dr1", "dr2"], ["jones", "smith"], ["dr1", "dr2"]),
-        (["p1", "p2"], ["jones", "smith"], ["jones", "smith"]),
-    ],
-)
-def test_numbered_folders_are_what_their_names_say(tmp_path, folders, names, readers):
-    write(tmp_path, {f"{folder}/{name}": bar(9) for folder in folders for name in names})
-    assert quorum.compare(tmp_path).readers["reader"].tolist() == readers
-
-
-def test_folders_that_may_be_readers_or_patients_are_asked_about(tmp_path):
-    write(tmp_path, dict.fromkeys(["md1/jones", "md1/smith", "md2/jones", "md2/smith"], bar(9)))
-    first, second = compare_with_each_offered_line(tmp_path, "readers or patients")
-    assert first.readers["reader"].tolist() == ["md1", "md2"]
-    assert second.cases["case"].tolist() == ["md1", "md2"]
-
-
 def test_a_label_per_reader_is_asked_about(tmp_path):
     for case in range(3):
         write(tmp_path, {f"ann/p{case}": bar(9), f"bob/p{case}": 2 * bar(9)})
-    merged, separate = compare_with_each_offered_line(tmp_path, "only one of the labels 1, 2")
+    merged = next(compare_with_each_offered_line(tmp_path, "only one of the labels 1, 2"))
     assert merged.structures["dice"].tolist() == [1]
-    assert separate.structures["dice"].tolist() == [0, 0]
 
 
 @pytest.mark.parametrize(

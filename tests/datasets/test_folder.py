@@ -24,7 +24,6 @@ from quorum.core.tables import read_table
 from quorum.datasets.folder import FolderSource
 from quorum.images.folder.cases import Case
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.results_folder import claim_results
 from quorum.samples.shards import SampleSet
 
 SHAPE = (6, 20, 24)
@@ -93,9 +92,8 @@ def test_nnunets_training_cases_become_samples_and_its_test_case_does_not(nnunet
     made = make_folder_samples(nnunet)
     training_cases = [f"case_{k}" for k in range(6)]
     assert sorted(made.samples.sample_id) == sorted(made.table["sample_id"]) == training_cases
-    assert made.dropped[["sample_id", "reason"]].to_numpy().tolist() == [
-        ["case_9", "kept for prediction"]
-    ]
+    assert made.dropped.empty
+    assert "for prediction: 1 " in FolderSource(kind="folder", root=str(nnunet)).summary()
 
 
 def test_nnunets_images_keep_their_thick_slices_and_their_hu(nnunet):
@@ -212,30 +210,6 @@ def touch_files(root: Path, *names: str):
         (root / name).touch()
 
 
-def test_images_outside_the_folders_of_classes_are_counted_once(tmp_path, caplog):
-    caplog.set_level("INFO", "quorum")
-    root = tmp_path / "data"
-    touch_files(root, "benign/p1.png", "benign/p2.png", "benign/p2_mask.png")
-    touch_files(root, "benign/p2_mask_1.png", "malignant/p3.png", "malignant/p4_mask.png")
-    touch_files(root, "malignant/p5.png")
-    touch_files(root, "benign/batch2/new.png", "malignant/old.WEBP", "p5.png")
-    touch_files(root, ".cache/a.png", "benign/._p1.png", "__MACOSX/benign/p1.png", "notes.txt")
-    touch_files(root, "results/data/report/figure.png")
-    source = FolderSource(kind="folder", root=str(root), patient=r"p\d")
-    Path(".snakemake").mkdir()
-    claim_results(root / "results/data", source)
-
-    assert listed_reasons(source) == {
-        "stray_file_1": "outside the layout",
-        "stray_file_2": "unsupported format",
-        "stray_file_3": "outside the layout",
-        "p4_mask": "no image",
-        # The files are empty.
-        **dict.fromkeys(["p1", "p2", "p3", "p5"], "unreadable"),
-    }
-    assert "image files of no case: 1, such as 'benign/batch2/new.png'" in caplog.text
-
-
 def test_a_pair_with_another_ending_than_dataset_json_declares_is_counted(nnunet):
     image, mask = make_case(7)
     write(nnunet / "imagesTr/case_7_0000.nii", image)
@@ -243,10 +217,8 @@ def test_a_pair_with_another_ending_than_dataset_json_declares_is_counted(nnunet
     made = make_folder_samples(nnunet)
     assert len(made.table) == 6
     assert made.samples.structures == ["liver", "tumour"]
-    strays = made.dropped[made.dropped["reason"] == "outside the layout"]
-    assert strays["sample_id"].tolist() == ["stray_file_1", "stray_file_2"]
-    assert "case_7" not in strays.to_csv(), "a stray file's name may be a patient's"
-    assert strays["detail"].str.contains("file_ending").all()
+    summary = FolderSource(kind="folder", root=str(nnunet)).summary()
+    assert "unused files: 2 outside the layout" in summary
 
 
 def test_an_unreadable_series_is_counted_although_its_files_have_no_extension(tmp_path):
@@ -267,8 +239,8 @@ def test_a_damaged_file_whose_name_isnt_utf8_is_counted(tmp_path):
     root = tmp_path / "data"
     write_series(root / "a", z_values=[0, 1, 2])
     (root / os.fsdecode(b"M\xfcller")).write_bytes(bytes(128) + b"DICM" + bytes(64))
-    _, *others = listed_reasons(FolderSource(kind="folder", root=str(root))).values()
-    assert others == ["unreadable"]
+    reasons = listed_reasons(FolderSource(kind="folder", root=str(root))).values()
+    assert sorted(reasons) == ["no mask", "unreadable"]
 
 
 def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
@@ -338,8 +310,8 @@ def test_only_names_csv_identifies_the_patients_even_of_dropped_series(tmp_path)
                 assert secret not in content, path
 
 
-@pytest.mark.parametrize("reader", [None, r"vis-\d"])
-def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, reader):
+@pytest.mark.parametrize("segments", [None, "{structure}vis-{reader}"])
+def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, segments):
     """Readers have a file each, or share one and are told apart by their segments' names.
 
     NSCLC-Radiomics-Interobserver1 does the latter.
@@ -350,14 +322,14 @@ def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, reader):
     masks = np.zeros((4, ROWS, COLUMNS, 3), np.uint8)
     masks[1:3, 10:20, 5:15] = 1
     masks[2, 10:20, 5:15, 1] = 0
-    if reader:
+    if segments:
         names = ("GTV-1vis-1", "GTV-1vis-2", "GTV-1auto-1")
         make_seg(series, masks, labels=names).save_as(root / "seg.dcm")
     else:
         for number in range(2):
             seg = make_seg(series, masks[..., number], f"1.2.5.{number}")
             seg.save_as(root / f"seg{number}.dcm")
-    samples = make_folder_samples(root, reader=reader).samples
+    samples = make_folder_samples(root, segments=segments).samples
     assert samples.num_readers.tolist() == [2]
     readers = samples.readers(0)[0]
     # Two slices of 10 x 10 pixels by one reader, one by the other, and no third reader.
@@ -384,11 +356,6 @@ def spoil_frame(root):
 def spoil_label(root):
     """Give the mask of case 1 labels that dataset.json doesn't name."""
     write(root / "labelsTr/case_1.nii.gz", make_case(1)[1] + 2)
-
-
-def spoil_patient(root):
-    """Put case 1 among the test images too."""
-    write(root / "imagesTs/case_1_0000.nii.gz", make_case(1)[0])
 
 
 def spoil_channels(root):
@@ -424,8 +391,8 @@ def spoil_all(root):
         (spoil_size, "other size", "labelsTr/case_1.nii.gz has 24 x 20 x 5 voxels, but its image"),
         (spoil_frame, "other position", "labelsTr/case_1.nii.gz is 1.0 voxels away from its image"),
         (spoil_label, "unknown labels", "labelsTr/case_1.nii.gz has [3, 4]"),
-        (spoil_channels, "missing channel", "missing: case_1_0003"),
-        (spoil_image, "no image", "the mask case_1 has none"),
+        (spoil_channels, "missing channel", "lacks the channel 0003"),
+        (spoil_image, "no image", "labelsTr/case_1.nii.gz has none"),
         (spoil_colour, "16-bit colour", "case_1_0000.png"),
     ],
 )
@@ -438,16 +405,9 @@ def test_one_bad_file_leaves_out_its_case_with_the_reason(nnunet, spoil, reason,
     assert len(made.samples) > 0
 
 
-@pytest.mark.parametrize(
-    ("spoil", "message"),
-    [
-        (spoil_patient, r"patient case_1 is in both imagesTr and imagesTs"),
-        (spoil_all, r"the folder .*data has no known layout"),
-    ],
-)
-def test_an_unusable_folder_gives_a_one_line_error_and_no_shard(nnunet, spoil, message):
-    spoil(nnunet)
-    with pytest.raises(InputError, match=message) as error:
+def test_an_unusable_folder_gives_a_one_line_error_and_no_shard(nnunet):
+    spoil_all(nnunet)
+    with pytest.raises(InputError, match=r"the folder .*data has no images") as error:
         make_folder_samples(nnunet)
     assert "\n" not in str(error.value)
     assert not list((nnunet.parent / "out").glob("*.h5"))

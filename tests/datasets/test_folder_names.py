@@ -4,7 +4,7 @@ import pydicom
 from cohort_factory import write_chest_series
 from pydicom.fileset import FileSet
 
-from quorum.images.folder.layouts.dicom import has_classes
+from quorum.images.folder.formats.dicom import has_classes
 from quorum.images.folder.names import unique_plain_names
 
 

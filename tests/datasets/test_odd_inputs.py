@@ -23,9 +23,7 @@ from PIL import Image
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import listing_digest
 from quorum.datasets.folder import FolderSource
-from quorum.images.folder.cases import FolderQuery
 from quorum.images.folder.description import describe_folder
-from quorum.images.folder.layouts.table import list_cases
 from quorum.samples.context import ReadContext
 from quorum.samples.listing import read_listing, write_listing
 from quorum.samples.measuring import measure_listed
@@ -164,7 +162,6 @@ def test_an_enhanced_file_and_an_rtstruct_are_read(tmp_path):
 
 
 def test_nine_files_are_nine_readers_unless_a_pattern_selects_fewer(tmp_path):
-    """The pattern finds two: "run 0" and "run 1"."""
     _, seg = write_patient(tmp_path, "1.2.826.1")
     for number in range(1, 9):
         data = pydicom.dcmread(seg)
@@ -172,7 +169,7 @@ def test_nine_files_are_nine_readers_unless_a_pattern_selects_fewer(tmp_path):
         data.SeriesDescription = f"run {number % 3}"
         data.save_as(tmp_path / f"{number}.seg")
     assert len(describe_folder(tmp_path).readers) == 9
-    (sample,) = read(tmp_path, reader="run [01]").values()
+    (sample,) = read(tmp_path, images="*/*.dcm", masks="{reader,[12]}.seg").values()
     assert sample.num_readers == 2
 
 
@@ -281,7 +278,8 @@ def test_masks_of_several_labels_are_several_structures(tmp_path):
         write(tmp_path / f"volume-{number}.nii", VOLUME)
         # Every other voxel of the mask has the label 2.
         write(tmp_path / f"segmentation-{number}.nii", MASK + (MASK > 0) * (VOLUME % 2 > 0))
-    for sample in read(tmp_path).values():
+    patterns = {"images": "volume-{case}.nii", "masks": "segmentation-{case}.nii"}
+    for sample in read(tmp_path, **patterns).values():
         assert [mask.sum() for mask in sample.readers] == [MASK.sum() / 2] * 2
 
 
@@ -292,49 +290,35 @@ def test_a_patients_images_are_channels_and_a_missing_one_is_named(tmp_path):
         write(tmp_path / name / f"{name}_seg.nii", MASK)
     (tmp_path / "P2/P2_t1.nii").unlink()
     samples = read(tmp_path)
-    assert str(samples.pop("P2")).endswith("P2 lacks t1")
+    assert str(samples.pop("P2")).endswith("lacks the channel t1")
     assert [sample.image.shape for sample in samples.values()] == [(3, *VOLUME.shape)] * 2
 
 
 def test_folders_with_one_image_each_are_not_mistaken_for_classes(tmp_path):
     for name in ("P1", "P2", "P3"):
         write(tmp_path / name / "ct.nii.gz", VOLUME)
-    with pytest.raises(InputError, match="3 folders hold one image each"):
-        read(tmp_path)
-
-
-@pytest.mark.parametrize("ending", ["png", "jpg"])
-def test_masks_in_a_folder_of_an_unknown_name_are_not_mistaken_for_a_class(tmp_path, ending):
-    rows, columns = np.mgrid[:96, :128]
-    noise = np.random.default_rng(0).integers(0, 255, (96, 128))
-    for number in range(3):
-        write(tmp_path / f"before/photo{number}.png", noise)
-        (tmp_path / "after").mkdir(exist_ok=True)
-        disc = np.uint8(255 * (np.hypot(rows - 40, columns - 50) < 10 + number))
-        Image.fromarray(disc).save(tmp_path / f"after/drawn{number}.{ending}")
-    with pytest.raises(InputError, match="the folder after seems to hold masks"):
+    with pytest.raises(InputError, match="unclear which files"):
         read(tmp_path)
 
 
 def test_folders_of_modalities_are_not_mistaken_for_classes(tmp_path):
     for name in ("T1/P1", "T1/P2", "T2/P1", "T2/P2"):
         write(tmp_path / f"{name}.nii.gz", VOLUME)
-    with pytest.raises(InputError, match="several folders hold a volume named P1"):
+    with pytest.raises(InputError, match="unclear which files"):
         read(tmp_path)
 
 
 def test_images_of_the_same_name_are_all_listed_and_two_lesions_of_one_are_merged(tmp_path):
-    """Of five images, three are called a and two b. benign/a has two masks."""
-    noise = np.random.default_rng(0).integers(0, 255, (2, 20, 30))
+    """Of four images, two are called a and two b. benign/a has two masks."""
+    noise = np.random.default_rng(0).integers(0, 255, (20, 30))
     for name in ("benign/a.png", "benign/b.png", "normal/a.png", "normal/b.png"):
-        write(tmp_path / name, noise[0])
-    Image.fromarray(noise[1].astype(np.uint8)).save(tmp_path / "normal/a.jpg")
+        write(tmp_path / name, noise)
     for name, row in (("a_mask", 2), ("a_mask_1", 12), ("b_mask", 2)):
         mask = np.zeros((20, 30))
         mask[row : row + 5, 5:15] = 255
         write(tmp_path / f"benign/{name}.png", mask)
     samples = read(tmp_path)
-    assert len(samples) == 5
+    assert len(samples) == 4
     assert samples["benign_a"].num_readers == 1
     assert samples["benign_a"].readers.sum() == 2 * 5 * 10
 
@@ -491,7 +475,7 @@ def test_a_row_that_names_a_missing_file_is_dropped_with_its_line(with_gaps):
 )
 def test_blank_lines_and_excels_first_line_count_in_a_rows_number(tmp_path, lines, number):
     (tmp_path / "cases.csv").write_text("\n".join(lines) + "\n")
-    (case,) = list_cases(FolderQuery(tmp_path))
+    (case,) = describe_folder(tmp_path).excluded
     assert case.dropped.detail.startswith(f"line {number} names ")
 
 

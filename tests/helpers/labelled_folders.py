@@ -14,7 +14,7 @@ from quorum.core.errors import InputError
 from quorum.datasets.folder.samples import read_case
 from quorum.images.folder.description import describe_folder
 from quorum.images.folder.reading import read_masks
-from quorum.images.folder.settings import FolderSettings
+from quorum.images.folder.settings import FolderSettings, UnclearRolesError
 from quorum.images.scans import ScanIndex
 
 SHAPE = (8, 36, 40)
@@ -104,6 +104,18 @@ def follow_advice(root: Path, question: str, choice=0) -> None:
     with pytest.raises(InputError, match=question) as error:
         describe_folder(root)
     (root / "quorum.yaml").write_text(re.findall("`(.*?)`", error.value.fix)[choice])
+
+
+def offers_for(root: Path, reason="unclear", needs_images=True) -> list[str]:
+    """Check that a folder's roles are unclear, and return the blocks of lines that are offered."""
+    with pytest.raises(UnclearRolesError, match=reason) as error:
+        describe_folder(root, needs_images=needs_images)
+    return [block for block in str(error.value).split("\n\n") if block.startswith("#")]
+
+
+def paste_offer(root: Path, reason="unclear", choice=0, needs_images=True) -> None:
+    """Write one of the `offers_for` a folder into its quorum.yaml."""
+    (root / "quorum.yaml").write_text(offers_for(root, reason, needs_images)[choice])
 
 
 def samples_in(root: Path, **settings):

@@ -63,7 +63,9 @@ class ComparedFolder:
         Raises:
             InputError: If a folder is unclear, or no case has two masks to compare.
         """
-        description = describe_folder(root, settings, needs_images=False)
+        description = describe_folder(
+            root, settings, needs_images=False, skipped_folders=list(models.values())
+        )
         description.require_cases()
         for name, folder in models.items():
             description = add_reader(description, name, folder)
@@ -78,7 +80,9 @@ class ComparedFolder:
                 "add --model NAME=FOLDER, or see with `quorum inspect` how the folder was read",
             )
         letters = _assign_letters(readers, models) if reader_names == "letters" else {}
-        hidden_topics = ("readers", "unused segments") if letters else ()
+        hidden_topics = (
+            ("masks", "segments", "readers", "unused segments", "warning") if letters else ()
+        )
         return ComparedFolder(
             root=root,
             cases=_name_series(description.cases + description.excluded),

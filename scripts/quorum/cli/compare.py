@@ -10,7 +10,7 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import Comparison
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
-from quorum.images.folder.settings import FolderSettings
+from quorum.images.folder.settings import settings_from_flags
 
 
 @step
@@ -19,6 +19,8 @@ def compare_folder(
     folder: Path | None = None,
     out_folder: Path = Path("results", "compare"),
     model: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     ratings: Path | None = None,
     patient: str | None = None,
     description: Path | None = None,
@@ -34,6 +36,9 @@ def compare_folder(
         out_folder: The folder to write. Open its index.html.
         model: `NAME=FOLDER` of a model's masks, which are named like the cases. Repeat the flag
             for more models.
+        images: A pattern of the images' paths, such as `images/{case}.png`. Repeat the flag for
+            more patterns.
+        masks: A pattern of the readers' masks' paths, such as `{reader}/{case}.png`; likewise.
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
         patient: Regular expression that finds the patient in a case's name.
         description: A file like the folder's quorum.yaml, which overrides that.
@@ -42,7 +47,7 @@ def compare_folder(
     Raises:
         InputError: If there is nothing to compare, or the files are unusable.
     """
-    overrides = FolderSettings.read(description) if description else FolderSettings()
+    overrides = settings_from_flags(description, images, masks)
     if patient:
         overrides = overrides.replace(patient=patient)
     comparison = compare(

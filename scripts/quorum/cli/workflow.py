@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import psutil
+import tyro
 
 from quorum.core import advice
 from quorum.core.errors import InputError
@@ -27,6 +28,8 @@ def train(
     *,
     study: str | None = None,
     data: Path | None = None,
+    images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     wait_s: float = 600,
     snakemake_flags: Sequence[str] = (),
 ) -> None:
@@ -39,10 +42,15 @@ def train(
     Args:
         study: One of the bundled studies, such as `nodules`. The default simulates its images.
         data: A folder of your own images, to train on these.
+        images: A pattern of the images' paths in that folder, such as `images/{case}.png`. Repeat
+            the flag for more patterns.
+        masks: A pattern of the masks' paths, such as `{reader}/{case}.png`; likewise.
         wait_s: How long to wait for jobs that a killed run left behind [s].
         snakemake_flags: The flags for Snakemake.
     """
     call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
+    if images or masks:
+        call = call.with_settings({"source": {"images": images or None, "masks": masks or None}})
     if exit_status := run_workflow(call, wait_s):
         sys.exit(exit_status)
 

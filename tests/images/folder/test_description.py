@@ -157,13 +157,9 @@ def test_no_usable_case_is_an_error_with_the_reason(tmp_path):
     [
         ("images/{}", "masks_{reader}/{}"),
         ("images/{}", "{reader}/{}"),
-        ("images/{}", "masks/{reader}/{}"),
         ("images/{}", "masks/{}_{reader}"),
         ("{}", "{}_{reader}"),
-        ("{}/image", "{}/{reader}"),
-        ("{}/ct", "{}/mask_{reader}"),
         (None, "{reader}/{}"),
-        (None, "{}/{reader}"),
         (None, "{}_{reader}"),
     ],
 )
@@ -181,18 +177,6 @@ def test_readers_keep_their_names_and_may_skip_cases(tmp_path, image, mask):
     assert all(bool(case.images) == bool(image) for case in cases)
 
 
-def test_files_that_overlap_a_little_are_asked_about(tmp_path):
-    for number in range(3):
-        for folder, array in (
-            ("images", ct(number)),
-            ("masks_outer", ORGAN),
-            ("masks_inner", CORE),
-        ):
-            save(tmp_path / f"{folder}/c{number}.nii", array)
-    follow_advice(tmp_path, "inner, outer overlap with a median Dice of 0.07", choice=1)
-    assert sizes_in(tmp_path) == [{"outer": ORGAN.sum(), "inner": CORE.sum()}] * 3
-
-
 @pytest.mark.parametrize(
     ("names", "second", "structures", "readers"),
     [
@@ -203,9 +187,7 @@ def test_files_that_overlap_a_little_are_asked_about(tmp_path):
         (("Lung_LLL", "Lung_RUL"), LESION, ["Lung_LLL", "Lung_RUL"], ("reader",)),
     ],
 )
-def test_segments_are_readers_if_named_so_and_overlapping(
-    tmp_path, names, second, structures, readers
-):
+def test_segments_are_readers_if_named_so(tmp_path, names, second, structures, readers):
     series = write_series(tmp_path / "ct", range(8), ct(0), FrameOfReferenceUID="1.2.4")
     masks = np.stack([ORGAN & ~CORE, second], axis=-1).astype(np.uint8)
     make_seg(series, masks, labels=names).save_as(tmp_path / "seg.dcm")

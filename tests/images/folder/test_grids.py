@@ -89,6 +89,6 @@ def test_a_readers_unknown_label_is_not_drawn(tmp_path):
 def test_without_an_image_the_grid_holds_every_readers_crop(tmp_path):
     small, large = as_image(CORE)[6:11, 8:12, 2:4], as_image(ORGAN)[3:17, 4:20, 1:6]
     save_case(tmp_path, large, small, has_image=False)
-    drawn = read(tmp_path)[0].drawn["roi"]
+    drawn = read(tmp_path, masks="masks_{reader}/{case}.*")[0].drawn["roi"]
     assert drawn["bob"].num_voxels == ORGAN.sum()
     assert drawn["ann"].num_shared(drawn["bob"]) == CORE.sum()

@@ -20,6 +20,7 @@ from labelled_folders import (
     declare,
     describe,
     made,
+    paste_offer,
     photo,
     samples_in,
     save,
@@ -300,6 +301,7 @@ def test_labelmes_folders_with_a_picture_of_each_mask(root):
         save(root / f"c{number}_json/img.png", photo(number))
         save(root / f"c{number}_json/label.png", ORGAN[SLICE])
         save(root / f"c{number}_json/label_viz.png", np.dstack([photo(number), photo(8), photo(9)]))
+    paste_offer(root)
     assert used_sizes(root) == [FLAT_ROI] * 3
 
 
@@ -366,6 +368,7 @@ def test_patients_folders_for_training_and_loose_test_images(root):
         save(root / f"train/Patient_0{number}/Patient_0{number}.nii.gz", ct(number))
         save(root / f"train/Patient_0{number}/GT.nii.gz", ORGAN)
         save(root / f"test/Patient_4{number}.nii.gz", ct(number + 4))
+    paste_offer(root)
     assert used_sizes(root) == [ROI] * 3
 
 
@@ -401,9 +404,9 @@ def test_vessels_beside_masks_of_the_field_of_view_are_asked_about(root):
         save(root / f"training/images/{number}_training.tif", photo(number))
         save(root / f"training/1st_manual/{number}_manual1.gif", np.uint8(255) * CORE[SLICE])
         save(root / f"training/mask/{number}_training_mask.gif", np.uint8(255) * ORGAN[SLICE])
-    with pytest.raises(InputError, match="1st_manual"):
-        describe_folder(root)
-    assert sizes_in(root, reader="1st") == [{"roi": CORE[SLICE].sum()}] * 3
+    paste_offer(root)
+    assert sizes_in(root) == [{"roi": CORE[SLICE].sum()}] * 3
+    assert np.array_equal(samples_in(root)[0].ignored[0], ~ORGAN[SLICE])
 
 
 def test_folders_whose_names_end_in_images_and_labels(root):
@@ -570,7 +573,8 @@ def test_dicom_series_with_numbered_labels_in_another_folder(root):
         write(
             root / f"labels/label000{number}.nii.gz", np.uint8(ORGAN), (0.7, 0.7, 1), (-20, -30, 0)
         )
-    assert sizes_in(root) == [ROI] * 2
+    patterns = {"images": "PANCREAS_{case}/*.dcm", "masks": "labels/label{case}.nii.gz"}
+    assert sizes_in(root, **patterns) == [ROI] * 2
 
 
 def test_bids_with_sessions_and_masks_called_manual(root):
@@ -591,7 +595,8 @@ def test_pet_and_ct_in_a_folder_per_patient_and_study(root):
         save(root / folder / "CTres.nii.gz", ct(seed))
         save(root / folder / "SUV.nii.gz", np.float32(np.abs(ct(seed)) / 300))
         save(root / folder / "SEG.nii.gz", ORGAN)
-    description = describe(root)
+    patterns = {"images": "{patient}/{case}/{channel}.nii.gz", "masks": "{patient}/{case}/SEG.*"}
+    description = describe(root, **patterns)
     assert [channel.unit for channel in description.channels] == ["HU", "SUV"]
     assert len({case.patient for case in description.cases}) == 2
 
@@ -633,7 +638,9 @@ def test_a_file_for_each_nucleus(root):
         save(root / f"0a7d{number}/images/0a7d{number}.png", photo(number))
         for name, mask in ((f"f3e{number}b", ORGAN), (f"9c{number}1d", LESION)):
             save(root / f"0a7d{number}/masks/{name}.png", np.uint8(255) * mask[SLICE])
-    assert sizes_in(root) == [{"roi": (ORGAN | LESION)[SLICE].sum()}] * 3
+    masks = {"pattern": "{case}/masks/*.png", "merge": True}
+    sizes = sizes_in(root, images="{case}/images/*.png", masks=masks)
+    assert sizes == [{"roi": (ORGAN | LESION)[SLICE].sum()}] * 3
 
 
 def test_ilastiks_masks_without_a_zero_are_asked_about(root):

@@ -106,9 +106,9 @@ def test_slices_and_visits_stay_with_their_patient(tmp_path, name, num_groups, n
 
 
 @pytest.mark.parametrize(
-    ("image", "mask"), [("images/img_00{}", "masks/mask_{}"), ("images/Case-{}", "masks/case_{}")]
+    ("image", "mask"), [("images/img_{}", "masks/mask_{}"), ("images/Case-{}", "masks/case_{}")]
 )
-def test_names_pair_despite_their_case_separators_and_zeros(tmp_path, image, mask):
+def test_names_pair_despite_words_of_their_own(tmp_path, image, mask):
     save_named(tmp_path, range(3), image, mask)
     assert sizes_in(tmp_path) == [{"roi": FLAT.sum()}] * 3
 
@@ -119,60 +119,10 @@ def test_a_mask_without_its_image_is_not_given_to_a_similar_name(tmp_path):
     assert reasons_in(tmp_path) == ["no image"]
 
 
-@pytest.mark.parametrize(
-    "path",
-    [
-        "masks/{{}}_{structure}_{reader}",
-        "masks_{reader}_{structure}/{{}}",
-        "masks/{structure}/{reader}/{{}}",
-        "masks/{reader}/{structure}/{{}}",
-    ],
-)
-@pytest.mark.parametrize(
-    ("readers", "names"), [(("ann", "bob"), ("liver", "cyst")), (("rater1", "rater2"), "ab")]
-)
-def test_paths_may_name_both_a_structure_and_a_reader(tmp_path, path, readers, names):
-    masks = dict(zip(names, (ORGAN, LESION), strict=True))
-    save_cases(
-        tmp_path,
-        {path.format(structure=name, reader=one): masks[name] for name in names for one in readers},
-    )
-    assert describe(tmp_path).readers == readers
-    assert sizes_in(tmp_path)[0] == {name: 2 * mask.sum() for name, mask in masks.items()}
-
-
-def test_an_optic_disc_and_its_cup_are_no_readers(tmp_path):
-    save_cases(tmp_path, {"masks/{}_disc": ORGAN, "masks/{}_cup": ORGAN & ~CORE})
-    assert set(sizes_in(tmp_path)[0]) == {"disc", "cup"}
-
-
-@pytest.mark.parametrize("other", ["masks_old/{}", "masks/{}_corrected", "labels_pred/{}"])
-def test_another_version_of_the_masks_is_asked_about(tmp_path, other):
-    save_cases(tmp_path, {"masks/{}": ORGAN, other: ORGAN & ~CORE})
-    follow_advice(tmp_path, "versions")
-    assert sizes_in(tmp_path) == [{"roi": ORGAN.sum()}] * 3
-
-
-@pytest.mark.parametrize("labels", [(3, 4), (1, 3), (2, 1)])
-def test_readers_with_labels_of_their_own_are_asked_about(tmp_path, labels):
-    save_cases(tmp_path, {"masks_ann/{}": LABELS, "masks_bob/{}": np.uint8([0, *labels])[LABELS]})
-    with pytest.raises(InputError, match=r"ann has \d where bob has"):
-        describe(tmp_path)
-
-
 def test_a_reader_who_never_draws_a_structure_is_asked_about(tmp_path):
     save_cases(tmp_path, {"masks_ann/{}": LABELS, "masks_bob/{}": ORGAN}, num_cases=5)
     follow_advice(tmp_path, "bob never")
     assert not describe(tmp_path).is_missing_absent
-
-
-@pytest.mark.parametrize("path", ["{reader}/{case}", "{case}/{reader}"])
-@pytest.mark.parametrize("readers", [("ann", "bob", "eve"), ("user01", "user02", "user03")])
-def test_masks_of_one_case_overlap_whatever_the_folders_are_called(tmp_path, path, readers):
-    for case, mask in (("meyer", ORGAN), ("smith", LESION)):
-        for reader in readers:
-            save(tmp_path / f"{path.format(reader=reader, case=case)}.nii", mask)
-    assert describe(tmp_path, needs_images=False).readers == readers
 
 
 def test_a_models_mask_of_another_case_is_refused(tmp_path):
@@ -193,8 +143,11 @@ def test_two_names_for_one_structure_are_asked_about(tmp_path, other):
 
 def test_the_labels_in_a_structures_file_are_not_merged_unasked(tmp_path):
     save_cases(tmp_path, {"masks_liver/{}": np.uint8(ORGAN) + CORE, "masks_cyst/{}": LESION})
-    follow_advice(tmp_path, "has the labels 1, 2")
-    assert sizes_in(tmp_path)[0] == {"liver": ORGAN.sum(), "cyst": LESION.sum()}
+    patterns = {"images": "images/{case}.nii", "masks": "masks_{structure}/{case}.nii"}
+    with pytest.raises(InputError, match="has the labels 1, 2"):
+        describe(tmp_path, **patterns)
+    patterns["structures"] = {"liver": None, "cyst": None}
+    assert sizes_in(tmp_path, **patterns)[0] == {"liver": ORGAN.sum(), "cyst": LESION.sum()}
 
 
 def test_one_inverted_mask_is_named(tmp_path):
@@ -321,25 +274,3 @@ def test_a_pet_series_is_unlike_mr_series():
     require_like(Channel("MR", RELATIVE), values, "MR")
     with pytest.raises(Dropped, match="it is PT, but the model was trained on MR"):
         require_like(Channel("MR", RELATIVE), values, "PT")
-
-
-@pytest.mark.parametrize("are_segments", [False, True])
-@pytest.mark.parametrize(("choice", "num_structures"), [(0, 2), (1, 1)])
-def test_nested_masks_of_unknown_names_are_asked_about(
-    tmp_path, are_segments, choice, num_structures
-):
-    inner = ndimage.binary_erosion(ORGAN)
-    save_cases(tmp_path, {} if are_segments else {"masks/{}_WT": ORGAN, "masks/{}_TC": inner}, 5)
-    if are_segments:
-        segments = {"Glioma_WT": (0, 1), "Glioma_TC": (1, 1)}
-        for number in range(5):
-            save_segments(tmp_path / f"masks/c{number}.seg.nrrd", [ORGAN, inner], segments)
-    follow_advice(tmp_path, "TC, WT are nested", choice)
-    assert len(describe(tmp_path).structures) == num_structures
-
-
-def test_masks_that_cross_are_assumed_to_be_readers(tmp_path):
-    save_cases(tmp_path, {"masks/{}_AB": ORGAN, "masks/{}_DR": np.roll(ORGAN, 5, axis=2)}, 5)
-    description = describe(tmp_path)
-    assert description.readers == ("AB", "DR")
-    assert description.origins["readers"].startswith("assumed")

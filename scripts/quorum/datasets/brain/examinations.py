@@ -12,7 +12,8 @@ import pandas as pd
 from quorum.core.errors import DropReason, InputError
 from quorum.datasets.brain.regions import REGIONS
 from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
-from quorum.images.folder.layouts.dicom import DicomIndex, index_folder, segments_by_series
+from quorum.images.folder.formats.dicom import DicomIndex, index_folder, segments_by_series
+from quorum.images.folder.grouping import mask_source
 from quorum.images.folder.names import plain_name
 from quorum.images.folder.segments import fill_absent, match_segment
 from quorum.images.legend import RELATIVE, Channel, Legend, Structure
@@ -166,8 +167,8 @@ def _best_segments(index: DicomIndex, series_uid: str, root: Path) -> list[MaskS
     ranked = masks.assign(is_by_network=is_by_network).sort_values(["is_by_network", "path"])
     return [
         replace(match, reader=ONLY_READER)
-        for segment in segments_by_series(ranked.head(1), root).get(series_uid, [])
-        for match in match_segment(segment, _SEGMENT_PATTERNS)
+        for row in segments_by_series(ranked.head(1), root).get(series_uid, [])
+        for match in match_segment(mask_source(row, root), _SEGMENT_PATTERNS)
     ]
 
 

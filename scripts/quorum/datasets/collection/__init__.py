@@ -36,8 +36,8 @@ class CollectionSource(CaseSource):
     """The structures to learn, each with a regular expression for its names in the masks."""
     patient: str | None = None
     """Regular expression that finds the patient in a file's path; empty to trust the PatientID."""
-    reader: str | None = None
-    """Regular expression that finds the reader in the masks' names or descriptions.
+    segments: str | None = None
+    """A pattern of the segments' names with their readers, such as `{structure}_{reader}`.
 
     Without it, each file of a series is another reader's.
     """
@@ -62,7 +62,7 @@ class CollectionSource(CaseSource):
             return list_index(tables[INDEX_TABLE])
         settings = FolderSettings(
             patient=self.patient,
-            reader=self.reader,
+            segments=self.segments,
             structures=None if self.structures is None else dict(self.structures),
         )
         description = describe_folder(self.require_root(), settings, trusts_patient_ids=True)

@@ -7,12 +7,11 @@ from pathlib import Path
 import numpy as np
 
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
-from quorum.core.errors import Dropped
+from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import LOG
 from quorum.images.folder.cases import Case
 from quorum.images.folder.description import FolderDescription
 from quorum.images.folder.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
-from quorum.images.folder.settings import open_question
 from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
@@ -33,10 +32,10 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
     """
     readers = description.readers
     if len(readers) > MAX_NAMED_READERS:
-        raise open_question(
+        raise InputError(
             f"the masks are of {len(readers)} readers",
             f"at most {MAX_NAMED_READERS} to train on",
-            f"reader: '{'|'.join(readers[:2])}'",
+            "choose some in the pattern of the masks, as with {reader,ann|bob}",
         )
     copies = () if description.settings.joins_copies is False else description.copies
     group_of = {name: number for number, names in enumerate(copies) for name in names}

@@ -7,12 +7,12 @@ from quorum.core.files import list_files
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.datasets.folder.splits_file import SplitsFile
-from quorum.images.folder.cases import FolderQuery
 from quorum.images.folder.declarations import read_dataset_json
-from quorum.images.folder.layouts import dicom, pairs
-from quorum.images.folder.listing import find_layout
+from quorum.images.folder.description import describe_folder
+from quorum.images.folder.file_table import FileTable, FolderQuery
+from quorum.images.folder.listing import find_roles
 from quorum.images.folder.names import plain_name
-from quorum.images.folder.settings import FolderSettings, read_settings
+from quorum.images.folder.settings import FolderSettings, UnclearRolesError, read_settings
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
 _BYTES_PER_SHARD = 2e9
@@ -28,21 +28,26 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     number of folds is that of `splits`, if the user has such a file.
 
     Raises:
-        InputError: If the folder has no known layout.
+        InputError: If the roles of the folder's files are unclear.
     """
     query = FolderQuery(root, read_settings(root, folder_settings))
+    try:
+        table = find_roles(query)
+    except UnclearRolesError:
+        # This raises the same error, with patterns to paste.
+        table = describe_folder(root, folder_settings).files
     # Unlike `resolve`, this keeps the name of a link.
     folder_name = plain_name(os.path.basename(os.path.abspath(query.root)))
     settings: Block = {
         "pathvars": {"results": f"results/studies/{folder_name}"},
-        "experiments": _choose_experiments(query),
+        "experiments": _choose_experiments(table),
         "plan_shards": {"num_shards": _choose_num_shards(query.root)},
         "make_samples": {"spacing_mm": None},
     }
     # The browser page writes `start_from` when it saves corrected masks. A pretrained model is then
     # fine-tuned on them, for which two scans are enough.
     if read_dataset_json(query.root).get("start_from"):
-        num_cases = len(pairs.list_cases(query))
+        num_cases = len(table.with_role("mask"))
         settings["experiments"] = ["from_pretrained"]
         settings["split_patients"] = {"num_folds": min(max(num_cases, _MIN_FOLDS), _MAX_FOLDS)}
         settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
@@ -51,22 +56,15 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
 
-def _choose_experiments(query: FolderQuery) -> list[str]:
-    """Return `unet` if the folder has masks, and `classes` if it has classes."""
-    layout = find_layout(query)
-    if layout is pairs:
-        return ["unet"]
-    if layout is dicom:
-        # Listing all DICOM files would take too long: this runs whenever Snakemake starts.
-        return ["classes"] if dicom.has_classes(query.root) else ["unet"]
+def _choose_experiments(table: FileTable) -> list[str]:
+    """Return `unet` if the folder has masks, and `classes` if it has classes.
 
-    cases = layout.list_cases(query)
-    experiments = []
-    if not cases or any(case.masks for case in cases):
-        experiments.append("unet")
-    if any(case.category for case in cases):
-        experiments.append("classes")
-    return experiments
+    DICOM's masks aren't known yet, because this runs whenever Snakemake starts.
+    """
+    has_classes = any(row.category for row in table.rows)
+    if not has_classes:
+        return ["unet"]
+    return ["unet", "classes"] if table.with_role("mask") else ["classes"]
 
 
 def _choose_num_shards(root: Path) -> int:

@@ -18,11 +18,13 @@ from quorum.images.folder import matching
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.declarations import read_declaration
 from quorum.images.folder.description import FolderDescription, split_segments
-from quorum.images.folder.layouts import dicom
+from quorum.images.folder.file_table import FolderQuery, match_patterns
+from quorum.images.folder.formats import dicom
+from quorum.images.folder.grouping import mask_source
 from quorum.images.folder.mask_facts import Fact, joined, treatment_facts
 from quorum.images.folder.matching import Mark, Matches
-from quorum.images.folder.names import image_files, image_stem, pairing_key
-from quorum.images.folder.pairing import KeyIndex, PairedMask, case_keys, pair_mask, split_key
+from quorum.images.folder.names import image_stem
+from quorum.images.folder.pairing import case_aliases, find_case
 from quorum.images.folder.reading import known_labels, open_scans, read_grid, read_masks
 from quorum.images.folder.segments import match_segment
 from quorum.images.folder.settings import SETTINGS_FILE, StructureRule, open_question, read_settings
@@ -49,10 +51,8 @@ def add_reader(
     Raises:
         InputError: If the name is taken, no mask is usable, or the model has its own convention.
     """
-    # A folder inside the described one may have been taken for a reader already.
-    cases = [_without_folder(case, folder) for case in description.cases]
-    present = {source.reader for case in cases for source in case.masks}
-    if name in present:
+    cases = description.cases
+    if name in description.readers:
         raise InputError(f"a reader is called {name} already", "a new name", "choose another")
     found = _find_masks(description, folder) if folder.is_dir() else {}
 
@@ -64,7 +64,7 @@ def add_reader(
     ]
     legend = replace(
         description.legend,
-        readers=(*(reader for reader in description.readers if reader in present), name),
+        readers=(*description.readers, name),
         structures=tuple(dict.fromkeys([*description.structures, *invented])),
     )
     added = [model.add_to(replace(case, legend=legend)) for case in cases]
@@ -357,42 +357,41 @@ def _in_order(mark: Mark) -> tuple[str, int]:
     return (mark, 0) if isinstance(mark, str) else ("", mark)
 
 
-def _without_folder(case: Case, folder: Path) -> Case:
-    return replace(
-        case,
-        masks=tuple(one for one in case.masks if not _is_inside(one.path, folder)),
-        unusable=tuple(one for one in case.unusable if not _is_inside(one.path, folder)),
-    )
-
-
-def _is_inside(path: str, folder: Path) -> bool:
-    return Path(path).parent.resolve().is_relative_to(folder.resolve())
-
-
 def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[MaskSource]]:
-    """Return the masks in a folder, by the name of their case."""
+    """Return the masks in a folder, by the name of their case.
+
+    They are named after the cases, unless the folder's own quorum.yaml has patterns for them.
+    """
     cases = description.cases
     found: dict[str, list[MaskSource]] = {case.name: [] for case in cases}
     if any(case.is_series for case in cases):
         by_series = dicom.segments_by_series(dicom.index_folder(folder).masks, folder)
         for case in cases:
-            found[case.name] += by_series.get(case.images[0], [])
+            rows = by_series.get(case.images[0], [])
+            found[case.name] += [mask_source(row, folder) for row in rows]
 
-    name_of = case_keys(cases)
-    paths = image_files(folder)
-    index = KeyIndex(name_of)
-    masks = [pair_mask(path, path.parent.relative_to(folder).parts, index) for path in paths]
-    lookalikes = _find_lookalikes([mask for mask in masks if mask.key in name_of], description)
-    strays = []
-    for path, key, tags in masks:
-        if key in name_of and path not in lookalikes:
-            found[name_of[key]].append(MaskSource(str(path), structure=" ".join(tags)))
-        elif len(cases) == len(paths) == 1 and not _names_another_case(key, name_of):
-            LOG.warning("warning: %s is taken for a mask of the only case", path.name)
-            found[cases[0].name].append(MaskSource(str(path)))
-        else:
-            strays.append(path.name)
-    if strays:
+    query = FolderQuery(folder, read_settings(folder))
+    aliases = case_aliases(cases)
+    if query.settings.masks:
+        rows = [row for row in match_patterns(query, query.settings) if row.role == "mask"]
+        names = {row.path: "_".join(filter(None, [row.patient, row.case])) for row in rows}
+        named = {
+            row.path: (aliases[name], row.structure)
+            for row in rows
+            if (name := names[row.path]) in aliases or (name := row.case) in aliases
+        }
+        paths = list(names)
+    else:
+        paths = query.image_paths
+        named = {path: match for path in paths if (match := find_case(path, aliases))}
+        named = _without_lookalikes(named, description)
+        is_only_mask = len(cases) == len(paths) == 1 and not named
+        if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):
+            LOG.warning("warning: %s is taken for a mask of the only case", paths[0])
+            named = {paths[0]: (cases[0].name, "")}
+    for path, (name, structure) in named.items():
+        found[name].append(MaskSource(str(folder / path), structure=structure))
+    if strays := [path for path in paths if path not in named]:
         message = "warning: %d masks in %s belong to no case, such as %s"
         LOG.warning(message, len(strays), folder, strays[0])
     return found
@@ -405,30 +404,24 @@ def _names_another_case(key: str, own_keys: Iterable[str]) -> bool:
     return bool(numbers and own_numbers) and numbers.isdisjoint(own_numbers)
 
 
-def _find_lookalikes(masks: Sequence[PairedMask], description: FolderDescription) -> set[Path]:
-    """Return the files whose names only resemble a case's, such as c2_2 or c2_post beside c1.
+def _without_lookalikes(
+    named: Mapping[str, tuple[str, str]], description: FolderDescription
+) -> dict[str, tuple[str, str]]:
+    """Remove the files whose names only resemble a case's, such as c2_2 or c2_post next to c1.
 
     A further word is harmless if it names a structure, or if all of several files have it.
     """
-    words = {
-        mask: parts[1]
-        for mask in masks
-        if (parts := split_key(pairing_key(image_stem(mask.path)), {mask.key}))
-    }
-    distinct_words = set(words.values())
-    if len(words) > 1 and len(distinct_words) == 1:
-        return set()
+    words = {word for _, word in named.values()}
+    num_files = Counter(case for case, _ in named.values())
     rules = _structure_rules(description)
-    num_files = Counter(mask.key for mask in masks)
-    lookalikes = set()
-    for mask, word in words.items():
-        # Several files of a case must be named after structures in any event.
-        if not word or num_files[mask.key] > 1:
-            continue
-        is_odd = word.isdigit() or "" in distinct_words
-        if is_odd and not match_segment(MaskSource(str(mask.path), structure=word), rules):
-            lookalikes.add(mask.path)
-    return lookalikes
+
+    def is_lookalike(case: str, word: str) -> bool:
+        if not word or num_files[case] > 1 or (len(named) > 1 and len(words) == 1):
+            return False
+        is_odd = word.isdigit() or "" in words
+        return is_odd and not match_segment(MaskSource("", structure=word), rules)
+
+    return {path: match for path, match in named.items() if not is_lookalike(*match)}
 
 
 def _structure_rules(description: FolderDescription) -> dict[str, StructureRule]:

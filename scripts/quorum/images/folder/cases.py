@@ -9,7 +9,6 @@ from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped, DropReason
 from quorum.images.folder.cuts import Cut
 from quorum.images.folder.declarations import instances_file
-from quorum.images.folder.settings import FolderSettings
 from quorum.images.legend import Legend
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
@@ -17,29 +16,17 @@ from quorum.images.volume_files import detached_data_files
 Boxes: TypeAlias = list[list[float]]
 """(n, 6): z0 y0 x0 z1 y1 x1, half-open, in voxels."""
 CaseLabel: TypeAlias = str | int | float | Boxes
+Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT"]
 
 ONLY_READER = "reader"
 """The name of a reader whom the files don't name."""
 
 
 @dataclass(frozen=True)
-class FolderQuery:
-    """A folder, and how to interpret it."""
-
-    root: Path
-    settings: FolderSettings = field(default_factory=FolderSettings)
-    needs_images: bool = True
-    """Whether masks without an image are excluded."""
-    trusts_patient_ids: bool = False
-    """Whether all DICOM files may be one patient's, as in a shard of a public collection."""
-
-
-@dataclass(frozen=True)
 class MaskSource:
     """Where a reader's mask of a structure is stored. Several for one mask are merged.
 
-    A layout leaves `reader` and `structure` empty where names don't tell. The description fills
-    them in.
+    Where the table of files has no `reader` or `structure`, the description fills them in.
     """
 
     path: str
@@ -48,10 +35,12 @@ class MaskSource:
     values: tuple[int, ...] | None = None
     """Its labels, or its segments' numbers; None for all but the background."""
     layer: int = 0
-    coding: Literal["labels", "colours", "SEG", "RTSTRUCT"] = "labels"
+    coding: Coding = "labels"
     """With `colours`, a palette's colours count instead of its indices."""
     repeat: str = ""
     """Which of a reader's several drawings it is; see `Legend.repeats`."""
+    segment: str = ""
+    """The name that its file gives it; empty if it stands for the whole file."""
     cut: Cut | None = None
     """How its graded values become labels, if it has such."""
     has_unused_labels: bool = False
@@ -95,6 +84,8 @@ class Case:
     """If the images are DICOM series: the files of each, relative to the root."""
     masks: tuple[MaskSource, ...] = ()
     """A reader who has none for a structure didn't draw it. That differs from an empty mask."""
+    field_of_view: str | None = None
+    """A mask file outside of which all voxels are ignored."""
     unusable: tuple[UnusableMask, ...] = ()
     """The mask files that were taken out of `masks`, and why."""
     legend: Legend = field(default_factory=Legend)
@@ -137,13 +128,14 @@ class Case:
 
     def all_files(self) -> list[str]:
         """Return the files, and the series' UIDs, of its images and masks."""
-        return [*chain.from_iterable(self.series_files), *self.images, *self.mask_files]
+        slices = chain.from_iterable(self.series_files)
+        return [*slices, *self.images, *self.mask_files, *filter(None, [self.field_of_view])]
 
     def files_on_disk(self, root: Path) -> list[Path]:
         """Return the files that it is read from. `series_files` are relative to `root`."""
         slices = [root / path for path in chain.from_iterable(self.series_files)]
         images = () if self.is_series else self.images
-        paths = [Path(path) for path in (*images, *self.mask_files)]
+        paths = [Path(path) for path in (*images, *self.mask_files, self.field_of_view) if path]
         others = [file for path in paths for file in detached_data_files(path) + side_files(path)]
         others += filter(Path.is_file, (instances_file(Path(path)) for path in self.mask_files))
         return slices + paths + others

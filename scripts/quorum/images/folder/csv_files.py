@@ -63,7 +63,7 @@ class CsvFile:
 def find_csv_files(root: Path) -> list[CsvFile]:
     """Return the CSV and TSV files that are directly in a folder."""
     paths = sorted(path for path in root.glob("*.[ct]sv") if not is_hidden(path.name))
-    return [file for path in paths if (file := _sniff(path))]
+    return [file for path in paths if (file := sniff_csv(path))]
 
 
 def find_column(columns: Iterable[str], patterns: Sequence[str]) -> str | None:
@@ -73,7 +73,8 @@ def find_column(columns: Iterable[str], patterns: Sequence[str]) -> str | None:
     return next(matches, None)
 
 
-def _sniff(path: Path) -> CsvFile | None:
+def sniff_csv(path: Path) -> CsvFile | None:
+    """Return a CSV file with its encoding and delimiter; None if it can't be read."""
     for encoding in _ENCODINGS:
         try:
             with open(path, encoding=encoding) as stream:

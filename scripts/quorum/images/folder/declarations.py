@@ -7,7 +7,7 @@ from pathlib import Path
 
 from quorum.core.errors import InputError, reading
 from quorum.core.yaml_files import Block
-from quorum.images.folder.names import MASK_FOLDER, image_stem, natural_order, visible_folders
+from quorum.images.folder.names import image_stem, is_mask_name, natural_order, visible_folders
 from quorum.images.legend import colour_label
 
 DATASET_JSON = "dataset.json"
@@ -124,7 +124,7 @@ def _has_instances(root: Path) -> bool:
     return any(
         read_instance_classes(mask) is not None
         for folder in folders
-        if MASK_FOLDER.fullmatch(folder.name)
+        if folder.name.startswith("labels") or is_mask_name(folder.name)
         for mask in sorted(filter(image_stem, folder.iterdir()))[:1]
     )
 

@@ -1,9 +1,10 @@
 """The description of a folder: what its files mean, and how that is known."""
 
 import functools
+import re
 import statistics
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -11,21 +12,31 @@ import pandas as pd
 
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.images.exclusions import no_samples_error
-from quorum.images.folder import channels, readers, segments, structures
-from quorum.images.folder.cases import Case, FolderQuery, MaskSource
+from quorum.images.folder import channels, checks, readers, segments, structures, trials
+from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.copies import find_copies
 from quorum.images.folder.declarations import read_declaration
-from quorum.images.folder.layouts import dicom, table
-from quorum.images.folder.listing import find_layout, list_cases
+from quorum.images.folder.file_table import FileTable, FolderQuery
+from quorum.images.folder.formats import case_table
+from quorum.images.folder.grouping import to_cases
+from quorum.images.folder.listing import list_files
 from quorum.images.folder.mask_facts import Fact
 from quorum.images.folder.names import natural_order
-from quorum.images.folder.settings import FolderSettings, open_question, read_settings
-from quorum.images.folder.survey import CaseSurvey, MaskSurveyor, MaskValues, Overlap, survey_cases
+from quorum.images.folder.settings import (
+    FolderSettings,
+    OpenQuestionError,
+    UnclearRolesError,
+    open_question,
+    pattern_lines,
+    read_settings,
+)
+from quorum.images.folder.survey import CaseSurvey, MaskSurveyor, MaskValues, survey_cases
 from quorum.images.legend import Channel, Legend, Structure
 
 _SETTINGS = "your settings"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
 _MAX_SPACING_RATIO = 100
+_NUM_TRIED_CASES = 3
 
 
 @dataclass(frozen=True, eq=False)
@@ -35,6 +46,10 @@ class FolderDescription:
     root: Path
     settings: FolderSettings
     """What the user said about it."""
+    files: FileTable
+    """The role of each file."""
+    warnings: tuple[str, ...]
+    """The signs that some roles are wrong."""
     cases: tuple[Case, ...]
     """Those that can be used."""
     excluded: tuple[Case, ...]
@@ -76,9 +91,18 @@ class FolderDescription:
 
     @functools.cached_property
     def copies(self) -> tuple[tuple[str, ...], ...]:
-        """The groups of cases that have the same image."""
-        surveys = self.surveys.items()
-        return find_copies({name: one.fingerprint for name, one in surveys if one.fingerprint})
+        """The groups of cases that have the same image.
+
+        One patient's images may merely be alike, as two phases of a heart are.
+        """
+        prints = {name: one.fingerprint for name, one in self.surveys.items() if one.fingerprint}
+        patient_of = {case.name: case.patient for case in self.cases}
+        return tuple(
+            group
+            for group in find_copies(prints)
+            if len({patient_of.get(name) for name in group}) > 1
+            or len({prints[name].digest for name in group}) < len(group)
+        )
 
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""
@@ -92,8 +116,9 @@ def describe_folder(
     root: Path,
     settings: FolderSettings | None = None,
     *,
-    needs_images: bool = True,
+    needs_images: bool | None = True,
     trusts_patient_ids: bool = False,
+    skipped_folders: Sequence[Path] = (),
     threads: int = 2,
 ) -> FolderDescription:
     """Read all files of a folder, and return what they mean.
@@ -102,21 +127,56 @@ def describe_folder(
         root: The folder.
         settings: What overrides its files, and its quorum.yaml.
         needs_images: Whether the images are learned from. If not, masks need no image, and the
-            images may differ in their units.
+            images may differ in their units. With None, they are if there are any.
         trusts_patient_ids: Whether several examinations may all have the same PatientID.
+        skipped_folders: Folders inside it that are no part of it, such as a model's masks.
         threads: Number of cases to read at a time.
 
     Raises:
-        InputError: If the folder has no known layout, or its files leave something open. The
-            message has the line that settles it.
+        InputError: If the roles of its files are unclear, or they leave something open. The
+            message has lines that settle it, each of which was tried on a few cases.
     """
-    query = FolderQuery(root, read_settings(root, settings), needs_images, trusts_patient_ids)
+    settings = read_settings(root, settings)
+    query = FolderQuery(root, settings, needs_images, trusts_patient_ids, tuple(skipped_folders))
+    try:
+        return _describe(query, threads)
+    except UnclearRolesError as error:
+        raise trials.with_offers(error, query, _trial(query, error.what)) from None
+    except OpenQuestionError as question:
+        raise trials.with_tried_answers(question, _trial(query, question.what)) from None
+
+
+def _describe(query: FolderQuery, threads: int) -> FolderDescription:
     draft = _Draft(query)
-    draft.survey(threads)
-    draft.decide_channels()
-    draft.decide_masks()
-    draft.decide_spacing()
-    return draft.finish()
+    draft.decide(threads)
+    table = draft.table
+    warnings = [
+        *checks.unread_masks(table, query.root),
+        *checks.check_masks(draft.described_cases(), table, query.root),
+    ]
+    if warnings and table.is_guessed:
+        guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
+        raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
+    return draft.finish([*warnings, *checks.shared_patients(table)])
+
+
+def _trial(query: FolderQuery, message: str) -> trials.Trial:
+    """Return a function that describes a few cases with more settings: also those in a message."""
+    words = set(re.findall(r"[^\s,]+", message))
+
+    def describe_some(more: FolderSettings) -> trials.Outcome:
+        draft = _Draft(replace(query, settings=query.settings.overridden_by(more)))
+        step = max(1, (len(draft.cases) - 1) // (_NUM_TRIED_CASES - 1))
+        draft.cases = [
+            case
+            for index, case in enumerate(draft.cases)
+            if index % step == 0 or words & {case.name, *(Path(f).name for f in case.mask_files)}
+        ]
+        draft.decide(threads=1)
+        warnings = checks.check_masks(draft.described_cases(), draft.table, query.root)
+        return trials.Outcome(draft.table.rows, bool(draft.cases), warnings)
+
+    return describe_some
 
 
 def split_segments(source: MaskSource, file: MaskValues | None) -> list[MaskSource]:
@@ -133,13 +193,13 @@ class _Draft:
     """A description in the making. Each decision refines `cases`, and notes its origin."""
 
     def __init__(self, query: FolderQuery) -> None:
+        self.table = list_files(query)
         self.query = query
+        self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
         self.settings = query.settings
-        self.layout = find_layout(query)
-        listed, patient_origin = list_cases(self.layout, query)
+        listed = to_cases(self.table, query)
         self.cases = [case for case in listed if not case.dropped]
-        if self.settings.masks_are in (None, "readers"):
-            self.cases = readers.split_file_names(self.cases)
+        self.has_dicom = any(row.modality for row in self.table.rows)
         self.excluded = [case for case in listed if case.dropped]
         self.surveys: dict[str, CaseSurvey] = {}
         self.unused_segments: Counter[str] = Counter()
@@ -153,11 +213,20 @@ class _Draft:
             ignored=self.settings.ignore or declared.ignored,
         )
         self.origins = {
-            "cases": self.layout.DESCRIPTION,
-            "patients": patient_origin,
+            "cases": self.table.origin,
+            "patients": self.table.patient_origin,
             "structures": _SETTINGS if self.settings.structures else declared.file_name,
             "ignore": _SETTINGS if self.settings.ignore else declared.file_name,
         }
+
+    def decide(self, threads: int) -> None:
+        self.survey(threads)
+        self.decide_channels()
+        self.decide_masks()
+        self.decide_spacing()
+
+    def described_cases(self) -> tuple[Case, ...]:
+        return tuple(replace(case, legend=self.legend) for case in self.cases)
 
     def survey(self, threads: int) -> None:
         known = {*self.legend.background, *self.legend.ignored}
@@ -179,13 +248,13 @@ class _Draft:
                 raise Dropped("other channels", f"it has {count}, but most images {counts[0]}")
             return case
 
-        if self.query.needs_images:
+        if self.needs_images:
             self._refine(require_channels)
         with_images = [case for case in self.cases if case.images]
         try:
             found = channels.describe_channels(with_images, self.surveys, self.settings.channels)
         except InputError:
-            if self.query.needs_images:
+            if self.needs_images:
                 raise
             return
         self.legend = replace(self.legend, channels=tuple(found))
@@ -195,12 +264,10 @@ class _Draft:
         if not any(case.masks for case in self.cases):
             return
         files = self._mask_files()
-        self._decide_readers(files)
+        self._split_into_segments(files)
         self._decide_structures(files)
         self._refine(functools.partial(self._assign_structures, files=files))
-        self.cases, origin = readers.name_dicom_readers(self.cases)
-        if origin:
-            self.origins["readers"] = origin
+        self.origins["readers"] = self.table.reader_origin or self.table.origin
         self.cases, repeats = readers.name_repeats(self.cases)
         if self.is_missing_absent:
             self.cases = [segments.fill_absent(case, self.legend.structures) for case in self.cases]
@@ -212,7 +279,7 @@ class _Draft:
         unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]
         if 0 < len(unknown) < len(self.cases):
             known = next(one for one in self.surveys.values() if one.has_spacing)
-            example = "" if self.layout is dicom else f", such as {unknown[0]}"
+            example = "" if self.has_dicom else f", such as {unknown[0]}"
             raise open_question(
                 f"{len(unknown)} of {len(self.cases)} images have no spacing{example}",
                 "a spacing for all images, or for none",
@@ -231,38 +298,46 @@ class _Draft:
         self.legend = replace(self.legend, has_spacing=not unknown)
         self.origins["spacing"] = _SETTINGS if self.settings.spacing_mm else "the files' headers"
 
-    def finish(self) -> FolderDescription:
+    def finish(self, warnings: Sequence[str]) -> FolderDescription:
         return FolderDescription(
             root=self.query.root,
             settings=self.settings,
-            cases=tuple(replace(case, legend=self.legend) for case in self.cases),
+            files=self.table,
+            warnings=tuple(warnings),
+            cases=self.described_cases(),
             excluded=tuple(self.excluded),
             legend=self.legend,
             surveys={case.name: self.surveys[case.name] for case in self.cases},
             unused_segments=dict(sorted(self.unused_segments.items())),
             is_missing_absent=self.is_missing_absent,
-            is_private=self.layout is dicom,
+            is_private=self.has_dicom,
             origins=self.origins,
         )
 
-    def _decide_readers(self, files: Mapping[str, MaskValues]) -> None:
-        cases, origin = readers.interpret_file_names(self.cases, self._overlaps(), self.query)
-        if self.query.needs_images and not (self.settings.reader or self.settings.masks_are):
-            readers.refuse_versions(cases)
-        split = readers.change_masks(cases, lambda one: split_segments(one, files.get(one.path)))
+    def _split_into_segments(self, files: Mapping[str, MaskValues]) -> None:
+        """Replace each label file that names its segments by these."""
+
+        def split(source: MaskSource) -> Iterator[MaskSource]:
+            file = files.get(source.path)
+            if file is None or not file.segments:
+                yield source
+                return
+            for part in split_segments(source, file):
+                values = readers.match_segment_name(part.structure, self.settings.segments)
+                if values is not None and source.segment in ("", part.structure):
+                    yield replace(
+                        part,
+                        segment=part.structure,
+                        structure=source.structure or values.get("structure", part.structure),
+                        reader=values.get("reader", part.reader),
+                        repeat=values.get("repeat", part.repeat),
+                    )
+
+        cases = readers.change_masks(self.cases, split)
         are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
         # Declared labels count if the files only have other names, such as Segment_1.
-        if not are_labels_declared or self._matches_a_rule(split):
-            cases = split
-
-        if self.settings.reader:
-            cases = readers.match_readers(cases, self.settings.reader)
-        elif self.settings.masks_are in (None, "readers"):
-            found = readers.find_readers_in_segments(cases, self.query)
-            if found and (not self.rules or self._matches_a_rule(found)):
-                cases, origin = found, "the ends of the segments' names, and their overlap"
-        self.cases = cases
-        self.origins["readers"] = origin
+        if not are_labels_declared or self._matches_a_rule(cases):
+            self.cases = cases
 
     def _matches_a_rule(self, cases: list[Case]) -> bool:
         sources = (source for case in cases for source in case.masks)
@@ -280,18 +355,16 @@ class _Draft:
             if not self.rules:
                 self.rules = dict.fromkeys(segments.choose_names(self.cases))
                 segments.refuse_synonyms(self.cases, list(self.rules))
-                structures.require_binary_files(named, files, self.legend)
+                self._require_binary_files(named, files)
                 self.origins["structures"] = "the masks' names"
             found = segments.named_structures(named, self.rules)
         elif self.rules:
             found = structures.declared_structures(self.rules, self.class_order)
         else:
             found = structures.find_structures(label_maps, self.legend)
-            if self.layout is table:
-                table.refuse_chosen_labels(self.cases, found)
+            case_table.refuse_chosen_labels(self.cases, found)
             if len(found) > 1:
                 structures.require_shared_labels(sources, label_maps, self.legend)
-                structures.require_matching_labels(sources, self._overlaps(), found)
                 if not self.settings.missing:
                     structures.require_complete_readers(self.cases, files, self.legend)
             self.origins["structures"] = f"the values in all {len(label_maps)} masks"
@@ -300,6 +373,16 @@ class _Draft:
         missing = self.settings.missing or ("not_drawn" if named else "absent")
         self.is_missing_absent = missing == "absent"
         self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"
+
+    def _require_binary_files(
+        self, named: Sequence[MaskSource], files: Mapping[str, MaskValues]
+    ) -> None:
+        try:
+            structures.require_binary_files(named, files, self.legend)
+        except OpenQuestionError as question:
+            if not self.table.is_guessed:
+                raise
+            raise UnclearRolesError(f"{question.what}, so it isn't one structure") from None
 
     def _assign_structures(self, case: Case, files: Mapping[str, MaskValues]) -> Case:
         masks = []
@@ -324,12 +407,9 @@ class _Draft:
         if unused and not masks and not case.category:
             names = ", ".join(sorted(unused))
             raise Dropped("no mask", f"its masks are called {names}, not {', '.join(self.rules)}")
-        if not masks and self.settings.reader and not case.category:
-            raise Dropped("no mask", "the setting reader matches none of its masks")
+        if not masks and self.settings.segments and not case.category:
+            raise Dropped("no mask", "the setting segments matches none of its masks")
         return case
-
-    def _overlaps(self) -> list[Overlap]:
-        return [overlap for case in self.cases for overlap in self.surveys[case.name].overlaps]
 
     def _mask_files(self) -> dict[str, MaskValues]:
         surveys = (self.surveys[case.name] for case in self.cases)

@@ -1,83 +1,115 @@
-"""List a folder's cases by the names of its files."""
+"""Fill the table of a folder's files: from patterns, from a format, or from an ordinary layout."""
 
-from dataclasses import replace
+from collections.abc import Callable
 
 from quorum.core.errors import InputError
-from quorum.images.folder import patients
-from quorum.images.folder.cases import Case, FolderQuery
-from quorum.images.folder.layouts import Layout, classes, datalist, dicom, masks_only, pairs, table
-from quorum.images.folder.names import image_files, unique_plain_names
-from quorum.images.folder.stray_files import UNSUPPORTED_SUFFIXES, stray_cases
+from quorum.images.folder import grouping, layouts, patients
+from quorum.images.folder.file_table import (
+    TABLE_NAME,
+    FileRow,
+    FileTable,
+    FolderQuery,
+    match_patterns,
+    unsupported_format_error,
+)
+from quorum.images.folder.formats import bids, case_table, datalist, dicom, files_csv, nnunet
+from quorum.images.folder.names import UNSUPPORTED_SUFFIXES
+from quorum.images.folder.settings import UnclearRolesError
+from quorum.images.image_files import SUFFIXES
 
-LAYOUTS: tuple[Layout, ...] = (table, datalist, pairs, dicom, masks_only, classes)
+FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
+    case_table.list_files,
+    datalist.list_files,
+    nnunet.list_files,
+    bids.list_files,
+    dicom.list_files,
+    layouts.list_files,
+)
 """The first that recognises a folder reads it."""
 
-_MAX_NAMED_FILES = 5
+NO_ROLE = "outside the layout"
+NOT_AN_IMAGE = "not an image"
 
 
-def find_layout(query: FolderQuery) -> Layout:
-    """Return the layout of a folder.
+def find_roles(query: FolderQuery) -> FileTable:
+    """Return the files that have a role. This is quick: it doesn't read all DICOM headers.
 
     Raises:
-        InputError: If it is missing, or has none of the known ones.
+        UnclearRolesError: If there are no patterns, and the folder has no ordinary layout.
+        InputError: If it is missing or has no images, or a pattern matches nothing.
     """
-    layouts = [one for one in LAYOUTS if not (one is masks_only and query.needs_images)]
     if not query.root.is_dir():
         raise InputError(
             f"there is no folder {query.root}", "a folder of images", "correct the path"
         )
-    for layout in layouts:
-        if layout.recognises(query.root):
-            return layout
-    if others := image_files(query.root, UNSUPPORTED_SUFFIXES):
-        raise InputError(
-            f"the folder {query.root} has {others[0].suffix} files, which Quorum doesn't read",
-            "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
-            "convert them, with their spacing and orientation",
-        )
-    first_names = sorted(path.name for path in query.root.iterdir())[:_MAX_NAMED_FILES]
-    raise InputError(
-        f"the folder {query.root} has no known layout ({', '.join(first_names)})",
-        "; or ".join(layout.DESCRIPTION for layout in layouts),
-        "arrange the images in one of these layouts, or add a data set of your own",
-    )
+    has_patterns = query.settings.images or query.settings.masks
+    if table := files_csv.list_files(query):
+        if has_patterns:
+            raise InputError(
+                f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}",
+                "one of the two",
+                "remove the table, or the settings images and masks",
+            )
+        return table
+    if has_patterns:
+        rows = match_patterns(query, query.settings)
+        has_dicom = any(not row.path.lower().endswith(SUFFIXES) for row in rows)
+        return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
+    for list_format in FORMATS:
+        if table := list_format(query):
+            if query.settings.field_of_view:
+                _add_fields_of_view(table, query)
+            return table
+    raise _no_layout_error(query)
 
 
-def list_cases(layout: Layout, query: FolderQuery) -> tuple[list[Case], str]:
-    """Return a folder's cases with unique, safe names, and how their patients are known.
+def list_files(query: FolderQuery) -> FileTable:
+    """Return a row for every file in a folder. Each row with a role has a case and a patient.
 
-    Images that the layout skipped come last, as dropped cases. A CSV omits images on purpose.
+    Raises:
+        InputError: As `find_roles` does, or if the files don't add up to cases.
     """
-    cases = layout.list_cases(query)
-    if not cases:
-        raise InputError(f"{query.root} has no images", layout.DESCRIPTION, "add them")
-    if layout is classes:
-        classes.require_real_classes(cases)
+    table = find_roles(query)
+    if table.has_dicom:
+        dicom.read_headers(table, query)
+    if query.needs_images and not table.with_role("image"):
+        raise InputError(
+            f"{query.root} has masks, but no images ({table.origin})",
+            "images to learn from",
+            "add them, or say where they are with the setting images",
+        )
+    rows_by_case = grouping.assign_cases(table)
+    patients.assign_patients(rows_by_case, table, query)
+    grouping.mark_incomplete(rows_by_case, query)
 
-    cases, origin = _with_patients(cases, layout, query)
-    names = unique_plain_names(case.name for case in cases)
-    cases = [
-        replace(case, name=name, spacing_mm=query.settings.spacing_mm)
-        for case, name in zip(cases, names, strict=True)
+    listed = {row.path for row in table.rows}
+    table.rows += [
+        FileRow(path, "unused", reason=_why_unused(path))
+        for path in query.paths
+        if path not in listed
     ]
-    if layout is classes:
-        cases += stray_cases(query.root, cases, classes.STRAY_REMEDY)
-    elif layout is pairs:
-        cases += stray_cases(query.root, cases, pairs.STRAY_REMEDY)
-    return cases, origin
+    return table
 
 
-def _with_patients(cases: list[Case], layout: Layout, query: FolderQuery) -> tuple[list[Case], str]:
-    if layout not in (table, dicom):
-        cases = patients.parts_from_table(cases, query.root)
-    # A test set is only one beside other images.
-    if layout in (table, dicom) and all(case.published_part == "test" for case in cases):
-        cases = [replace(case, published_part=None) for case in cases]
-    if query.settings.patient:
-        return cases, "your settings"
-    if layout is dicom:
-        return cases, "DICOM's PatientID"
-    if layout is table and "patient" in (columns := table.columns_of(query.root)):
-        # The split refuses a patient whom the user's own column puts into two parts.
-        return (cases if "part" in columns else patients.within_parts(cases)), "the column patient"
-    return patients.patients_from_table(cases, query.root) or patients.patients_from_names(cases)
+def _add_fields_of_view(table: FileTable, query: FolderQuery) -> None:
+    fields = match_patterns(query, query.settings)
+    paths = {row.path for row in fields}
+    table.rows = [row for row in table.rows if row.path not in paths] + fields
+
+
+def _why_unused(path: str) -> str:
+    if path.lower().endswith((*SUFFIXES, ".dcm")):
+        return NO_ROLE
+    return "unsupported format" if path.lower().endswith(UNSUPPORTED_SUFFIXES) else NOT_AN_IMAGE
+
+
+def _no_layout_error(query: FolderQuery) -> InputError:
+    if query.image_paths:
+        return UnclearRolesError(f"it is unclear which files in {query.root} are what")
+    if others := [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]:
+        return unsupported_format_error(others[0])
+    return InputError(
+        f"the folder {query.root} has no images",
+        "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
+        "correct the path, or unpack its archives",
+    )

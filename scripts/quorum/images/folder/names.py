@@ -1,71 +1,26 @@
-"""What the names of files say, and how they become the names of samples."""
+"""The names of files, and how they become the names of samples."""
 
+import functools
 import itertools
 import re
 import unicodedata
-from collections import Counter
-from collections.abc import Collection, Iterable
+from collections import Counter, defaultdict
+from collections.abc import Iterable
 from pathlib import Path
 
 from quorum.core.errors import InputError
-from quorum.core.files import MANIFEST_NAME
 from quorum.images.image_files import SUFFIXES
-from quorum.images.local_files import walk_files
 
-# The words that tell images from masks in the names of files.
-_ROLE_WORD = re.compile(
-    r"(?:^|[_. -])(masks?|labels?|segs?|segmentations?|gt|outline|images?|img|volumes?|scans?"
-    r"|ct)(?=$|[\d_. -])",
-    re.IGNORECASE,
-)
-_MASK_WORD_STARTS = ("mask", "label", "seg", "gt", "outline")
+UNSUPPORTED_SUFFIXES = (".avif", ".h5", ".hdr", ".heic", ".jp2", ".mgz", ".npy", ".npz", ".webp")
 SEPARATORS = "_. -"
 
-IMAGE_FOLDER = re.compile(r"(?:images?|imgs?|scans?|volumes?)(?P<part>tr|ts)?", re.IGNORECASE)
-MASK_FOLDER = re.compile(
-    r"(?:masks?|labels?|segs?|segmentations?|annotations?|outlines?|gt|ground[_ ]?truth)"
-    r"(?P<part>tr|ts)?(?:[_ -](?P<reader>.+))?",
-    re.IGNORECASE,
-)
-_BYPRODUCT = re.compile(r"_viz$|visuali[sz]ation|overlay|^SegmentationObject", re.IGNORECASE)
-_READER_WORD = "reader|rater|observer|expert|annotator|radiologist|oncologist|doctor"
-_READER_NAME = re.compile(
-    rf"{_READER_WORD}|^(?:r|obs|rad)_?\d$|^(?:1st|2nd|3rd|manual)", re.IGNORECASE
-)
-_NUMBERED_READER = re.compile(
-    rf"(?<![a-z])(?:(?:{_READER_WORD})[_ -]?(?:\d+|[a-z])|(?:r|obs|rad)\d+)(?![a-z\d])",
-    re.IGNORECASE,
-)
-# A structure and its part can overlap as much as two readers do. Only their names tell.
-_ANATOMY = re.compile(
-    r"(?<![a-z])(?:airway|aorta|artery|atrium|bladder|body|bone|brain|cell|core|cup|cyst|cytoplasm"
-    r"|dis[ck]|o?edema|(?:endo|epi|myo)(?:cardium)?|enhancing|gland|[gcip]tv|heart|infection|kidney"
-    r"|left|lesion|liver|lumen|lung|necrosis|nodule|nucle(?:us|i)|organ|pancreas|prostate|rectum"
-    r"|right|spleen|tumou?r|vein|ventricle|vessel|wall|whole)s?(?![a-z])",
-    re.IGNORECASE,
-)
-_VERSION = re.compile(
-    r"(?<![a-z])(?:old|new|orig(?:inal)?|backup|bak|copy|draft|final|fixed|corrected|edited"
-    r"|cleaned|v\d+|auto|pred(?:s|icted|ictions?)?|consensus|majority|staple)(?![a-z])",
-    re.IGNORECASE,
-)
-# A segment's name as a structure and a reader: GTV_reader2, GTV(AB), GTV_AB, and GTV-1vis-2.
-# A number only counts after another, because GTV-1 and GTV-2 are lesions.
-_SEGMENTS_OF_READERS = (
-    re.compile(rf"(.+?)[_. -]+((?:{_READER_WORD})[_ -]?\w+|(?:r|obs)\d+)", re.IGNORECASE),
-    re.compile(r"(.+?)[_ ]*\(([^\W\d][^()]*)\)"),
-    re.compile(r"(.+?)[_. -]+([A-Z]{2,3})"),
-    re.compile(r"(.*\d[^\W\d_]+)[_. -]+(1?\d)"),
-)
-# What tells overlapping structures apart in radiotherapy: the image, a margin, a phase or a risk.
-_NOT_A_READER = re.compile(
-    r"ct|cbct|mri?|pet?|pt|suv|adc|dwi|t[12]\w*|prv|opt|[gcip]tv|mip|avg|in[sh]?|ex[pht]?|[hil]r"
-    r"|[lr]t?|left|right|all|old|new|pre|post|copy",
-    re.IGNORECASE,
-)
-# `quorum.jobs.results_folder` writes the first into every results folder.
-_OUTPUT_MARKERS = ("source.json", MANIFEST_NAME)
+MASK_WORD = r"masks?|labels?|segs?|segmentations?|annotations?|outlines?|gt|ground[_ ]?truth"
+"""What masks and their folders are ordinarily called."""
+PART_NAME = re.compile(r"train(?:ing)?|val(?:idation|id)?|test(?:ing)?", re.IGNORECASE)
+NUMBER = re.compile(r"(?<![a-z\d])(?=[a-z]*\d+[a-z]+\d+[a-z])[a-z\d]{16,}|\d+")
+"""A number in a path, or a random ID of letters and digits."""
 
+_MASK_NAME = re.compile(rf"(?<![a-z])(?:{MASK_WORD})(?![a-z])", re.IGNORECASE)
 # What would need quoting in a shell, a link or a path. Letters of any language stay.
 _UNSAFE_CHARACTERS = re.compile(r"[\x00-,/:-@[-^`{-\xa0\s]+")
 # Python reads the bytes of a file's name that aren't UTF-8 as these.
@@ -85,69 +40,28 @@ def image_suffix(path: Path) -> str:
     return next((suffix for suffix in SUFFIXES if path.name.lower().endswith(suffix)), "")
 
 
-def pairing_key(stem: str) -> str:
-    """Return what the names of an image and its mask share: `07` of `ct_07` and `mask_07`."""
-    return without_role(stem) or stem
+def is_mask_name(name: str) -> bool:
+    """Return whether a name has a word that says that its file is a mask."""
+    return bool(_MASK_NAME.search(name))
 
 
-def comparable(name: str) -> str:
-    """Return a name without what spellings differ in: `Case-007` and `case7` give `case 7`."""
-    words = re.findall(r"\d+|[^\W\d_]+", name.casefold())
-    return " ".join(word.lstrip("0") or "0" for word in words)
+@functools.cache
+def published_part(name: str) -> str:
+    """Return `train` or `test` for a spelling of one, and else the name itself, such as `fold0`.
 
-
-def without_role(name: str) -> str:
-    """Return a name without words such as `mask` and `image`."""
-    return _ROLE_WORD.sub("", name).strip(SEPARATORS)
-
-
-def is_byproduct(name: str) -> bool:
-    """Return whether a file or folder is an annotation tool's preview, or its map of objects."""
-    return bool(_BYPRODUCT.search(name))
-
-
-def is_reader_name(name: str) -> bool:
-    """Return whether a name says that it is a reader's, such as `rater2` or `1stHO`."""
-    return bool(_READER_NAME.search(name))
-
-
-def is_version_name(name: str) -> bool:
-    """Return whether a name says that masks were made from others, such as `old` or `pred`."""
-    return bool(_VERSION.search(name))
-
-
-def anatomy_in(name: str) -> str:
-    """Return the anatomical words of a name: `left lung` of `ann_Left_Lung`."""
-    return " ".join(_ANATOMY.findall(name)).lower()
-
-
-def split_roles(names: Collection[str]) -> dict[str, tuple[str, str]]:
-    """Return the reader and the structure in names such as `liver_ann`, `cyst_ann`, `cyst_bob`.
-
-    The result is empty unless all names have both, and there are several of each.
+    A validation set is trained on.
     """
-    by_reader = {
-        name: ("".join(_NUMBERED_READER.findall(name)), _NUMBERED_READER.sub("", name))
-        for name in names
-    }
-    by_anatomy = {name: (_ANATOMY.sub("", name), anatomy_in(name)) for name in names}
-    for parts in (by_reader, by_anatomy):
-        roles = {
-            name: (reader.strip(SEPARATORS), structure.strip(SEPARATORS))
-            for name, (reader, structure) in parts.items()
-        }
-        columns = map(set, zip(*roles.values(), strict=True))
-        if all(1 < len(column) < len(names) and all(column) for column in columns):
-            return roles
-    return {}
+    if re.search(r"(?<![a-z])test|ts$", name, re.IGNORECASE):
+        return "test"
+    return "train" if re.search(r"train|val|tr$", name, re.IGNORECASE) else name
 
 
-def split_reader(name: str) -> tuple[str, str] | None:
-    """Return the structure and the reader in a segment's name; None if it can't name a reader."""
-    for pattern in _SEGMENTS_OF_READERS:
-        if (match := pattern.fullmatch(name)) and not _NOT_A_READER.fullmatch(match[2]):
-            return match[1], match[2]
-    return None
+def group_like_paths(paths: Iterable[str]) -> list[list[str]]:
+    """Return the groups of paths that differ only in their numbers, the largest first."""
+    groups = defaultdict(list)
+    for path in paths:
+        groups[NUMBER.sub("0", path)].append(path)
+    return sorted(groups.values(), key=len, reverse=True)
 
 
 def natural_order(name: str) -> list[str | int]:
@@ -155,27 +69,9 @@ def natural_order(name: str) -> list[str | int]:
     return [int(part) if part.isdecimal() else part for part in re.split(r"(\d+)", name)]
 
 
-def image_files(folder: Path, suffixes: tuple[str, ...] = SUFFIXES) -> list[Path]:
-    """Return all image files below a folder, but for hidden ones and Quorum's outputs in it."""
-    paths = [Path(path) for path in walk_files(folder)]
-    outputs = {path.parent for path in paths if path.name in _OUTPUT_MARKERS} - {Path()}
-    return sorted(
-        folder / path
-        for path in paths
-        if path.name.lower().endswith(suffixes)
-        and not is_hidden(str(path))
-        and outputs.isdisjoint(path.parents)
-    )
-
-
-def is_mask_name(stem: str) -> bool:
-    """Return whether a name says that its file is a mask."""
-    return any(word.lower().startswith(_MASK_WORD_STARTS) for word in _ROLE_WORD.findall(stem))
-
-
 def is_hidden(relative_path: str) -> bool:
     """Return whether a file is hidden, or is in a hidden folder or in macOS's `__MACOSX`."""
-    return any(part.startswith(".") or part == "__MACOSX" for part in Path(relative_path).parts)
+    return relative_path.startswith(".") or "/." in relative_path or "__MACOSX/" in relative_path
 
 
 def visible_folders(parent: Path) -> list[Path]:

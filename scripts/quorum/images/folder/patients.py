@@ -1,23 +1,27 @@
-"""Decide whose each case is: by a table next to the images, or by the files' names."""
+"""Decide whose each case is, and add what a table next to the images says about it."""
 
 import re
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
-from quorum.core.errors import DropReason
-from quorum.core.logs import LOG
-from quorum.images.folder.cases import Case
 from quorum.images.folder.csv_files import (
     PART_COLUMNS,
     PATIENT_COLUMNS,
     find_column,
     find_csv_files,
 )
-from quorum.images.folder.names import comparable, image_stem, pairing_key
-from quorum.images.folder.subfolders import published_part
+from quorum.images.folder.file_table import FileRow, FileTable, FolderQuery
+from quorum.images.folder.grouping import RowsByCase
+from quorum.images.folder.names import find_patient, image_stem, published_part
 
+# The fields of a row, and the columns that can fill them.
+_COLUMNS = {
+    "patient": PATIENT_COLUMNS,
+    "part": PART_COLUMNS,
+    "site": ("site",),
+    "category": ("class",),
+}
 _VIEWS = (
     "l|r|left|right|od|os|slice|sl|z|frame|patch|tile|crop|aug|flip|rot|lesion|nodule"
     "|visit|ses|session|tp?|day|week|pre|post|baseline|follow-?up|ed|es"
@@ -26,97 +30,122 @@ _VIEWS = (
 # ASSUME: from six groups on, the 13 in 13_005 is a patient, and no year or batch (choice). To
 # join too many only widens the intervals, while too few leak.
 _MIN_PATIENTS_BY_PATTERN = {
-    r"((?<![a-z])(?:patient|person|subject|subj|sub|pat)[_-]?\d+)": 1,
-    rf"^(.*?\d)[_ -]?(?:{_VIEWS})[_ -]?\d*$": 2,
-    r"^((?:case|pt?|id)[_-]?\d+)(?:[_ -]|$)": 2,
-    r"^(?!site|cent|hosp|batch|class|grade)(.*\d)[_ -]\d+$": 6,
+    re.compile(r"((?<![a-z])(?:patient|person|subject|subj|sub|pat)[_-]?\d+)", re.I): 1,
+    re.compile(rf"^(.*?\d)[_ -]?(?:{_VIEWS})[_ -]?\d*$", re.I): 2,
+    re.compile(r"^((?:case|pt?|id)[_-]?\d+)(?:[_ -]|$)", re.I): 2,
+    re.compile(r"^(?!site|cent|hosp|batch|class|grade)(.*\d)[_ -]\d+$", re.I): 6,
 }
+# Each folder may number its files anew, so such a name is no patient's.
+_SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.IGNORECASE)
+
+ASSUMED = "assumed: each case is another patient's"
 
 
-def patients_from_names(cases: Sequence[Case]) -> tuple[list[Case], str]:
-    """Return the cases with the patient that their names share, and the evidence."""
-    names = dict.fromkeys(case.patient for case in cases)
+def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQuery) -> None:
+    """Give all rows of a case its name, patient, class, part and site."""
+    heads = {name: rows[0] for name, rows in rows_by_case.items()}
+    for first, *others in rows_by_case.values():
+        for row in others:
+            first.patient = first.patient or row.patient
+            first.category = first.category or row.category
+            first.part = first.part or row.part
+            first.site = first.site or row.site
+
+    has_patients = any(row.patient for row in heads.values())
+    origins = _fill_from_tables(heads, query.root, fills_patients=not has_patients)
+    if pattern := query.settings.patient:
+        for name, row in heads.items():
+            row.patient = find_patient(row.path if row.modality else row.case or name, pattern)
+        table.patient_origin = "your settings"
+    elif has_patients:
+        table.patient_origin = table.patient_origin or "the wildcard or column patient"
+    elif origin := origins.get("patient"):
+        table.patient_origin = origin
+        for row in heads.values():
+            # It may be a test patient's.
+            if not (row.patient or row.reason):
+                row.reason, row.detail = "not in the table", f"{origin} doesn't say whose it is"
+    else:
+        table.patient_origin = ASSUMED
+    for name, row in heads.items():
+        is_serial = not row.case or (row.case != name and _SERIAL_NUMBER.fullmatch(row.case))
+        row.patient = row.patient or (name if is_serial else row.case)
+
+    has_own_patterns = table.patterns and not table.is_guessed
+    if table.patient_origin == ASSUMED and not has_own_patterns:
+        _join_by_names(heads.values(), table)
+    table.patients_in_several_parts = _separate_parts(heads.values())
+
+    for name, (first, *others) in rows_by_case.items():
+        first.case = name
+        for row in others:
+            row.case, row.patient, row.category = name, first.patient, first.category
+            row.part, row.site = first.part, first.site
+
+
+def patients_in_names(names: Collection[str]) -> dict[str, str]:
+    """Return the patient of each name that seems to share one, as `case07_slice2` does."""
     groupings = []
     for pattern, min_patients in _MIN_PATIENTS_BY_PATTERN.items():
-        found = {name: match[1] for name in names if (match := re.search(pattern, name, re.I))}
-        patient_of = {name: found.get(name, name) for name in names}
-        if min_patients <= len(set(patient_of.values())) < len(names):
-            groupings.append(patient_of)
-    if groupings:
-        patient_of = min(groupings, key=lambda grouping: len(set(grouping.values())))
-        example = next(name for name in names if patient_of[name] != name)
-        renamed = [replace(case, patient=patient_of[case.patient]) for case in cases]
-        return within_parts(renamed), f"the files' names: {patient_of[example]} of {example}"
-    if len(names) < len(cases):
-        return list(cases), "the names of folders and files"
-    return list(cases), "assumed: each name is another patient's"
+        found = {name: match[1] for name in names if (match := pattern.search(name))}
+        num_patients = len({found.get(name, name) for name in names})
+        if min_patients <= num_patients < len(names):
+            groupings.append((num_patients, found))
+    _, found = min(groupings, key=lambda grouping: grouping[0], default=(0, {}))
+    return {name: patient for name, patient in found.items() if name != patient}
 
 
-def patients_from_table(cases: Sequence[Case], root: Path) -> tuple[list[Case], str] | None:
-    """Return the cases with the patients of a CSV that names them, and the evidence; or None.
-
-    A case that it lacks is dropped, since it may be a test patient's.
-    """
-    patients, origin = _look_up(cases, root, PATIENT_COLUMNS)
-    if not patients:
-        return None
-    unknown = DropReason("not in the table", f"{origin} doesn't say whose it is")
-    named = [
-        replace(case, patient=patient)
-        if patient
-        else replace(case, dropped=case.dropped or unknown)
-        for case, patient in zip(cases, patients, strict=True)
-    ]
-    return within_parts(named), origin
+def _join_by_names(heads: Collection[FileRow], table: FileTable) -> None:
+    if patient_of := patients_in_names(dict.fromkeys(row.patient for row in heads)):
+        for row in heads:
+            row.patient = patient_of.get(row.patient, row.patient)
+        name, patient = next(iter(patient_of.items()))
+        table.patient_origin = f"the files' names: {patient} of {name}"
 
 
-def parts_from_table(cases: Sequence[Case], root: Path) -> list[Case]:
-    """Return the cases with the test set of a CSV that names them, if there is one."""
-    parts, _ = _look_up(cases, root, PART_COLUMNS)
-    return [
-        replace(case, published_part=published_part(part) or case.published_part)
-        for case, part in zip(cases, parts or [""] * len(cases), strict=True)
-    ]
+def _separate_parts(heads: Collection[FileRow]) -> list[str]:
+    """Tell apart patients of one name in several published parts, and return these names."""
+    pairs = {(row.patient, published_part(row.part)) for row in heads}
+    num_parts = Counter(patient for patient, _ in pairs)
+    for row in heads:
+        if num_parts[row.patient] > 1:
+            row.patient = f"{published_part(row.part)}_{row.patient}"
+    return [patient for patient, count in num_parts.items() if count > 1]
 
 
-def within_parts(cases: Sequence[Case]) -> list[Case]:
-    """Tell apart patients of one name in several published parts, which stay as they are."""
-    num_parts = Counter(
-        patient for patient, _ in {(one.patient, one.published_part) for one in cases}
-    )
-    if shared := sorted(patient for patient, count in num_parts.items() if count > 1):
-        message = "warning: %d patients' names are in several published parts, such as %s"
-        LOG.warning(message, len(shared), shared[0])
-    return [
-        replace(one, patient=f"{one.published_part}_{one.patient}")
-        if num_parts[one.patient] > 1
-        else one
-        for one in cases
-    ]
-
-
-def _look_up(cases: Sequence[Case], root: Path, patterns: Sequence[str]) -> tuple[list[str], str]:
-    """Return each case's cell in a column of any CSV, and where that is. Both are empty for none.
-
-    Another column must name most of the cases, or their files.
-    """
+def _fill_from_tables(
+    heads: Mapping[str, FileRow], root: Path, *, fills_patients: bool
+) -> dict[str, str]:
+    """Fill empty fields from any CSV that names most cases. Return where each field came from."""
+    origins = {}
     for file in find_csv_files(root):
-        column = find_column(file.columns, patterns)
-        if column is None:
+        columns = {name: find_column(file.columns, patterns) for name, patterns in _COLUMNS.items()}
+        if not any(columns.values()):
             continue
         table = file.read()
-        keys_by_case = [[_key(name) for name in (case.name, *case.images)] for case in cases]
-        if {_key(case.patient) for case in cases} <= set(table[column].map(_key)):
-            continue  # The cases are named after their patients already.
-        for other in table.columns.drop(column):
-            cells = table[column].groupby(table[other].map(_key))
-            cell_of = cells.first()[cells.nunique() == 1].to_dict()
-            found = [next(filter(None, map(cell_of.get, keys)), "") for keys in keys_by_case]
-            if 2 * sum(map(bool, found)) > len(cases):
-                return found, f"the column {column} of {file.path.name}"
-    return [], ""
+        keys = [(_key(name), _key(row.path), _key(row.patient)) for name, row in heads.items()]
+        cells = {name: table[name].map(_key) for name in table}
+        key_column = max(cells, key=lambda name: _count_named(keys, set(cells[name]) - {""}))
+        if 2 * _count_named(keys, set(cells[key_column]) - {""}) <= len(keys):
+            continue
+        for field, column in columns.items():
+            if column in (None, key_column) or (field == "patient" and not fills_patients):
+                continue
+            grouped = table[column].groupby(cells[key_column])
+            value_of = grouped.first()[grouped.nunique() == 1].to_dict()
+            for row, row_keys in zip(heads.values(), keys, strict=True):
+                value = next((value_of[key] for key in row_keys if key and key in value_of), "")
+                setattr(row, field, getattr(row, field) or value)
+            origins[field] = f"the column {column} of {file.path.name}"
+    return origins
+
+
+def _count_named(keys: Sequence[Sequence[str]], cells: set[str]) -> int:
+    return sum(not cells.isdisjoint(case_keys) for case_keys in keys)
 
 
 def _key(text: str) -> str:
+    """Return a name without its folders, its extension, and what spellings differ in."""
     path = Path(text.replace("\\", "/"))
-    return comparable(pairing_key(image_stem(path) or path.name))
+    words = re.findall(r"\d+|[^\W\d_]+", (image_stem(path) or path.name).casefold())
+    return " ".join(word.lstrip("0") or "0" for word in words)

@@ -1,50 +1,35 @@
-"""Decide who drew each mask: by the names of files and segments, and by how the masks overlap."""
+"""Decide who drew each segment: by a pattern of its name, or by the header of its DICOM file."""
 
 import re
-import statistics
 from collections import defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import combinations, takewhile
+from itertools import takewhile
 from pathlib import Path
 
-from quorum.core.errors import Dropped, InputError
+from quorum.core.errors import InputError
 from quorum.images.dicom_masks.reading import read_author
-from quorum.images.folder.cases import ONLY_READER, Case, FolderQuery, MaskSource
-from quorum.images.folder.names import (
-    SEPARATORS,
-    anatomy_in,
-    is_reader_name,
-    is_version_name,
-    split_reader,
-    split_roles,
-)
-from quorum.images.folder.reading import read_masks
-from quorum.images.folder.settings import open_question
-from quorum.images.folder.survey import Overlap
-from quorum.images.legend import Legend, Structure
-from quorum.images.mask import Mask
+from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
+from quorum.images.folder.file_table import FileRow, FileTable, FolderQuery
+from quorum.images.folder.patterns import PatternEntry, parse_pattern
+from quorum.images.folder.settings import FolderSettings
 
-# ASSUME: readers of one structure reach a median Dice of 0.5, and separate structures hardly touch.
-# In between, as with an organ and its tumour, the user must say (choice).
-_MIN_READERS_DICE = 0.5
-_MAX_SEPARATE_DICE = 0.01
-_MIN_PAIRS = 3
-# ASSUME: segments that are named like readers' are readers' from a median Dice of 0.2 on (choice).
-_MIN_NAMED_READERS_DICE = 0.2
-# ASSUME: readers' contours cross. If those of five pairs or more never do, but for 2 % of the
-# smaller mask, and their median Dice is below 0.75, they may be a structure and its parts (choice).
-_MIN_NESTED_PAIRS = 5
-_MAX_STRAY_SHARE = 0.02
-_MAX_NESTED_DICE = 0.75
-_MAX_COMPARED_CASES = 5
-_MAX_NAMED = 4
+UNMATCHED = "its name doesn't match the pattern of segments"
+
+# GTV(AB), GTV_reader2 and GTV-1vis-2. A number only counts after another, because GTV-1 and GTV-2
+# are lesions.
+_ORDINARY_SEGMENTS = (
+    r"{structure}({reader,(?!CT|MR|PE?T)[A-Z]{2,3}})",
+    r"{structure}_{reader,(?:reader|rater|observer)\d+}",
+    r"{structure,.*\d[a-z]+}-{reader,\d+}",
+)
 _REPEATED_RUN = re.compile(r"(?P<reader>.+) (?:run|repeat) ?(?P<repeat>\d+)", re.IGNORECASE)
+_MAX_NAMED = 6
 _WORD = re.compile(r"[^\W\d_]+\d*|\d+")
 
 
 def change_masks(
-    cases: Sequence[Case], change: Callable[[MaskSource], Sequence[MaskSource]]
+    cases: Sequence[Case], change: Callable[[MaskSource], Iterable[MaskSource]]
 ) -> list[Case]:
     """Return the cases with each mask's source replaced by none, one or several."""
     return [
@@ -53,239 +38,105 @@ def change_masks(
     ]
 
 
-def split_file_names(cases: Sequence[Case]) -> list[Case]:
-    """Tell the reader from the structure where masks' paths have both, in any order."""
-
-    def words_of(source: MaskSource) -> str:
-        return f"{source.reader} {source.structure}"
-
-    roles = split_roles({words_of(one) for case in cases for one in case.masks if one.reader})
-
-    def split(source: MaskSource) -> list[MaskSource]:
-        reader, structure = roles.get(words_of(source), (source.reader, source.structure))
-        return [replace(source, reader=reader, structure=structure)]
-
-    return change_masks(cases, split)
+def may_name_a_reader(segment: str) -> bool:
+    """Return whether a segment's name has one of the ordinary forms with a reader."""
+    return any(parse_pattern(text).match(segment) for text in _ORDINARY_SEGMENTS)
 
 
-def refuse_versions(cases: Sequence[Case]) -> None:
-    """Check that no reader is a backup, a correction, a consensus or a model's prediction.
+def name_readers(
+    segments: Sequence[FileRow], table: FileTable, query: FolderQuery, *, may_guess: bool
+) -> None:
+    """Fill in the structures and readers of segments, by their names or else by their files.
 
     Raises:
-        InputError: If one of several is named so.
+        InputError: If the setting `segments` matches none.
     """
-    names = sorted({source.reader for case in cases for source in case.masks})
-    versions = list(filter(is_version_name, names))
-    if versions and len(names) > 1:
-        others = [name for name in names if name not in versions] or versions[:1]
-        raise open_question(
-            f"the masks seem to have several versions, such as {versions[-1]}",
-            "to be told which to learn from",
-            f"reader: '^({'|'.join(map(re.escape, others))})$'",
-            f"reader: '^{re.escape(versions[-1])}$'",
-            "masks_are: readers",
-        )
+    entries = query.settings.segments
+    if may_guess and entries is None and (entries := _propose_pattern(segments)):
+        table.is_guessed = True
+        table.patterns = FolderSettings(segments=entries)
+    for row in segments:
+        values = match_segment_name(row.segment, entries)
+        if values is None:
+            row.set_unused(UNMATCHED)
+        for name, value in (values or {}).items():
+            setattr(row, name, value)
+        row.structure = row.structure or row.segment
+    if entries:
+        _require_a_match(segments, entries)
+        table.reader_origin = "the segments' names"
+    unnamed = [row for row in segments if row.role == "mask" and not (row.reader or row.merge)]
+    table.reader_origin = _name_by_files(unnamed, query.root) or table.reader_origin
 
 
-def interpret_file_names(
-    cases: Sequence[Case], overlaps: Sequence[Overlap], query: FolderQuery
-) -> tuple[list[Case], str]:
-    """Decide whether files such as x_ann.png and x_bob.png are readers, structures or parts.
+def match_segment_name(name: str, entries: Sequence[PatternEntry] | None) -> dict[str, str] | None:
+    """Return the structure, reader and repeat that the setting `segments` finds in a name.
 
-    Args:
-        cases: As a layout lists them, with `ann` and `bob` as readers.
-        overlaps: Those of each two such files of a case.
-        query: Has the user's settings.
-
-    Returns:
-        The cases, and the evidence.
-
-    Raises:
-        InputError: If neither the names nor the overlaps tell.
+    The result is None if no pattern matches, and empty if there are no patterns.
     """
-    names = sorted({source.reader for case in cases for source in case.masks})
-    settings = query.settings
-    dice = statistics.median(overlap.dice for overlap in overlaps) if overlaps else 1.0
-    are_numbered = all(name.isdigit() or not name for name in names)
-    origin = f"the masks' names, and their median Dice of {dice:.2f}"
-    if settings.masks_are or settings.reader:
-        meaning, origin = settings.masks_are or "readers", "your settings"
-    elif len(set(filter(None, map(anatomy_in, names)))) > 1:
-        meaning, origin = "structures", "the masks are named after structures"
-    elif not overlaps or sum(map(is_reader_name, names)) > 1:
-        meaning, origin = "readers", "the masks' names" if any(names) else "one mask per image"
-    elif dice <= _MAX_SEPARATE_DICE and are_numbered:
-        meaning = "parts"
-        origin = "numbered masks of an image don't overlap, so they are merged"
-    elif dice >= _MIN_READERS_DICE or len(overlaps) < _MIN_PAIRS:
-        _refuse_nested(names, dice, [overlap.containment for overlap in overlaps], query)
-        meaning, origin = "readers", f"assumed: the masks have a median Dice of {dice:.2f}"
-    elif dice <= _MAX_SEPARATE_DICE:
-        meaning = "structures"
-    else:
-        raise open_question(
-            f"the masks {', '.join(names[:_MAX_NAMED])} overlap with a median Dice of {dice:.2f}",
-            "readers who mostly agree, or structures that are apart",
-            "masks_are: readers",
-            "masks_are: structures",
-        )
-
-    def interpret(source: MaskSource) -> list[MaskSource]:
-        if meaning == "structures":
-            name = f"{source.reader} {source.structure}".strip()
-            return [replace(source, reader="", structure=name or "mask")]
-        return [source if meaning == "readers" else replace(source, reader="")]
-
-    return change_masks(cases, interpret), origin
-
-
-def match_readers(cases: Sequence[Case], pattern: str) -> list[Case]:
-    """Return the cases with only the masks in whose name or description a pattern finds a reader.
-
-    Raises:
-        InputError: If it finds none.
-    """
-
-    def match(source: MaskSource) -> list[MaskSource]:
-        if source.structure and (found := re.search(pattern, source.structure)):
-            structure = source.structure.replace(found[0], "", 1).strip(SEPARATORS)
-            return [replace(source, reader=found[0], structure=structure)] if structure else []
-        texts = _signatures(source.path) if source.is_dicom else [source.reader]
-        matches = [found for text in texts if (found := re.search(pattern, text))]
-        return [replace(source, reader=found[0]) for found in matches[:1]]
-
-    matched = change_masks(cases, match)
-    if not any(case.masks for case in matched):
-        raise InputError(
-            f"the setting reader, {pattern!r}, matches 0 readers",
-            "a part of the masks' names, or of their files' descriptions",
-            "correct it, or omit it",
-        )
-    return matched
-
-
-def find_readers_in_segments(cases: Sequence[Case], query: FolderQuery) -> list[Case] | None:
-    """Turn segments such as GTV(AB) and GTV(DR) into readers of GTV; None if there are none.
-
-    The names must look like readers', and the masks must overlap: two lesions don't.
-
-    Raises:
-        InputError: If they may as well be a structure and its parts, such as Tumor_WT and Tumor_TC.
-    """
-
-    def split(source: MaskSource) -> list[MaskSource]:
-        parts = None if source.reader else split_reader(source.structure)
-        return [replace(source, structure=parts[0], reader=parts[1])] if parts else []
-
-    candidates = change_masks(cases, split)
-    stems = {source.structure for case in candidates for source in case.masks}
-    if not stems:
-        return None
-    confirmed = _overlapping_structures(candidates, query)
-    if not confirmed:
-        return None
-    readers = {
-        source.reader
-        for case in candidates
-        for source in case.masks
-        if source.structure in confirmed
-    }
-    return change_masks(
-        cases, lambda source: [new for new in split(source) if new.reader in readers] or [source]
-    )
-
-
-def name_dicom_readers(cases: Sequence[Case]) -> tuple[list[Case], str | None]:
-    """Name the readers of all masks that have none yet; also return the evidence, if any.
-
-    Several DICOM files with the same structure of a series are different readers'. Across series,
-    files are the same reader's if they share their creator, description, name or folder.
-    """
-    rivals: dict[tuple[str, str], list[str]] = defaultdict(list)
-    patient_of = {}
-    for case in cases:
-        for source in case.masks:
-            paths = rivals[case.name, source.structure]
-            if source.is_dicom and not source.reader and source.path not in paths:
-                paths.append(source.path)
-                patient_of[source.path] = case.patient
-
-    has_rivals = any(len(paths) > 1 for paths in rivals.values())
-    names = _names_by_signature(list(rivals.values()), patient_of) if has_rivals else {}
-
-    def reader_of(source: MaskSource, case: Case) -> str:
-        if source.reader or not (has_rivals and source.is_dicom):
-            return source.reader or ONLY_READER
-        number = sorted(rivals[case.name, source.structure]).index(source.path) + 1
-        return names.get(source.path, f"{ONLY_READER} {number}")
-
-    def name(source: MaskSource, case: Case) -> MaskSource:
-        if run := _REPEATED_RUN.fullmatch(names.get(source.path, "")):
-            return replace(source, reader=run["reader"], repeat=run["repeat"])
-        return replace(source, reader=reader_of(source, case))
-
-    named = [replace(case, masks=tuple(name(one, case) for one in case.masks)) for case in cases]
-    if names:
-        return named, "what differs in the files' creators, descriptions or names"
-    return named, "assumed: the order of each series' files" if has_rivals else None
+    for entry in entries or ():
+        if (values := parse_pattern(entry).match(name)) is not None:
+            return {key: values[key] for key in ("structure", "reader", "repeat") if key in values}
+    return None if entries else {}
 
 
 def name_repeats(cases: Sequence[Case]) -> tuple[list[Case], dict[str, tuple[str, str]]]:
-    """Give each repeated reading a name of its own, and return `Legend.repeats` too."""
+    """Give each reading a name, also a repeated or unnamed one. Return `Legend.repeats` too."""
     repeats = {}
 
     def rename(source: MaskSource) -> list[MaskSource]:
-        if not source.repeat:
-            return [source]
-        repeats[source.reading] = (source.reader, source.repeat)
+        if source.repeat:
+            repeats[source.reading] = (source.reader or ONLY_READER, source.repeat)
         return [replace(source, reader=source.reading, repeat="")]
 
     return change_masks(cases, rename), repeats
 
 
-def _overlapping_structures(cases: Sequence[Case], query: FolderQuery) -> set[str]:
-    """Return the structures whose readers overlap, judged by the cases with the most masks."""
-    pairs_of: dict[str, list[tuple[Mask, Mask]]] = defaultdict(list)
-    readers_of: dict[str, set[str]] = defaultdict(set)
-    for case in sorted(cases, key=lambda case: -len(case.masks))[:_MAX_COMPARED_CASES]:
-        structures = tuple(map(Structure, {source.structure for source in case.masks}))
-        readers = tuple({source.reader for source in case.masks})
-        if len(readers) < 2:
-            continue
-        try:
-            masks = read_masks(replace(case, legend=Legend((), structures, readers)), query.root)
-        except Dropped:
-            # The case is excluded, with this reason, when it is used.
-            continue
-        for name, drawn in masks.drawn.items():
-            for pair in combinations(drawn.values(), 2):
-                pairs_of[name].append(pair)
-            readers_of[name].update(drawn)
-
-    overlapping = set()
-    for name, pairs in pairs_of.items():
-        dice = statistics.median(one.dice(other) for one, other in pairs)
-        if dice >= _MIN_NAMED_READERS_DICE:
-            containments = [one.containment(other) for one, other in pairs]
-            _refuse_nested(readers_of[name], dice, containments, query)
-            overlapping.add(name)
-    return overlapping
+def _propose_pattern(segments: Sequence[FileRow]) -> tuple[str, ...]:
+    """Return the ordinary pattern by which a case has several readers of a structure, if any."""
+    for text in _ORDINARY_SEGMENTS:
+        pattern = parse_pattern(text)
+        readers = defaultdict(set)
+        for row in segments:
+            if values := pattern.match(row.segment):
+                readers[row.case, values["structure"]].add(values["reader"])
+        if any(len(names) > 1 for names in readers.values()):
+            return (text,)
+    return ()
 
 
-def _refuse_nested(
-    names: Collection[str], dice: float, containments: Sequence[float], query: FolderQuery
-) -> None:
-    """Raise an `InputError` before a structure and its parts are learned as one."""
-    if query.settings.masks_are or not query.needs_images or any(map(is_reader_name, names)):
-        return
-    do_cross = any(_MAX_STRAY_SHARE < share < 1 - _MAX_STRAY_SHARE for share in containments)
-    if not do_cross and dice < _MAX_NESTED_DICE and len(containments) >= _MIN_NESTED_PAIRS:
-        raise open_question(
-            f"the masks {', '.join(sorted(names)[:_MAX_NAMED])} are nested, and never cross",
-            "to be told whether they are a structure and its parts, or of several readers",
-            "masks_are: structures",
-            "masks_are: readers",
+def _require_a_match(segments: Sequence[FileRow], entries: Sequence[PatternEntry]) -> None:
+    if segments and all(row.role == "unused" for row in segments):
+        names = ", ".join(sorted({row.segment for row in segments})[:_MAX_NAMED])
+        raise InputError(
+            f"the pattern {entries[0]} matches no segment",
+            f"a pattern for names such as {names}",
+            "correct the setting segments",
         )
+
+
+def _name_by_files(segments: Sequence[FileRow], root: Path) -> str:
+    """Name the readers if a case has a structure in several DICOM files; return the evidence.
+
+    Across cases, files are one reader's if they share their creator, description, name or folder.
+    """
+    segments = [row for row in segments if row.numbers]
+    rivals = defaultdict(set)
+    for row in segments:
+        rivals[row.case or row.patient, row.structure].add(str(root / row.path))
+    if all(len(paths) == 1 for paths in rivals.values()):
+        return ""
+    patient_of = {str(root / row.path): row.patient for row in segments}
+    names = _names_by_signature(list(rivals.values()), patient_of)
+    for row in segments:
+        path = str(root / row.path)
+        number = sorted(rivals[row.case or row.patient, row.structure]).index(path) + 1
+        row.reader = names.get(path, f"{ONLY_READER} {number}")
+        if run := _REPEATED_RUN.fullmatch(row.reader):
+            row.reader, row.repeat = run["reader"], run["repeat"]
+    if names:
+        return "what differs in the files' creators, descriptions or names"
+    return "assumed: the order of each series' files"
 
 
 def _signatures(path: str) -> tuple[str, ...]:
@@ -294,7 +145,7 @@ def _signatures(path: str) -> tuple[str, ...]:
 
 
 def _names_by_signature(
-    rivals: Sequence[Sequence[str]], patient_of: Mapping[str, str]
+    rivals: Sequence[set[str]], patient_of: Mapping[str, str]
 ) -> dict[str, str]:
     """Return each file's reader, by the kind of signature that gives the fewest; empty for none.
 

@@ -22,7 +22,7 @@ from quorum.images.folder.grids import (
     has_spacing,
     labels_on_grid,
 )
-from quorum.images.folder.label_files import read_labels
+from quorum.images.folder.label_files import LabelFile, read_labels
 from quorum.images.folder.names import image_suffix
 from quorum.images.geometry import Geometry
 from quorum.images.legend import COLOURS, HU, Legend, format_label
@@ -211,6 +211,8 @@ def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
     }
     if not any(drawn.values()):
         replace(case, masks=()).require_a_usable_mask()
+    if case.field_of_view:
+        ignored_parts.append(_outside(case.field_of_view, grid))
     ignored = Mask.merge(shape, ignored_parts)
     return CaseMasks(
         geometry=grid.geometry,
@@ -245,6 +247,14 @@ def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: Geometry) 
         Mask.merge(grid.shape, [segments[number] for number in source.values or ()])
         for source in sources
     ]
+
+
+def _outside(field_of_view: str, grid: CaseGrid) -> Mask:
+    """Return the voxels where a field of view has less than half of its highest value."""
+    values, geometry = read_usable_image(field_of_view)
+    inside = LabelFile((values[:1] > values.max() / 2).astype(np.uint8), geometry)
+    layers, _ = labels_on_grid(inside, field_of_view, grid, 0)
+    return Mask.of(layers[0] == 0)
 
 
 def _read_label_file(

@@ -108,11 +108,12 @@ def named_structures(
             places[match.structure].add(match.values if has_label else None)
     if not places:
         counts = Counter(source.structure for source in sources)
-        names = ", ".join(name for name, _ in counts.most_common(_MAX_NAMED))
+        commonest = [name for name, _ in counts.most_common(_MAX_NAMED)]
         raise open_question(
-            f"the masks have no structure in common: {names}",
+            f"the masks have no structure in common: {', '.join(commonest)}",
             "a name that at least half of the series have, or a regular expression per structure",
-            "structures: {tumour: 'gtv|tumou?r'}",
+            f"structures: {json.dumps({commonest[0]: None}, ensure_ascii=False)}",
+            f"structures: {json.dumps({'roi': '|'.join(map(re.escape, commonest))})}",
         )
     labels = [next(iter(places[name])) if len(places[name]) == 1 else None for name in rules]
     if all(labels) and len(set(labels)) == len(labels):

@@ -10,7 +10,7 @@ from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.cuts import WHITE
 from quorum.images.folder.reading import require_known_labels
 from quorum.images.folder.settings import StructureRule, open_question
-from quorum.images.folder.survey import MaskValues, Overlap
+from quorum.images.folder.survey import MaskValues
 from quorum.images.legend import FIRST_COLOUR, UNNAMED_STRUCTURE, Legend, Structure, format_label
 
 # What programs write for "inside" in a binary mask. Beside other labels, it can mean "unknown".
@@ -77,7 +77,8 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
         what = (
             f"the masks have {min(counts)} to {max(counts)} labels, as if each object had its own"
         )
-        raise open_question(what, "the same meaning of a label in all masks", merged, separate)
+        lines = [merged] if len(labels) > _MAX_STRUCTURES else [merged, separate]
+        raise open_question(what, "the same meaning of a label in all masks", *lines)
     for label in labels:
         if (label < 0 or label in _FULL_VALUES) and labels[-1] < FIRST_COLOUR:
             example = next(Path(path).name for path, found in labels_of.items() if label in found)
@@ -110,35 +111,6 @@ def require_shared_labels(
             "the same label for a structure from all readers",
             *_settling_lines(labels),
         )
-
-
-def require_matching_labels(
-    sources: Sequence[MaskSource], overlaps: Sequence[Overlap], structures: Sequence[Structure]
-) -> None:
-    """Check that readers give the same labels to what they both drew.
-
-    Raises:
-        InputError: If one reader's label is one other label of another in all their cases.
-    """
-    labels = [structure.label for structure in structures]
-    reader_of = {source.path: source.reader for source in sources}
-    matches = defaultdict(list)
-    num_cases: Counter[tuple[str, str]] = Counter()
-    for overlap in overlaps:
-        reader, other = (reader_of.get(path) for path in overlap.paths)
-        if reader is None or other is None or reader == other:
-            continue
-        num_cases[reader, other] += 1
-        for label, match in overlap.matches.items():
-            matches[reader, other, label].append(match)
-    for (reader, other, label), found in matches.items():
-        is_habit = len(set(found)) == 1 and len(found) >= min(num_cases[reader, other], _MIN_HABIT)
-        if is_habit and found[0] != label and {label, found[0]} <= set(labels):
-            raise open_question(
-                f"{reader} has {format_label(label)} where {other} has {format_label(found[0])}",
-                "the same label for a structure from all readers, or a list of labels for each",
-                *_settling_lines(labels),
-            )
 
 
 def require_complete_readers(
@@ -248,8 +220,8 @@ def yaml_label(label: int) -> str:
 def _settling_lines(labels: Sequence[int]) -> tuple[str, str]:
     """Return the line of settings that merges all labels, and the one that keeps them apart."""
     merged = f"structures: {{{UNNAMED_STRUCTURE}: null}}"
-    each = ", ".join(f"{label_name(label)}: {yaml_label(label)}" for label in labels[:_MAX_NAMED])
-    separate = f"structures: {{{each}{', ...' if len(labels) > _MAX_NAMED else ''}}}"
+    each = ", ".join(f"{label_name(label)}: {yaml_label(label)}" for label in labels)
+    separate = f"structures: {{{each}}}"
     return merged, separate
 
 

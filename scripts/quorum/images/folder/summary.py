@@ -2,25 +2,21 @@
 
 import json
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
 from quorum.images.folder.description import FolderDescription
+from quorum.images.folder.file_table import FileRow
+from quorum.images.folder.grouping import FOR_PREDICTION
+from quorum.images.folder.listing import NOT_AN_IMAGE
 from quorum.images.folder.mask_facts import Fact, counted, joined, treatment_facts
-from quorum.images.folder.settings import SETTINGS_FILE
+from quorum.images.folder.settings import SETTINGS_FILE, pattern_lines
 from quorum.images.folder.structures import yaml_label
 from quorum.images.legend import Structure, format_label
 
-_GIVEN_KEYS = {
-    "patient",
-    "reader",
-    "masks_are",
-    "spacing_mm",
-    "joins_copies",
-    "structures_of",
-    "scale_of",
-}
+_GIVEN_KEYS = {"files", "patient", "spacing_mm", "joins_copies", "structures_of", "scale_of"}
 
 
 def list_facts(description: FolderDescription) -> list[Fact]:
@@ -28,11 +24,16 @@ def list_facts(description: FolderDescription) -> list[Fact]:
     cases = description.cases
     origins = description.origins
     facts = [
+        *_pattern_facts(description),
         Fact("cases", str(len(cases)), origins["cases"]),
         Fact("patients", str(len({case.patient for case in cases})), origins["patients"]),
     ]
+    if parts := Counter(case.published_part for case in cases if case.published_part):
+        facts.append(Fact("parts", counted(parts), origins["cases"]))
+    if sites := Counter(str(case.labels["site"]) for case in cases if case.labels.get("site")):
+        facts.append(Fact("sites", counted(sites), origins["cases"]))
     if classes := Counter(case.category for case in cases if case.category):
-        facts.append(Fact("classes", counted(classes), "the folders' names, or the column class"))
+        facts.append(Fact("classes", counted(classes), origins["cases"]))
     if channels := description.channels:
         units = joined(f"{channel.name} [{channel.unit}]" for channel in channels)
         evidence = dict.fromkeys(origins[f"channel {channel.name}"] for channel in channels)
@@ -47,6 +48,8 @@ def list_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("copies", value, "their texture"))
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
+    facts += _unused_facts(description.files.with_role("unused"))
+    facts += [Fact("warning", text, "check the roles") for text in description.warnings]
     return facts + [fact for model in description.models.values() for fact in model]
 
 
@@ -64,6 +67,7 @@ def to_yaml(description: FolderDescription) -> str:
         "",
         f"# To correct any of this, save it as {SETTINGS_FILE} in the folder, and edit it.",
     ]
+    lines += pattern_lines(description.files.patterns or settings)
     given = settings.model_dump(include=_GIVEN_KEYS, exclude_none=True)
     lines += [f"{key}: {_quoted(value)}" for key, value in given.items()]
     if legend.channels:
@@ -79,6 +83,49 @@ def to_yaml(description: FolderDescription) -> str:
         lines.append(f"ignore: {_labels(legend.ignored)}")
         lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
     return "\n".join(lines) + "\n"
+
+
+def final_rows(description: FolderDescription) -> list[FileRow]:
+    """Return the table of files, sorted, with what reading them has shown.
+
+    A label file that names its segments gets a row for each. Files of excluded cases and unusable
+    masks keep their role, and get a reason.
+    """
+    reasons = {case.name: case.dropped.reason for case in description.excluded if case.dropped}
+    faults = {file.path: file.reason for case in description.cases for file in case.unusable}
+    files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
+    in_use = {(one.path, one.segment) for case in description.cases for one in case.masks}
+    rows = []
+    for row in description.files.rows:
+        path = str(description.root / row.path)
+        reason = row.reason or faults.get(path) or reasons.get(row.case, "")
+        names = [row.segment]
+        if path in files and not row.segment and (path, "") not in in_use:
+            names = [segment.name for segment in files[path].segments] or names
+        for name in dict.fromkeys(names):
+            rows.append(replace(row, segment=name, reason=reason))
+            if row.role == "mask" and not reason and (path, name) not in in_use:
+                rows[-1].set_unused("not among the structures")
+    return sorted(rows, key=lambda row: row.path)
+
+
+def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:
+    table = description.files
+    for line in pattern_lines(table.patterns or description.settings):
+        key, _, text = line.partition(": ")
+        yield Fact(key, text, "proposed" if table.is_guessed else "yours")
+    if merged := {row.case for row in table.with_role("mask") if row.merge}:
+        num_files = Counter(row.case for row in table.with_role("mask") if row.case in merged)
+        if count := sum(number > 1 for number in num_files.values()):
+            yield Fact("merged", f"the mask files of {count} cases", "merge: true")
+
+
+def _unused_facts(unused: Sequence[FileRow]) -> Iterator[Fact]:
+    if images := {(row.case, row.patient) for row in unused if row.reason == FOR_PREDICTION}:
+        yield Fact("for prediction", f"{len(images)} cases", "test images without masks")
+    missed = (row.reason for row in unused if not row.segment)
+    if reasons := Counter(one for one in missed if one not in (FOR_PREDICTION, NOT_AN_IMAGE)):
+        yield Fact("unused files", counted(reasons), "`quorum inspect` lists them in files.csv")
 
 
 def _mask_facts(description: FolderDescription) -> list[Fact]:

@@ -5,12 +5,11 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
-from itertools import combinations, pairwise
+from itertools import pairwise
 from pathlib import Path
-from typing import NamedTuple, Self, TypeVar
+from typing import Self, TypeVar
 
 import numpy as np
-import pandas as pd
 
 from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
@@ -52,7 +51,6 @@ _MIN_FRAMES_DICE = 0.5
 # ASSUME: a model writes graded values if a tenth of its files show it. In the others, it may have
 # found nothing (choice).
 _MIN_GRADED_SHARE = 0.1
-_MAX_COMPARED_VOXELS = 1_000_000
 
 
 @dataclass(frozen=True)
@@ -122,22 +120,6 @@ class MaskValues:
         )
 
 
-class Overlap(NamedTuple):
-    """How two mask files of a case overlap.
-
-    Attributes:
-        paths: The files.
-        dice: That of all their labels together.
-        containment: The share of the smaller that is in the larger.
-        matches: For each label of the first, the second's commonest where both drew.
-    """
-
-    paths: tuple[str, str]
-    dice: float
-    containment: float
-    matches: dict[int, int]
-
-
 @dataclass(frozen=True, eq=False)
 class CaseSurvey:
     """What a case's files hold."""
@@ -151,8 +133,6 @@ class CaseSurvey:
     fingerprint: Fingerprint | None
     masks: dict[str, MaskValues] = field(default_factory=dict)
     """By path, for all usable files but DICOM's."""
-    overlaps: tuple[Overlap, ...] = ()
-    """Of each two mask files that aren't empty, and may be different readers'."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -161,7 +141,6 @@ class SurveyedMasks:
 
     case: Case
     files: dict[str, MaskValues]
-    overlaps: tuple[Overlap, ...]
     graded: dict[str, Shades]
     """The files that are unusable for want of a cut."""
 
@@ -245,9 +224,7 @@ class MaskSurveyor:
     def _read(self, case: Case, grid: CaseGrid) -> SurveyedMasks:
         files = {}
         graded = {}
-        drawings = []
         sources = {source.path: source for source in case.masks if not source.is_dicom}
-        num_rivals = Counter(source.structure for source in sources.values())
         for path, source in sources.items():
             try:
                 file = read_labels(source, self.known)
@@ -258,15 +235,7 @@ class MaskSurveyor:
                     graded[path] = fault.shades
                 continue
             files[path] = MaskValues.of(file, path, layers, placement)
-            if num_rivals[source.structure] > 1 and layers.any():
-                mask = Mask.of(np.asarray(layers.any(axis=0)))
-                drawings.append(_Drawing(source, mask, layers[0][mask.box][mask.inside]))
-        overlaps = tuple(
-            _overlap(one, other)
-            for one, other in combinations(drawings, 2)
-            if one.source.structure == other.source.structure
-        )
-        return SurveyedMasks(case, files, overlaps, graded)
+        return SurveyedMasks(case, files, graded)
 
 
 def survey_cases(
@@ -284,7 +253,7 @@ def survey_cases(
     results = [case for case, _, _ in opened if case.dropped]
     for found in surveyor.survey([case for case, _, _ in opened if not case.dropped], grids):
         case = found.case
-        survey = replace(surveys.pop(case.name), masks=found.files, overlaps=found.overlaps)
+        survey = replace(surveys.pop(case.name), masks=found.files)
         try:
             case.require_a_usable_mask()
             _refuse_frames(case, survey)
@@ -392,30 +361,9 @@ def _lacks_intercept(values: Array) -> bool:
     return not np.ptp(values[values < _AIR_HU])
 
 
-class _Drawing(NamedTuple):
-    """All that a mask file marks, with the label of each of these voxels."""
-
-    source: MaskSource
-    mask: Mask
-    labels: Array
-
-    def labels_under(self, other: "_Drawing") -> Array:
-        return self.labels[other.mask.within(self.mask.box)[self.mask.inside]]
-
-
 def _are_frames(layers: Array, path: str) -> bool:
     """Return whether the layers of a NIfTI file show one structure as it moves."""
     if len(layers) == 1:
         return False
     pairs = pairwise(Mask.of(layer != 0) for layer in layers)
     return is_nifti(Path(path)) and all(one.dice(other) > _MIN_FRAMES_DICE for one, other in pairs)
-
-
-def _overlap(one: _Drawing, other: _Drawing) -> Overlap:
-    labels, other_labels = one.labels_under(other), other.labels_under(one)
-    step = len(labels) // _MAX_COMPARED_VOXELS + 1
-    counts = pd.DataFrame({"own": labels[::step], "other": other_labels[::step]}).value_counts()
-    # The commonest pair comes last, and so stays.
-    matches = {int(label): int(match) for label, match in counts.index[::-1]}
-    paths = (one.source.path, other.source.path)
-    return Overlap(paths, one.mask.dice(other.mask), one.mask.containment(other.mask), matches)

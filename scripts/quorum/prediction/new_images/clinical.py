@@ -9,8 +9,9 @@ import numpy as np
 
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, DropReason, InputError
-from quorum.images.folder.cases import Case, FolderQuery
-from quorum.images.folder.layouts import table
+from quorum.images.folder.cases import Case
+from quorum.images.folder.file_table import FolderQuery
+from quorum.images.folder.formats import case_table
 from quorum.training.run_spec import CategoricalColumn, RunSpec
 
 
@@ -24,14 +25,15 @@ def with_clinical_data(cases: Sequence[Case], root: Path, names: Sequence[str]) 
     """
     if not names:
         return list(cases)
-    rows = table.list_cases(FolderQuery(root)) if table.recognises(root) else []
-    if missing := [name for name in names if not rows or name not in rows[0].labels]:
+    table = case_table.list_files(FolderQuery(root))
+    rows = table.with_role("image") if table else []
+    if missing := [name for name in names if not rows or name not in (rows[0].labels or {})]:
         raise InputError(
             f"the model needs clinical data, but no table in {root} has {', '.join(missing)}",
             f"a CSV with the columns image, {', '.join(names)}",
             "add it there; leave a cell empty if its value is unknown",
         )
-    labels_by_path = {Path(row.images[0]).resolve(): row.labels for row in rows}
+    labels_by_path = {(root / row.path).resolve(): row.labels for row in rows}
 
     def with_labels(case: Case) -> Case:
         first_file = case.files_on_disk(root)[0]

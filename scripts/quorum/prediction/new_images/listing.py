@@ -12,12 +12,17 @@ from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.folder.cases import Case
+from quorum.images.folder.file_table import FolderQuery
+from quorum.images.folder.formats.dicom import index_folder, lost_images
+from quorum.images.folder.formats.nnunet import strip_channel_number
 from quorum.images.folder.label_files import looks_like_mask
-from quorum.images.folder.layouts.dicom import index_folder, unreadable_cases
-from quorum.images.folder.layouts.pairs import strip_channel_number
-from quorum.images.folder.names import image_files, image_stem, is_mask_name, unique_plain_names
+from quorum.images.folder.names import (
+    UNSUPPORTED_SUFFIXES,
+    image_stem,
+    is_mask_name,
+    unique_plain_names,
+)
 from quorum.images.folder.settings import read_settings
-from quorum.images.folder.stray_files import stray_cases
 from quorum.images.image_files import SUFFIXES, read_header
 from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
@@ -50,7 +55,6 @@ def list_images(location: Path, run: RunSpec) -> list[Case]:
         raise InputError(f"{location} doesn't exist", _EXPECTED, _FIX)
     if location.is_dir():
         cases = _list_files(root, run) + _list_dicom(root, run)
-        cases += stray_cases(root, cases, "name it like the other channels' files")
     elif stem := image_stem(location):
         cases = [_case(stem, [location])]
     else:
@@ -76,7 +80,12 @@ def _list_files(root: Path, run: RunSpec) -> list[Case]:
     """Return the images in other formats than DICOM. Their names begin with their subfolders."""
     cases = []
     paths_by_folder = defaultdict(list)
-    for path in sorted(image_files(root, SUFFIXES)):
+    query = FolderQuery(root)
+    for name in query.paths:
+        if name.lower().endswith(UNSUPPORTED_SUFFIXES):
+            dropped = DropReason("unsupported format", "convert it to PNG or NIfTI")
+            cases.append(_case(name, [root / name], dropped))
+    for path in sorted(root / name for name in query.image_paths):
         relative = path.relative_to(root)
         if any(map(is_mask_name, relative.parts)) and looks_like_mask(path):
             dropped = DropReason("mask", "its name and its values are those of a mask")
@@ -86,6 +95,9 @@ def _list_files(root: Path, run: RunSpec) -> list[Case]:
     for folders, paths in paths_by_folder.items():
         if channels := _named_channels(paths, run):
             cases.append(_case("_".join(folders) or root.resolve().name, channels))
+            dropped = DropReason("other channels", "the model doesn't use a channel of this name")
+            others = (path for path in paths if path not in channels)
+            cases += [_case("_".join([*folders, one.name]), [one], dropped) for one in others]
             continue
         for case in _group_files(paths, run):
             cases.append(replace(case, name="_".join([*folders, case.name])))
@@ -142,8 +154,12 @@ def _list_dicom(root: Path, run: RunSpec) -> list[Case]:
         cases = [_series_case(root, [files]) for _, files in series]
     for path in index.images.loc[~is_slice, "path"]:
         cases.append(_case("_".join(Path(path).parts).removesuffix(".dcm"), [root / path]))
-    unused = [file for file in index.unused if not image_stem(Path(file.path))]
-    return cases + unreadable_cases(root, unused, index.images.loc[is_slice, "path"])
+    for file in lost_images(root, index):
+        # An unused file's name mustn't stop a run, even if it isn't UTF-8.
+        name = os.fsencode(file.path).decode(errors="replace")
+        if not image_stem(Path(name)):
+            cases.append(Case(name, name, dropped=DropReason(file.reason, file.detail)))
+    return cases
 
 
 def _series_case(root: Path, series: Sequence[pd.DataFrame]) -> Case:

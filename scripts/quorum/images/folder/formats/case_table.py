@@ -1,4 +1,4 @@
-"""A CSV that lists images with their patients, each reader's mask, classes, boxes and more."""
+"""A CSV with a row per image: its patient, each reader's mask, its class, boxes and more."""
 
 import re
 from collections import defaultdict
@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import DropReason, InputError, reading
-from quorum.images.folder.cases import Boxes, Case, CaseLabel, FolderQuery, MaskSource
+from quorum.core.errors import InputError, reading
+from quorum.images.folder.cases import Boxes, Case, CaseLabel
 from quorum.images.folder.csv_files import (
     PART_COLUMNS,
     PATIENT_COLUMNS,
@@ -17,23 +17,13 @@ from quorum.images.folder.csv_files import (
     find_column,
     find_csv_files,
 )
-from quorum.images.folder.names import (
-    MASK_FOLDER,
-    find_patient,
-    image_files,
-    image_stem,
-    is_mask_name,
-)
+from quorum.images.folder.file_table import FileRow, FileTable, FolderQuery
+from quorum.images.folder.names import PART_NAME, image_stem, is_mask_name, published_part
 from quorum.images.folder.settings import SETTINGS_FILE
-from quorum.images.folder.subfolders import part_in_name, published_part
 from quorum.images.image_files import SUFFIXES
 from quorum.images.legend import Structure
 
-DESCRIPTION = (
-    "a CSV with a column image, and any of patient, mask, mask_<reader>, class, part, boxes"
-)
-
-_SPECIAL_COLUMNS = ("image", "patient", "class", "part", "boxes")
+_SPECIAL_COLUMNS = ("image", "patient", "class", "part", "site")
 # Other names of columns, as patterns for `find_column`.
 _FILE = "(file)?(path|name)?s?"
 _IMAGE_COLUMNS = ("image", f"(image|img|scan){_FILE}", f"(?=[fp]){_FILE}", "(image|img)(id|index)")
@@ -41,66 +31,65 @@ _MASK_COLUMNS = (f"(mask|label|seg|segmentation|gt|annotation){_FILE}",)
 _CLASS_COLUMNS = ("class", "label", "diagnosis", "dx", "category", "target")
 
 
-def recognises(root: Path) -> bool:
-    """Return whether a CSV lists the folder's images, and doesn't merely say more about them."""
-    return bool(_find_tables(root))
-
-
-def list_cases(query: FolderQuery) -> list[Case]:
-    """Return a case for every row. Paths are relative to the folder.
+def list_files(query: FolderQuery) -> FileTable | None:
+    """Return the files that a CSV lists, unless it merely says more about the folder's images.
 
     Raises:
         InputError: If there are several tables, or a row has no image of its own.
     """
-    table = _read_table(query.root)
-    mask_columns = _mask_columns(table.columns)
-    label_columns = _other_columns(table.columns)
-    if "class" in table:
-        label_columns.append("class")
-
-    files = _FileIndex(query.root)
+    if not any(find_column(file.columns, _IMAGE_COLUMNS) for file in find_csv_files(query.root)):
+        return None
+    files = _FileIndex(query)
+    tables = _find_tables(query.root, files)
+    if not tables:
+        return None
+    table = _join_tables(tables)
+    file = next(iter(tables))
+    labels = parse_labels(table[_other_columns(table.columns)], file.delimiter)
     images = [files.find(cell) for cell in table["image"]]
-    stems = [image_stem(image) or image.stem for image in images]
-    names = stems
-    if len(set(stems)) < len(stems):
-        names = [_relative_if_inside(image, query.root) for image in images]
+    names = [image_stem(Path(image)) or Path(image).stem for image in images]
+    if len(set(names)) < len(names):
+        names = images
 
-    cases = []
-    for index, row in enumerate(table.to_dict("records")):
-        image = images[index]
+    rows = []
+    for index, cells in enumerate(table.to_dict("records")):
+        image = FileRow(images[index], "image", names[index], labels=labels[index])
+        image.patient = cells.get("patient", "")
+        image.category = cells.get("class", "")
+        image.site = cells.get("site", "")
+        first_folder = image.path.partition("/")[0]
+        image.part = cells.get("part", first_folder if PART_NAME.fullmatch(first_folder) else "")
         masks = [
-            files.find(row[name], mask_of=image) if row[name] else None for name in mask_columns
+            FileRow(files.find(cells[name], image.path), "mask", image.case, reader=_reader(name))
+            for name in _mask_columns(table.columns)
+            if cells[name]
         ]
-        labels: dict[str, CaseLabel] = {name: row[name] for name in label_columns}
-        if "boxes" in row:
-            labels["boxes"] = _parse_boxes(row["boxes"], image)
-        first_folder = Path(_relative_if_inside(image, query.root)).parts[0]
-        part = published_part(row.get("part", first_folder)) or row.get("part")
-        dropped = None
-        if missing := [path for path in (image, *masks) if path and not path.exists()]:
-            line = table.index[index]
-            dropped = DropReason("missing file", f"line {line} names {missing[0]}")
-        case = Case(
-            name=names[index],
-            patient=row.get("patient") or find_patient(stems[index], query.settings.patient),
-            images=(str(image),),
-            masks=tuple(
-                MaskSource(str(path), reader=column.removeprefix("mask").removeprefix("_"))
-                for column, path in zip(mask_columns, masks, strict=True)
-                if path
-            ),
-            category=row.get("class") or None,
-            published_part=part or None,
-            labels=labels,
-            dropped=dropped,
-        )
-        cases.append(case)
-    return cases
+        for row in (image, *masks):
+            if not (query.root / row.path).exists():
+                row.reason = "missing file"
+                row.detail = f"line {table.index[index]} names {query.root / row.path}"
+            rows.append(row)
+    return FileTable(rows, f"your table {file.path.name}")
 
 
-def columns_of(root: Path) -> set[str]:
-    """Return the columns of the folder's table, by our names."""
-    return set(_read_table(root))
+def parse_labels(columns: pd.DataFrame, delimiter: str) -> list[dict[str, CaseLabel]]:
+    """Return each row of a user's own columns: as boxes, as numbers if all can be, or as text.
+
+    Raises:
+        InputError: If a box is malformed.
+    """
+    labels: list[dict[str, CaseLabel]] = [{} for _ in columns.index]
+    for name, cells in columns.items():
+        # In a table with semicolons, the comma is the decimal point.
+        texts = cells.str.replace(",", ".") if delimiter == ";" else cells
+        numbers = pd.to_numeric(texts.replace("", np.nan), errors="coerce")
+        are_numbers = numbers.notna().any() and (numbers.notna() | (texts == "")).all()
+        values = (numbers if are_numbers else cells).tolist()
+        if name == "boxes":
+            values = [_parse_boxes(cell, line) for line, cell in cells.items()]
+        for row, value in zip(labels, values, strict=True):
+            row[str(name)] = value
+    return labels
 
 
 def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure]) -> None:
@@ -126,7 +115,7 @@ def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure])
     )
 
 
-def _find_tables(root: Path) -> dict[CsvFile, pd.DataFrame]:
+def _find_tables(root: Path, index: "_FileIndex") -> dict[CsvFile, pd.DataFrame]:
     """Return the tables that list images, with our names for their columns."""
     tables = {}
     for file in find_csv_files(root):
@@ -136,11 +125,11 @@ def _find_tables(root: Path) -> dict[CsvFile, pd.DataFrame]:
         has_targets = bool(_mask_columns(table.columns))
         if "image" in file.columns:
             has_targets |= "class" in file.columns or "boxes" in file.columns
-            lists_images = has_targets or not _FileIndex(root).has_masks
+            lists_images = has_targets or not index.has_masks
         else:
-            index = _FileIndex(root)
             has_targets |= "class" in table and not index.has_masks
-            lists_images = has_targets and any(index.find(one).is_file() for one in table["image"])
+            paths = (root / index.find(cell) for cell in table["image"])
+            lists_images = has_targets and any(map(Path.is_file, paths))
         if lists_images:
             tables[file] = table
     return {file: table for file, table in tables.items() if "image" in file.columns} or tables
@@ -148,7 +137,9 @@ def _find_tables(root: Path) -> dict[CsvFile, pd.DataFrame]:
 
 def _with_standard_columns(table: pd.DataFrame) -> pd.DataFrame:
     with_files = [name for name in table if any(image_stem(Path(cell)) for cell in table[name])]
-    with_parts = [name for name in table if name == "part" or any(map(published_part, table[name]))]
+    with_parts = [
+        name for name in table if name == "part" or any(map(PART_NAME.fullmatch, table[name]))
+    ]
     renamed = {
         find_column(table.columns, _IMAGE_COLUMNS): "image",
         find_column(table.columns, (*PATIENT_COLUMNS, "id")): "patient",
@@ -166,29 +157,26 @@ def _with_standard_columns(table: pd.DataFrame) -> pd.DataFrame:
     return table
 
 
-def _read_table(root: Path) -> pd.DataFrame:
-    """Return the folder's table, or train.csv and test.csv as one, indexed by their lines.
-
-    The user's own columns are numbers if they can be.
-    """
-    tables = _find_tables(root)
+def _join_tables(tables: dict[CsvFile, pd.DataFrame]) -> pd.DataFrame:
+    """Return the only table, or train.csv and test.csv as one, indexed by their lines."""
     file, *other_files = tables
     table = tables[file]
     if other_files:
-        parts = {one: part_in_name(one.path.stem) for one in tables}
-        if not all(parts.values()):
-            names = f"{file.path.name} and {other_files[0].path.name}"
-            raise InputError(f"{root} has two tables of images, {names}", "one", "merge them")
+        parts = {one: found[0] for one in tables if (found := PART_NAME.search(one.path.stem))}
+        if len(parts) < len(tables):
+            names = f"{file.path} and {other_files[0].path.name}"
+            raise InputError(f"there are two tables of images, {names}", "one", "merge them")
         table = pd.concat(tables[one].assign(part=part) for one, part in parts.items()).fillna("")
     _require_one_row_per_image(table, file.path)
-
-    for name in _other_columns(table.columns):
-        # In a table with semicolons, the comma is the decimal point.
-        texts = table[name].str.replace(",", ".") if file.delimiter == ";" else table[name]
-        numbers = pd.to_numeric(texts.replace("", np.nan), errors="coerce")
-        is_number = numbers.notna()
-        if is_number.any() and (is_number | (texts == "")).all():
-            table[name] = numbers
+    if {"patient", "part"} <= set(table):
+        known = table[table["patient"] != ""]
+        num_parts = known["part"].map(published_part).groupby(known["patient"]).nunique()
+        if (num_parts > 1).any():
+            raise InputError(
+                f"{file.path} has the patient {num_parts.idxmax()} in several parts",
+                "each patient in one part, so that test patients are unseen in training",
+                "correct the column part, or remove it",
+            )
     return table
 
 
@@ -208,8 +196,12 @@ def _mask_columns(columns: Iterable[str]) -> list[str]:
     return [name for name in columns if name == "mask" or name.startswith("mask_")]
 
 
+def _reader(mask_column: str) -> str:
+    return mask_column.removeprefix("mask").removeprefix("_")
+
+
 def _other_columns(columns: Iterable[str]) -> list[str]:
-    """Return the user's own columns: those that have no meaning for this layout."""
+    """Return the user's own columns: those that have no meaning for this format."""
     known = {*_SPECIAL_COLUMNS, *_mask_columns(columns)}
     return [name for name in columns if name not in known]
 
@@ -217,47 +209,43 @@ def _other_columns(columns: Iterable[str]) -> list[str]:
 class _FileIndex:
     """Finds the files that a table's cells name."""
 
-    def __init__(self, root: Path) -> None:
-        self._root = root
-        self._by_role_and_name: dict[tuple[bool, str], list[Path]] = defaultdict(list)
-        for path in image_files(root, (*SUFFIXES, ".dcm")):
-            stem = image_stem(path) or path.stem
-            folders = path.parent.relative_to(root).parts
-            is_mask = is_mask_name(stem) or any(map(MASK_FOLDER.fullmatch, folders))
-            for name in (path.name, stem):
-                self._by_role_and_name[is_mask, name].append(path)
+    def __init__(self, query: FolderQuery) -> None:
+        self._root = query.root
+        self._by_role_and_name: dict[tuple[bool, str], list[str]] = defaultdict(list)
+        for path in query.paths:
+            if path.lower().endswith((*SUFFIXES, ".dcm")):
+                file = Path(path)
+                for name in (file.name, image_stem(file) or file.stem):
+                    self._by_role_and_name[is_mask_name(path), name].append(path)
         self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
 
-    def find(self, cell: str, mask_of: Path | None = None) -> Path:
-        """Return the path of an image, or of an image's mask; `root / cell` if there is none.
+    def find(self, cell: str, mask_of: str | None = None) -> str:
+        """Return the path of an image, or of an image's mask; the cell itself if there is none.
 
         The table may come from Windows, or from a computer where its folder was elsewhere. So
         leading folders are removed one by one, until the rest exists below the root. A bare name,
         even without its extension, is found in any folder, if only one has it.
         """
         parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
-        candidates = [self._root / cell]
-        candidates += [self._root.joinpath(*parts[start:]) for start in range(len(parts))]
+        path = Path(cell)
+        own = path.relative_to(self._root) if path.is_relative_to(self._root) else path
+        candidates = [own.as_posix(), *("/".join(parts[start:]) for start in range(len(parts)))]
         namesakes = self._by_role_and_name.get((mask_of is not None, cell), [])
         if len(namesakes) == 1:
             candidates += namesakes
         # A missing masks/1.png must not become its own image, 1.png.
-        existing = (path for path in candidates if path.exists() and path != mask_of)
+        existing = (one for one in candidates if (self._root / one).exists() and one != mask_of)
         return next(existing, candidates[0])
 
 
-def _relative_if_inside(path: Path, root: Path) -> str:
-    return str(path.relative_to(root) if path.is_relative_to(root) else path)
-
-
-def _parse_boxes(cell: str, image: Path) -> Boxes:
-    """Return a cell's boxes as z0 y0 x0 z1 y1 x1; `image` is for the error message.
+def _parse_boxes(cell: str, line: object) -> Boxes:
+    """Return a cell's boxes as z0 y0 x0 z1 y1 x1; `line` is for the error message.
 
     The cell has `x0 y0 x1 y1` or `x0 y0 z0 x1 y1 z1`, several separated by `;`.
     """
     expected = "x0 y0 x1 y1, or x0 y0 z0 x1 y1 z1, in pixels; several separated by ;"
     boxes = []
-    with reading(f"the boxes {cell!r} of {image}", expected, "correct them"):
+    with reading(f"the boxes {cell!r} in line {line}", expected, "correct them"):
         for text in filter(str.strip, cell.split(";")):
             match [float(number) for number in text.split()]:
                 case [x0, y0, x1, y1]:

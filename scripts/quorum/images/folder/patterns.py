@@ -1,0 +1,107 @@
+"""Patterns with wildcards as in Snakemake, such as `{part}/images/{case}_*.tif`."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from quorum.core.errors import suggest_name
+
+WILDCARDS = ("case", "patient", "reader", "repeat", "structure", "channel", "class", "part", "site")
+
+PatternEntry: TypeAlias = str | dict[str, str | bool]
+"""A pattern as users write it: a text, or `{pattern: text}` with fixed values and `merge`."""
+
+# A wildcard's regular expression may have braces of its own, as in {case,\d{3}}.
+_SYNTAX = re.compile(
+    r"\{\s*(?P<name>\w+)\s*(?:,\s*(?P<regex>(?:[^{}]|\{\d+(?:,\d*)?\})*))?\}"
+    r"|(?P<glob>\*\*/|\.\*$|\*)"
+)
+_GLOBS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", ".*": r"(?:\.nii\.gz|\.seg\.nrrd|\.[^./]+)"}
+# Without this, the wildcard in `{case}.*` would take the `.nii` of `.nii.gz`.
+_NOT_INSIDE_EXTENSION = r"(?!(?<=\.nii)\.gz$|(?<=\.seg)\.nrrd$)"
+_EXTENSION = re.compile(r"(?:\.nii\.gz|\.\w+|\.\*)$")
+
+
+@dataclass(frozen=True)
+class Pattern:
+    """A compiled pattern.
+
+    Attributes:
+        text: As the user wrote it.
+        regex: Has a named group for each wildcard.
+        fixed: The values that all of its files get, by wildcard.
+        merges: Whether its masks of one case, reader and structure are parts of one mask.
+        specificity: The number of its literal characters, and of its regular expressions.
+    """
+
+    text: str
+    regex: re.Pattern[str]
+    fixed: Mapping[str, str]
+    merges: bool
+    specificity: tuple[int, int]
+
+    def match(self, name: str) -> dict[str, str] | None:
+        """Return the values of the wildcards if the pattern matches a whole name, or else None."""
+        found = self.regex.fullmatch(name)
+        return {**self.fixed, **found.groupdict()} if found else None
+
+
+def parse_pattern(entry: PatternEntry) -> Pattern:
+    """Compile a pattern.
+
+    `{name}` matches one or more characters within a name, as many as possible, and `{name,regex}`
+    what the regular expression matches. A wildcard that appears twice has the same value. `*` is
+    anything within a name, `**/` any folders, and `.*` at the end any extension.
+
+    Raises:
+        ValueError: If it is malformed, or leads out of the folder.
+    """
+    options = dict(entry) if isinstance(entry, dict) else {"pattern": entry}
+    text = str(options.pop("pattern", "")).removeprefix("./")
+    merges = str(options.pop("merge", False)).lower() == "true"
+    if not text:
+        raise ValueError("the pattern is missing; put it in quotes if it starts with a brace")
+    if text.startswith(("/", "~")) or ".." in text.split("/"):
+        raise ValueError("a pattern is relative to the folder, and can't leave it")
+    for name in options:
+        _require_wildcard(name)
+
+    pieces = list(_SYNTAX.finditer(text))
+    literal = _SYNTAX.sub("", _EXTENSION.sub("", text))
+    if "{" in literal or "}" in literal:
+        raise ValueError("a brace is not closed")
+    return Pattern(
+        text=text,
+        regex=_compile(text, pieces),
+        fixed={name: str(value) for name, value in options.items()},
+        merges=merges,
+        specificity=(len(literal), sum(bool(piece["regex"]) for piece in pieces)),
+    )
+
+
+def _compile(text: str, pieces: list[re.Match[str]]) -> re.Pattern[str]:
+    regex = ""
+    position = 0
+    seen = set()
+    for piece in pieces:
+        regex += re.escape(text[position : piece.start()])
+        position = piece.end()
+        name = piece["name"]
+        if piece["glob"]:
+            regex += _NOT_INSIDE_EXTENSION * (piece["glob"] == ".*") + _GLOBS[piece["glob"]]
+        elif name in seen:
+            regex += f"(?P={name})"
+        else:
+            _require_wildcard(name)
+            seen.add(name)
+            regex += f"(?P<{name}>{piece['regex'] or '[^/]+'})"
+    try:
+        return re.compile(regex + re.escape(text[position:]))
+    except re.error as error:
+        raise ValueError(f"a wildcard's regular expression is wrong: {error.msg}") from error
+
+
+def _require_wildcard(name: str) -> None:
+    if name not in WILDCARDS:
+        raise ValueError(f"{name} is no wildcard; try {suggest_name(name, list(WILDCARDS))}")
