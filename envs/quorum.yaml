@@ -11,10 +11,12 @@ dependencies:
       - aiohttp==3.14.5
       - aiosignal==1.4.0
       - annotated-types==0.8.0
+      - anyio==4.16.0
       - argparse-dataclass==2.0.0
       - attrs==26.1.0
       - certifi==2026.10.18
       - charset-normalizer==3.5.2
+      - click==8.5.1
       - cloudpickle==3.1.2
       - conda-inject==1.3.2
       - ConfigArgParse==1.9.0
@@ -36,8 +38,13 @@ dependencies:
       - GitPython==3.2.1
       - greenlet==3.5.6
       - grpcio==1.85.1
+      - h11==0.16.0
       - h5py==3.16.0
+      - hf-xet==1.8.0
       - highdicom==0.28.2
+      - httpcore2==2.16.2
+      - httpx2==2.16.2
+      - huggingface_hub==2.4.0
       - humanfriendly==10.0
       - idc-index-data==25.0.5
       - idna==3.20
@@ -132,6 +139,7 @@ dependencies:
       - torch==2.13.0
       - tqdm==4.70.1
       - traitlets==5.16.1
+      - truststore==0.10.5
       - typeguard==4.7.0
       - typing_extensions==4.16.0
       - typing-inspection==0.4.5

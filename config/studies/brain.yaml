@@ -12,17 +12,12 @@ source:
 plan_shards:
   num_shards: 40
 
+# Images are deleted as they arrive, so their voxel size must be known before any is measured.
 make_samples:
   spacing_mm: [2, 2, 2]
   shape_vox: null
 
 train_model:
-  max_steps: 1200
-  network: {name: strided_unet, channels: [16, 32, 64, 128], strides: auto}
-  crop_vox: auto
-  training_crop_vox: null
-  max_shift_vox: auto
-  hu_window: auto
-  intensity: {max_shift_hu: auto, max_scale: 0.1, noise_hu: auto}
+  budget: 1
 
 experiments: [unet]

@@ -1,10 +1,8 @@
-# The full training on your own images, for a GPU: their own resolution, all folds, many steps.
+# The full training on your own images, for a GPU: nnU-Net's network and crops, and all folds.
 #   quorum train --data my_folder --study full
-make_samples:
-  max_megavoxels: null
-
+# To fill a larger GPU, add: --config 'train_model={gpu_memory_gb: 24}'
 train_model:
-  max_steps: 20000
-  validate_every_steps: 500
+  budget: 20000
+  gpu_memory_gb: 8
 
 run_folds: [0, 1, 2, 3, 4]

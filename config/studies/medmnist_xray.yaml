@@ -16,12 +16,6 @@ make_samples:
   shape_vox: null
 
 train_model:
-  crop_vox: auto
-  training_crop_vox: null
-  max_shift_vox: auto
-  hu_window: auto
-  intensity: {max_shift_hu: auto, max_scale: 0.1, noise_hu: auto}
-  flip_axes: [x]
-  batch_size: auto
+  budget: 1
 
 experiments: [classes]

@@ -19,18 +19,8 @@ split_patients:
   test_fraction: 0.0
   num_folds: 3
 
-consensus: reader1
-
 train_model:
-  target: reader1
-  hu_window: [0.0, 255.0]
-  intensity: {max_shift_hu: 15.0, max_scale: 0.2, noise_hu: 5.0}
-  postprocess: []
-
-# Testing a heat map takes hundreds of predictions, and occlusion thousands; photographs are large.
-explain_predictions:
-  num_nodules: 1
-  methods: [cam]
+  budget: 1
 
 experiments: [lesion]
 run_folds: [0, 1, 2]

@@ -10,7 +10,7 @@ source:
   root: data/busi
 
 make_samples:
-  spacing_mm: [1, 4, 4]
+  spacing_mm: null
   shape_vox: null
 
 plan_shards:
@@ -22,12 +22,6 @@ split_patients:
   num_folds: 3
 
 train_model:
-  crop_vox: auto
-  training_crop_vox: null
-  max_shift_vox: auto
-  hu_window: auto
-  intensity: {max_shift_hu: auto, max_scale: 0.1, noise_hu: auto}
-  flip_axes: [x]
-  batch_size: auto
+  budget: 1
 
 experiments: [classes]

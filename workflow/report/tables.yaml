@@ -229,6 +229,13 @@ grid:
     values: value
     why: reason
 
+plans:
+  caption: The planner's choices
+  columns:
+    experiment:
+    settings:
+    why: reason
+
 grouping-decisions:
   caption: Decisions made when grouping by reader
   columns:

@@ -6,7 +6,7 @@ RUN_OR_ENSEMBLE = r"fold\d+_seed\d+|ensemble"
 rule plan_experiment:
     """Write an experiment's full settings: the train_model block with the experiment's changes."""
     input:
-        grid=RUNS.images_grid,
+        fingerprint=RUNS.fingerprint,
     output:
         experiment="<results>/plan_experiment/{experiment}.yaml",
     log:
@@ -19,7 +19,7 @@ rule plan_experiment:
     params:
         script=script("plan_experiment"),
         code=step_code("plan_experiment"),
-        optional=optional_inputs("grid"),
+        optional=optional_inputs("fingerprint"),
         flags=RUNS.experiment_flag,
     shell:
         "python {params.script:q}"
@@ -31,6 +31,8 @@ rule plan_experiment:
 
 rule download_weights:
     """Download and check an experiment's starting weights, from the Hugging Face hub or a URL."""
+    input:
+        experiment=RUNS.plan_of_weights,
     output:
         weights="<results>/download_weights/{experiment}.weights",
     log:
@@ -42,10 +44,12 @@ rule download_weights:
         "../../envs/quorum.yaml"
     params:
         script=script("download_weights"),
+        optional=optional_inputs("experiment"),
         flags=RUNS.published_weights_flags,
     shell:
         DownloadCommand(
             "python {params.script:q}"
+            " {params.optional}"
             " --out-weights {output.weights:q}"
             " {params.flags}"
             " > {log:q} 2>&1"
@@ -246,6 +250,7 @@ rule list_runs:
         records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
     output:
         runs="<results>/list_runs/runs.csv",
+        plans="<results>/list_runs/plans.csv",
     log:
         "<logs>/list_runs/list_runs.log",
     benchmark:
@@ -260,4 +265,5 @@ rule list_runs:
         "python {params.script:q}"
         " --records {input.records:q}"
         " --out-runs {output.runs:q}"
+        " --out-plans {output.plans:q}"
         " > {log:q} 2>&1"

@@ -1,6 +1,7 @@
 # The write-up, and the HTML report, which shows a section for each kind of table that it is given.
 
-REPORT_TABLES += [*rules.check_samples.output, *COHORT_TABLES.values()]
+REPORT_TABLES += [path for path in rules.check_samples.output if path.endswith(".csv")]
+REPORT_TABLES += COHORT_TABLES.values()
 REPORT_DOCUMENTS = []
 
 if CONFIG.make_samples.shape_vox is None:
@@ -10,7 +11,7 @@ if EXPERIMENTS:
     REPORT_DOCUMENTS += expand("<results>/write_cards/{file}", file=CARD_FILES)
     REPORT_TABLES += [
         rules.split_patients.output.splits,
-        rules.list_runs.output.runs,
+        *rules.list_runs.output,
         *RUNS.all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
         *expand("<results>/score_experiment/{experiment}", experiment=OTHER_TASKS),
         *expand(rules.score_ranking.output, experiment=RUNS.ranked_experiments()),

@@ -110,6 +110,7 @@ rule check_samples:
         structure_agreement="<results>/check_samples/structure_agreement.csv",
         dropped="<results>/check_samples/dropped.csv",
         grid="<results>/check_samples/grid.csv",
+        fingerprint="<results>/check_samples/fingerprint.yaml",
     log:
         "<logs>/check_samples/check_samples.log",
     benchmark:
@@ -141,6 +142,7 @@ rule check_samples:
         " --out-structure-agreement {output.structure_agreement:q}"
         " --out-dropped {output.dropped:q}"
         " --out-grid {output.grid:q}"
+        " --out-fingerprint {output.fingerprint:q}"
         " > {log:q} 2>&1"
 
 

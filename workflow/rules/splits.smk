@@ -29,7 +29,11 @@ rule list_samples:
         script=script("list_samples"),
         code=step_code("list_samples", SOURCE_MODULE),
         files=DATA.source_files_digest(),
-        flags=as_flags(CONFIG.make_samples, source=SOURCE),
+        flags=as_flags(
+            CONFIG.make_samples,
+            source=SOURCE,
+            budget=None if CONFIG.make_samples.spacing_mm else CONFIG.train_model.budget,
+        ),
     shell:
         "python {params.script:q}"
         " --tables {input.tables:q}"

@@ -1,2 +1,2 @@
-# The study's own network. By default, that is compact_unet with its recipe.
+# The study's own network. That is the planner's choice or, without a budget, compact_unet.
 method: network

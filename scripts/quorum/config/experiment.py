@@ -20,6 +20,25 @@ Seeds: TypeAlias = Annotated[
 ]
 
 
+class Choice(Settings):
+    """One decision of the planner."""
+
+    values: dict[str, JsonValue]
+    """The settings that it chose, by keys such as `optimizer.name`."""
+    reason: str
+
+
+class Plan(Settings):
+    """How the settings that were `auto` got their values, and what the training will take."""
+
+    choices: tuple[Choice, ...]
+    num_weights: int | None = None
+    work_tflop: float | None = None
+    """The work of all steps [10^12 operations], as `quorum.planning.costs` counts it."""
+    memory_gb: float | None = None
+    """The memory of a step in mixed precision [GB], likewise; in fp32, up to twice as much."""
+
+
 class Experiment(Settings):
     """One way to train. The rule plan_experiment writes it to YAML with all its defaults."""
 
@@ -31,6 +50,8 @@ class Experiment(Settings):
     """The study's block `train_model` with the experiment's changes."""
     changes: dict[str, JsonValue] = Field(default_factory=dict)
     """Only these changes, for the record."""
+    plan: Plan | None = None
+    """The planner's choices, if any setting was `auto`."""
 
     @property
     def is_sweep_point(self) -> bool:

@@ -2,7 +2,7 @@
 
 from typing import Annotated
 
-from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt
+from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
 
 from quorum.config.types import Spacing
 from quorum.core.settings import Settings
@@ -32,14 +32,10 @@ class SamplesConfig(Settings):
     spacing_mm: Spacing | None = (1.0, 1.0, 1.0)
     """Voxel size of all samples, along z, y and x [mm]; empty to choose it from the images.
 
-    It is then their median or, across thick slices, a low percentile.
+    It is then their median. With a `train_model.budget`, large images are coarsened as far as the
+    budget needs and their structures allow.
 
     Source: the choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
-    """
-    max_megavoxels: PositiveFloat | None = None
-    """Most voxels in all images together, for a quick run [millions]; empty for no limit.
-
-    If the voxel size is chosen from the images, it grows to fit.
     """
     shape_vox: tuple[_CubeSide, _CubeSide, _CubeSide] | None = (40, 80, 80)
     """Size of the cube around each nodule, along z, y and x [voxels]; empty for whole images."""

@@ -43,20 +43,53 @@ Postprocessing: TypeAlias = Literal["crf", "component", "holes"]
 ColumnValue: TypeAlias = str | int | float
 
 AUTO = "auto"
-AUTO_KEYS = (
+PLANNED_KEYS = (
+    "network",
+    "start_from.weights",
+    "activation",
+    "target",
+    "losses",
     "crop_vox",
+    "training_crop_vox",
     "hu_window",
+    "flip_axes",
     "max_shift_vox",
-    "batch_size",
+    "max_translation",
     "intensity.max_shift_hu",
+    "intensity.max_scale",
     "intensity.noise_hu",
-    "network.strides",
-    "network.grid",
+    "rotation.probability",
+    "rotation.max_angle_deg",
+    "scaling.probability",
+    "scaling.field_of_view",
+    "blur.probability",
+    "low_resolution.probability",
+    "gamma.probability",
+    "batch_size",
+    "max_steps",
+    "validate_every_steps",
+    "checkpoint_every_steps",
+    "optimizer.name",
+    "optimizer.learning_rate",
+    "optimizer.weight_decay",
+    "schedule.name",
+    "schedule.warmup_steps",
+    "ema_decay",
+    "largest_component",
 )
-"""The settings that may be `auto`: the rule plan_experiment then chooses them from the samples."""
+"""The settings that are `auto` in a training with a budget, unless they are given."""
+AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
+"""The settings that may be `auto`: `quorum.planning` then chooses them from the samples."""
 
 DEFAULT_NETWORK = "compact_unet"
 
+_PLANNED_NETWORKS = (
+    "class_map",
+    "compact_unet",
+    "dinov2_classifier",
+    "dinov2_segmenter",
+    "dynunet",
+)
 _DEFAULT_LOSSES = {"cross_entropy": 1.0, "dice": 1.0}
 _HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")
 _WEIGHT_SUFFIXES = (".safetensors", ".pt", ".pth", ".pth.tar", ".bin", ".ckpt", ".model")
@@ -150,10 +183,13 @@ class ScheduleConfig(Settings):
 class SpeedConfig(Settings):
     """Settings for speed, measured by tests/bench/bench_training.py. A run records those used."""
 
-    precision: Literal["auto", "fp32", "bf16"] = "auto"
-    """The precision; with `bf16`, weights and losses stay in fp32. `auto` takes the faster."""
+    precision: Literal["auto", "fp32", "bf16", "fp16"] = "auto"
+    """The precision of the network's layers; weights and losses stay in fp32.
+
+    `auto` takes `bf16` where the hardware has it, and `fp16` on older GPUs such as the T4.
+    """
     is_channels_last: Literal["auto"] | bool = "auto"
-    """Whether to use the channels-last memory layout. `auto`: on a CPU, and on a GPU in bf16."""
+    """Whether to use the channels-last memory layout. `auto`: unless a GPU runs in fp32."""
     is_compiled: Literal["auto"] | bool = "auto"
     """Whether to use `torch.compile`, which takes about a minute before the first step.
 
@@ -175,6 +211,18 @@ def _parse_strategy(block: object) -> StrategyConfig | None:
 class TrainingConfig(Settings):
     """All settings of a training. A file in config/experiments lists only those that it changes."""
 
+    budget: PositiveFloat | None = None
+    """How much work a training may take; empty to train with the defaults of this block.
+
+    With a budget, the planner chooses resolution, network, crops, augmentation, optimizer and steps
+    from the data, except for what you set yourself. A budget of 1 takes a few minutes on one core
+    of a laptop. From 1000 on, a segmentation gets nnU-Net's recipe, which needs a GPU.
+    """
+    gpu_memory_gb: float = Field(default=8.0, ge=2)
+    """The GPU memory that the planner fills when the budget is 1000 or more [GB].
+
+    Source: nnU-Net plans for 8 GB too.
+    """
     task: Annotated[SerializeAsAny[TaskConfig], BeforeValidator(TASKS.parse)] = Field(
         default_factory=lambda: TASKS.parse({"name": "segmentation"})
     )
@@ -210,6 +258,8 @@ class TrainingConfig(Settings):
     The readers' `majority`, their `staple`, the share of them (`soft`), the first (`reader1`), a
     `random_reader` at each visit, or one output `per_reader`.
     """
+    activation: Literal["sigmoid", "softmax"] = "sigmoid"
+    """Whether structures are predicted independently, or compete for each voxel (`softmax`)."""
     losses: dict[str, NonNegativeFloat] = _DEFAULT_LOSSES
     """Weight of each loss term, by its name. Set a default term to 0 to disable it."""
 
@@ -226,6 +276,8 @@ class TrainingConfig(Settings):
     """Axes along which image and mask are flipped at random."""
     max_shift_vox: Shift = (4, 8, 8)
     """Largest random shift of the crop from the cube's centre [voxels], or `auto`."""
+    max_translation: float = Field(default=0.0, ge=0, le=0.5)
+    """Largest further shift, as a share of the crop's side. It may pass the image's border."""
     max_hidden_end_slices: NonNegativeInt = 0
     """Most end slices to hide at random, so that a cut-out volume's end gives nothing away."""
     intensity: IntensityConfig = IntensityConfig()
@@ -293,7 +345,7 @@ class TrainingConfig(Settings):
         "component",
         "holes",
     )
-    """Post-processing to try on the validation fold.
+    """Post-processing of nodules to try on the validation fold.
 
     A fully connected `crf`, keeping the `component` at the click, and filling `holes`. Among
     choices within two standard errors of the best, one with `component` is preferred, and then the
@@ -301,6 +353,8 @@ class TrainingConfig(Settings):
 
     Source: the CRF is from Kraehenbuehl 2011, arXiv 1210.5644.
     """
+    largest_component: tuple[str, ...] = ()
+    """Structures of whole images of which only the largest connected component is kept."""
     chosen_against: Literal["others", "consensus"] = "others"
     """The reference by which threshold, flips and post-processing are chosen.
 
@@ -325,9 +379,14 @@ class TrainingConfig(Settings):
         plugins: list[type] = [LOSSES.get(name) for name in self.losses]
         if self.strategy is not None:
             plugins.append(type(self.strategy))
+        networks = [type(self.network)]
+        if "network" in self.auto:
+            networks = [NETWORKS.get(name) for name in _PLANNED_NETWORKS]
+        if "losses" in self.auto:
+            plugins.append(LOSSES.get("batch_dice"))
         return [
             self.task.code_module(),
-            *self.network.code_modules(),
+            *(module for network in networks for module in network.code_modules()),
             *(plugin.__module__ for plugin in plugins),
         ]
 
@@ -335,7 +394,7 @@ class TrainingConfig(Settings):
         """Return these settings with some of them changed, as by an experiment's file.
 
         Nested blocks merge. Naming another network, task or strategy starts from its own defaults.
-        The network's `segmentation_recipe` fills in what is still unset.
+        Without a budget, the network's `segmentation_recipe` fills in what is still unset.
 
         Raises:
             InputError: If a changed setting is wrong. It names the `origin` of the changes.
@@ -347,6 +406,9 @@ class TrainingConfig(Settings):
                 continue
             block = changes.get(key)
             new_name = block.get("name") if isinstance(block, Mapping) else None
+            if content.get(key) == AUTO:
+                # Any block for it ends the planner's choice, and replaces the word.
+                continue
             if new_name in (None, plugin.name):
                 # The plugin stays. Its name is added, as the written settings may leave it out.
                 content[key] = {"name": plugin.name, **content.get(key, {})}
@@ -365,14 +427,16 @@ class TrainingConfig(Settings):
         """Return only the settings that were given, with `auto` where it was given."""
         content = self.model_dump(mode="json", exclude_unset=True, exclude={"auto"})
         for key in self.auto:
-            block, name = _find_block(content, key)
+            block_name, _, name = key.rpartition(".")
+            block = content.setdefault(block_name, {}) if block_name else content
             block[name] = AUTO
         return content
 
     def _with_recipe(self, origin: str) -> "TrainingConfig":
         """Return the settings with the network's recipe for whatever they leave unset."""
         recipe = dict(self.network.segmentation_recipe)
-        if not (recipe and self.method == "network" and self.task.predicts_masks):
+        is_segmenter = self.method == "network" and self.task.predicts_masks
+        if self.budget or not (recipe and is_segmenter):
             return self
         written = self.as_written()
         tuned_for = recipe.get("optimizer", {}).get("name")
@@ -392,10 +456,15 @@ class TrainingConfig(Settings):
         if not isinstance(content, Mapping):
             return content
         content = copy.deepcopy(dict(content))
+        # Settings that have been validated before list their `auto` already.
+        plans_the_rest = content.get("budget") not in (None, "null") and "auto" not in content
+        if plans_the_rest:
+            content["auto"] = []
         for key in AUTO_KEYS:
             block, name = _find_block(content, key)
-            if block.get(name) == AUTO:
-                del block[name]
+            is_left_to_planner = plans_the_rest and key in PLANNED_KEYS and name not in block
+            if block.get(name) == AUTO or is_left_to_planner:
+                block.pop(name, None)
                 content["auto"] = [*content.get("auto", ()), key]
         return content
 
@@ -433,8 +502,10 @@ class TrainingConfig(Settings):
 def _find_block(content: Block, dotted_key: str) -> tuple[Block, str]:
     """Return the block that holds a key such as `intensity.noise_hu`, and the key's last part.
 
-    The block is part of `content`, not a copy. If it is absent, it is a new, empty one.
+    A mapping is part of `content`, not a copy. If it is absent, it is a new, empty one.
     """
     block_name, _, name = dotted_key.rpartition(".")
     block = content.get(block_name) if block_name else content
+    if isinstance(block, Settings):
+        return block.model_dump(exclude_unset=True), name
     return (block if isinstance(block, dict) else {}), name

@@ -1,6 +1,6 @@
 """Download and check files of pretrained weights. This module imports no torch."""
 
-import os
+import shutil
 import zipfile
 from pathlib import Path
 
@@ -14,14 +14,41 @@ from quorum.core.http import HttpClient, TransferError
 MAX_FILE_BYTES = 2 << 30
 
 _STALL_S = 60.0
+_HUB_FILE = "model.safetensors"
+_HUB_TIMEOUT_S = 10.0
 # A safetensors file starts with the length of its header, which is a JSON object.
 _HEADER_OFFSET = 8
 
 
-def hub_url(name: str) -> str:
-    """Return the URL of a model's weights on the Hugging Face hub, or on its mirror HF_ENDPOINT."""
-    endpoint = os.environ.get("HF_ENDPOINT") or "https://huggingface.co"
-    return f"{endpoint.rstrip('/')}/{name}/resolve/main/model.safetensors"
+def fetch_from_hub(name: str, sha256: str | None, path: Path) -> None:
+    """Copy a model's weights from the user's Hugging Face cache, which downloads them if it must.
+
+    The hub's own variables apply, such as `HF_HOME`, `HF_ENDPOINT` and `HF_HUB_OFFLINE`.
+
+    Raises:
+        InputError: If the hub can't be reached, or the file doesn't pass `check_weights_file`.
+    """
+    import httpx2
+    import huggingface_hub as hub
+
+    cached = hub.try_to_load_from_cache(name, _HUB_FILE)
+    if not isinstance(cached, str):
+        url = hub.hf_hub_url(name, _HUB_FILE)
+        try:
+            # Without a network, this fails at once, whereas a download would keep retrying.
+            hub.get_hf_file_metadata(url, timeout=_HUB_TIMEOUT_S)
+            cached = hub.hf_hub_download(name, _HUB_FILE)
+        except (OSError, httpx2.HTTPError) as error:
+            raise InputError(
+                f"the pretrained weights {name} can't be downloaded ({type(error).__name__})",
+                "access to the Hugging Face hub, to a mirror in HF_ENDPOINT, or a copy in HF_HOME",
+                f"get {url} on another machine, and add --config "
+                "'train_model={start_from: {weights: path/to/model.safetensors}}'; or train from "
+                "scratch, with --config 'train_model={start_from: {weights: null}}'",
+            ) from error
+    check_weights_file(Path(cached), sha256, name)
+    with atomic_file(path) as temporary:
+        shutil.copyfile(cached, temporary)
 
 
 def fetch_weights(url: str, sha256: str | None, path: Path) -> None:

@@ -27,7 +27,7 @@ from quorum.images.resampling import resample_all
 from quorum.images.series_masks import scan_around
 from quorum.images.whole_series import axial_geometry
 from quorum.samples.description import read_description
-from quorum.samples.grid import as_stored
+from quorum.samples.grid import as_stored, nominal_geometry
 from quorum.samples.listing import read_listing
 from quorum.samples.source import SourceConfig
 
@@ -62,7 +62,8 @@ def export_cases(
         with reading(sample_id, "the files that the study used", "put them back", Dropped):
             masks = read_masks(case, source.root_folder or Path())
         writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
-        predicted = _predicted(run, sample_id, case.legend.structures, masks.geometry)
+        grid = nominal_geometry(masks.geometry, run.cubes.legend)
+        predicted = _predicted(run, sample_id, case.legend.structures, grid)
         writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)
         if agreed := list(_agreed(case, masks, consensus)):
             writer.write_masks(folder / "consensus", agreed, f"consensus {consensus}")

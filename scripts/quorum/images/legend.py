@@ -67,6 +67,8 @@ class Legend:
     """The masks' values where nothing is known."""
     has_spacing: bool | None = None
     """Whether the size of the images' pixels is known."""
+    common_size_px: tuple[int, int] | None = None
+    """For pictures that are all resized alike: the height and width that each is taken to have."""
     repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
     """The reader and the repeat behind each name in `readers` that is a repeated reading."""
 

@@ -23,8 +23,9 @@ from quorum.jobs.events import JobStarted
 from quorum.jobs.repeats import repeat_lines
 from quorum.jobs.status import format_duration
 from quorum.jobs.study import Study
+from quorum.planning.resolution import choose_resolution
 from quorum.samples.expected_size import expected_voxels, stored_mb
-from quorum.samples.grid import choose_spacing, shape_on_grid
+from quorum.samples.grid import shape_on_grid
 from quorum.samples.listing import read_listing
 from quorum.samples.measuring import measure_listed
 from quorum.samples.sample import ListedSample
@@ -274,7 +275,5 @@ def _mean_stored_voxels(config: StudyConfig, samples: list[ListedSample]) -> flo
 
     spacing_mm: tuple[float, ...] | None = grid.spacing_mm
     if spacing_mm is None:
-        # The limit is for all samples together, so the measured ones get their share of it.
-        max_megavoxels = (grid.max_megavoxels or 0) * len(sizes) / len(samples)
-        spacing_mm = choose_spacing(sizes, max_megavoxels)[0]
+        spacing_mm = choose_resolution(sizes, budget=config.train_model.budget).spacing_mm
     return float(np.mean([math.prod(shape_on_grid(*size, spacing_mm)) for size in sizes]))

@@ -35,7 +35,7 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias, runtime_checkable
 from quorum.config.network import NetworkConfig
 
 if TYPE_CHECKING:
-    from torch import Generator, Tensor
+    from torch import Generator, Tensor, nn
 
     from quorum.config.training import Inputs
     from quorum.networks.blocks.convolution import Backbone
@@ -66,6 +66,14 @@ class FeatureSourceConfig(NetworkConfig):
     @abstractmethod
     def shares_backbone_with(self, other: NetworkConfig) -> bool:
         """Return whether another network has these very layers, and can simply load them."""
+
+
+@runtime_checkable
+class HasRateFactors(Protocol):
+    """A part of a network whose layers learn more slowly than the rest."""
+
+    def rate_factors(self) -> dict[nn.Module, float]:
+        """Return what the learning rate is multiplied by, for each of these layers."""
 
 
 @runtime_checkable

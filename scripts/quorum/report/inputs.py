@@ -10,7 +10,6 @@ from typing import Annotated, NamedTuple, TypeAlias
 import pandas as pd
 
 from quorum.config.sweeps import SWEEP_SEPARATOR
-from quorum.config.training import TrainingConfig
 from quorum.core.command_line import json_flag
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError, reading
@@ -187,28 +186,13 @@ class ReportInputs:
         with_masks = [run.experiment for run in self.predictions]
         return self.main_experiment(with_masks or self.experiments)
 
-    def settings_of(self, experiment: str) -> TrainingConfig:
-        """Return the settings of an experiment in the table `runs`."""
-        runs = self.tables["runs"]
-        # The column `diff` holds the experiment's changes to the block `train_model`.
-        changes = json.loads(runs.loc[runs["experiment"] == experiment, "diff"].iloc[0])
-        return self.study.train_model.with_changes(changes, f"the experiment {experiment}")
-
     def architecture_of(self, experiment: str) -> str | None:
-        """Return the name of an experiment's network, such as `2D U-Net`; None if it has none.
-
-        A network that sees single slices is called 2D, whatever its own settings say.
-        """
+        """Return the name of an experiment's network, such as `2D U-Net`; None if it has none."""
         runs = self.tables.get("runs")
-        if runs is None or "network" not in runs:
+        if runs is None or "architecture" not in runs:
             return None
-        if runs.loc[runs["experiment"] == experiment, "network"].isna().all():
-            return None
-        settings = self.settings_of(experiment)
-        is_flat = self.samples is not None and self.samples.shape_vox[0] == 1
-        if is_flat or settings.crop_vox[0] == 1:
-            return settings.network.display_name(dimensions=2)
-        return settings.network.display_name()
+        names = runs.loc[runs["experiment"] == experiment, "architecture"].dropna()
+        return str(names.iloc[0]) if len(names) else None
 
     def display_name(self, experiment: str) -> str:
         """Return what a sentence calls an experiment, such as `the 2D U-Net`."""

@@ -93,6 +93,7 @@ def describe_regularization(settings: TrainingConfig, unit: str) -> str:
         "random shifts of up to {} voxels (z, y, x)": (
             format_shape(settings.max_shift_vox) if any(settings.max_shift_vox) else None
         ),
+        "translations of up to {:.0%} of the crop": settings.max_translation,
         "random flips along {}": ", ".join(settings.flip_axes),
         "intensity shifts of up to {:g} {unit}": intensity.max_shift_hu,
         "intensity scaling of up to {:g}": intensity.max_scale,

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -34,7 +35,10 @@ class DataSetDescription(Settings):
 
 
 def describe_data_set(
-    source: SourceConfig, spacing_mm: Sequence[float], spacing_reason: str
+    source: SourceConfig,
+    spacing_mm: Sequence[float],
+    spacing_reason: str,
+    common_size_px: tuple[int, int] | None = None,
 ) -> DataSetDescription:
     """Ask a data set for its structures and fields. It may read some of its files for that."""
     spacing_z, spacing_y, spacing_x = spacing_mm
@@ -43,7 +47,7 @@ def describe_data_set(
         spacing_mm=(spacing_z, spacing_y, spacing_x),
         spacing_reason=spacing_reason,
         structures=source.structure_names(),
-        legend=source.legend(),
+        legend=replace(source.legend(), common_size_px=common_size_px),
         fields=source.sample_fields(),
     )
 

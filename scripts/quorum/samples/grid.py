@@ -1,21 +1,18 @@
-"""The common grid of whole images: choose its voxel size as nnU-Net does, and resample to it.
-
-Source: Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z.
-"""
+"""Resample whole images to the common grid, and note where their structures are."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend
 from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all
 from quorum.samples.fields import BOXES, SampleField
-from quorum.samples.sample import ImageSize, Sample
+from quorum.samples.sample import Sample
 
 PLACES = SampleField(
     "places", "float64", BOXES, "voxel", "some segmented voxels, equally many per structure"
@@ -25,59 +22,23 @@ PLACES = SampleField(
 # ASSUME: this many segmented voxels per structure are enough to centre crops on (choice).
 PLACES_PER_STRUCTURE = 32
 
-# ASSUME: an axis with three times the spacing of the others and a third of their voxels has thick
-# slices. Its spacing is a low percentile of the images' (nnU-Net).
-_ANISOTROPY = 3
-_THICK_SLICES_PERCENTILE = 10
 # ASSUME: a spacing within 1 % of the grid's needs no resampling (choice).
 SPACING_TOLERANCE = 0.01
-# ASSUME: a classifier on a CPU sees images of 64 x 64 x 32 voxels or 224 x 224 pixels (choice).
-_CLASSIFIER_VOXELS = 64 * 64 * 32
-_CLASSIFIER_PIXELS = 224 * 224
-# ASSUME: however many images there are, each keeps 128 x 128 x 64 voxels for its masks (choice).
-_MIN_SEGMENTATION_VOXELS = 128 * 128 * 64
 # ASSUME: intensities inside the masks matter (nnU-Net clips CT to these percentiles of them).
 _WINDOW_PERCENTILES = (0.5, 99.5)
-_SPACING_DECIMALS = 4
 _MIN_SHARE_INSIDE = 0.5
 
 
-class ChosenSpacing(NamedTuple):
-    """A voxel size along z, y and x, and in words how it was chosen."""
+def nominal_geometry(geometry: Geometry, legend: Legend) -> Geometry:
+    """Return a picture's geometry with pixels so large that it has the data set's common size.
 
-    spacing_mm: tuple[float, ...]
-    reason: str
-
-
-def choose_spacing(
-    sizes: Sequence[ImageSize], max_megavoxels: float | None = None, *, is_seen_whole: bool = False
-) -> ChosenSpacing:
-    """Choose one voxel size for all images of a data set.
-
-    Args:
-        sizes: Each image's size and spacing.
-        max_megavoxels: The most voxels in all images together [millions], for a quick run. The
-            median image isn't reduced below `_MIN_SEGMENTATION_VOXELS` for it.
-        is_seen_whole: Whether a classifier sees the images whole, so that they must be small.
-            Then `max_megavoxels` is ignored.
+    Resampling to the samples' spacing then makes all pictures equally large. Without a common size,
+    the geometry is returned as it is.
     """
-    shapes_vox = np.array([shape_vox for shape_vox, _ in sizes])
-    spacings_mm = np.array([spacing_mm for _, spacing_mm in sizes])
-    spacing_mm = _nnunet_spacing(shapes_vox, spacings_mm)
-    reason = "chosen as in nnU-Net"
-
-    median_shape = np.median([shape_on_grid(*size, spacing_mm) for size in sizes], axis=0)
-    if is_seen_whole:
-        max_voxels = _CLASSIFIER_VOXELS if median_shape[0] > 1 else _CLASSIFIER_PIXELS
-        spacing_mm = _coarsen(spacing_mm, median_shape, max_voxels)
-        reason = "small enough for a classifier"
-    elif max_megavoxels:
-        voxels_per_image = max(_MIN_SEGMENTATION_VOXELS, 1e6 * max_megavoxels / len(sizes))
-        coarse_spacing_mm = _coarsen(spacing_mm, median_shape, voxels_per_image)
-        if coarse_spacing_mm != spacing_mm:
-            spacing_mm = coarse_spacing_mm
-            reason = "coarse, for a quick first run"
-    return ChosenSpacing(spacing_mm, f"{reason}; the images have {_spacing_range(spacings_mm)}")
+    if legend.common_size_px is None:
+        return geometry
+    pixel_size = np.divide(legend.common_size_px, geometry.shape[1:])
+    return Geometry.regular(geometry.shape, (1, *pixel_size), direction=geometry.direction)
 
 
 def shape_on_grid(
@@ -205,47 +166,3 @@ def _spread_voxels(mask: Mask) -> FloatArray:
     in_box = np.stack(np.unravel_index(flat_indices[chosen], mask.inside.shape), axis=1)
     voxels: FloatArray = in_box + np.array([side.start for side in mask.box], float)
     return voxels
-
-
-def _nnunet_spacing(shapes_vox: FloatArray, spacings_mm: FloatArray) -> tuple[float, ...]:
-    """Return the images' median spacing (z, y, x), but a finer one across thick slices.
-
-    Both arguments have a row (z, y, x) per image.
-    """
-    spacing_mm = np.median(spacings_mm, axis=0)
-    shape_vox = np.median(shapes_vox, axis=0)
-    coarsest = int(np.argmax(spacing_mm))
-    in_plane_mm = np.delete(spacing_mm, coarsest).max()
-    has_thick_slices = spacing_mm[coarsest] > _ANISOTROPY * in_plane_mm
-    has_few_slices = shape_vox[coarsest] * _ANISOTROPY < np.delete(shape_vox, coarsest).min()
-    if has_thick_slices and has_few_slices:
-        thin_slices_mm = np.percentile(spacings_mm[:, coarsest], _THICK_SLICES_PERCENTILE)
-        spacing_mm[coarsest] = max(thin_slices_mm, in_plane_mm)
-    return tuple(map(_round_spacing, spacing_mm))
-
-
-def _coarsen(
-    spacing_mm: tuple[float, ...], shape_vox: FloatArray, max_voxels: float
-) -> tuple[float, ...]:
-    """Return the spacing (z, y, x), enlarged until an image has at most `max_voxels`.
-
-    `shape_vox` is that image's size at the given spacing. Its axes of length 1 stay as they are.
-    """
-    is_extended = shape_vox > 1
-    num_dimensions = max(int(is_extended.sum()), 1)
-    scale = max((np.prod(shape_vox) / max_voxels) ** (1 / num_dimensions), 1.0)
-    coarse_spacing_mm = np.array(spacing_mm) * np.where(is_extended, scale, 1)
-    return tuple(map(_round_spacing, coarse_spacing_mm))
-
-
-def _round_spacing(step_mm: float) -> float:
-    """Round a spacing. That of a microscope keeps as many digits as that of a scanner."""
-    num_leading_zeros = max(0, int(-np.log10(step_mm)))
-    return round(float(step_mm), _SPACING_DECIMALS + num_leading_zeros)
-
-
-def _spacing_range(spacings_mm: FloatArray) -> str:
-    """Return spacings (images, 3) as text, such as `1 x 0.5 x 0.5 to 5 x 0.8 x 0.8`."""
-    finest = " x ".join(f"{step:.3g}" for step in spacings_mm.min(axis=0))
-    coarsest = " x ".join(f"{step:.3g}" for step in spacings_mm.max(axis=0))
-    return finest if finest == coarsest else f"{finest} to {coarsest}"

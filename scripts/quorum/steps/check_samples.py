@@ -7,18 +7,22 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import yaml
 
+from quorum.core.files import write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, read_tables, write_table
 from quorum.images.exclusions import no_samples_error
 from quorum.images.folder.copies import Fingerprint
+from quorum.planning.fingerprint import extract_fingerprint
 from quorum.samples import checks
 from quorum.samples.alignment import judge_alignment
 from quorum.samples.checks import Check, MaskSizes
 from quorum.samples.description import DataSetDescription, read_description
 from quorum.samples.shards import SampleSet, open_shards
+from quorum.splits.split import TEST_PART
 
 # From a large set, some evenly spaced nodules are enough, and take less memory.
 _MAX_ALIGNED_NODULES = 256
@@ -41,6 +45,7 @@ def check_samples(
     out_structure_agreement: Path,
     out_dropped: Path,
     out_grid: Path,
+    out_fingerprint: Path | None = None,
 ) -> None:
     """Check the samples of all shards, and join the shards' tables.
 
@@ -65,6 +70,7 @@ def check_samples(
         out_structure_agreement: Table `structure_agreement` to write, for all shards.
         out_dropped: Table `dropped_samples` to write, for the list and all shards.
         out_grid: Table `grid` to write: the samples' spacing, size and range of intensities.
+        out_fingerprint: YAML to write: what the planner knows of the samples outside the test set.
 
     Raises:
         InputError: If a shard or a table can't be read, or every case was excluded.
@@ -106,6 +112,8 @@ def check_samples(
         "structure_agreement",
     )
     write_table(_by_sample_id(all_dropped), out_dropped, "dropped_samples")
+    if out_fingerprint:
+        _write_fingerprint(all_samples, sample_table, splits, out_fingerprint)
     _log_results(results, len(all_samples))
 
 
@@ -197,6 +205,25 @@ def _grid_rows(samples: pd.DataFrame, description: DataSetDescription) -> list[R
             row("window", window, "intensities inside the masks, median over the images"),
         ]
     return rows
+
+
+def _write_fingerprint(
+    samples: SampleSet, sample_table: pd.DataFrame, splits: Path | None, path: Path
+) -> None:
+    """Write the fingerprint of the samples outside the test set, or an empty file without any."""
+    rows = _by_sample_id(sample_table)
+    if splits is not None:
+        parts = read_table(splits, "splits")
+        rows = rows[~rows["patient_id"].isin(parts.loc[parts["part"] == TEST_PART, "patient_id"])]
+    if rows.empty:
+        write_text(path, "")
+        return
+    index_of = {sample_id: index for index, sample_id in enumerate(samples.sample_id)}
+    indices = [index_of[sample_id] for sample_id in rows["sample_id"]]
+    fingerprint = extract_fingerprint(samples, indices, np.median(rows["window"].tolist(), axis=0))
+    write_text(
+        path, yaml.safe_dump(fingerprint.to_dict(), sort_keys=False, default_flow_style=None)
+    )
 
 
 def _by_sample_id(table: pd.DataFrame) -> pd.DataFrame:

@@ -1,10 +1,14 @@
 """The step of the rule list_runs."""
 
 import json
+import math
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import pandas as pd
+import yaml
 
+from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
@@ -14,7 +18,7 @@ from quorum.training.records import RunRecord, load_record
 
 
 @step
-def list_runs(*, records: list[Path], out_runs: Path) -> None:
+def list_runs(*, records: list[Path], out_runs: Path, out_plans: Path | None = None) -> None:
     """List all runs with their settings and costs.
 
     The gains of flips and post-processing are differences in Dice on the validation fold, which was
@@ -23,14 +27,29 @@ def list_runs(*, records: list[Path], out_runs: Path) -> None:
     Args:
         records: The `record.json` of each run.
         out_runs: Table `runs` to write, one row per run.
+        out_plans: Table `plans` to write: what the planner chose for each experiment, and why.
 
     Raises:
         InputError: If a file is no record.
     """
-    rows = [_run_row(load_record(path)) for path in records]
+    loaded = [load_record(path) for path in records]
+    rows = [_run_row(record) for record in loaded]
     runs = pd.DataFrame(rows, columns=column_names("runs"))
     write_table(runs, out_runs, "runs")
+    if out_plans:
+        experiments = {record.run.experiment.name: record.run.experiment for record in loaded}
+        write_table(list(_plan_rows(experiments.values())), out_plans, "plans")
     log_counts("runs", came_in=len(records), went_out=len(runs))
+
+
+def _plan_rows(experiments: Iterable[Experiment]) -> Iterator[Row]:
+    for experiment in experiments:
+        for choice in experiment.plan.choices if experiment.plan else ():
+            values = yaml.safe_dump(
+                choice.values, default_flow_style=True, sort_keys=False, width=math.inf
+            )
+            settings = values.strip().removeprefix("{").removesuffix("}")
+            yield {"experiment": experiment.name, "settings": settings, "why": choice.reason}
 
 
 def _run_row(record: RunRecord) -> Row:
@@ -69,6 +88,7 @@ def _method_columns(settings: TrainingConfig) -> Row:
     return {
         "method": settings.method,
         "network": settings.network.name,
+        "architecture": settings.network.display_name(),
         "target": settings.target,
         "losses": " ".join(losses),
     }

@@ -19,8 +19,8 @@ from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import Row, write_table
 from quorum.images.exclusions import no_samples_error
+from quorum.planning.resolution import Resolution, plan_resolution
 from quorum.samples.description import describe_data_set, write_description
-from quorum.samples.grid import ChosenSpacing, choose_spacing
 from quorum.samples.listing import write_listing
 from quorum.samples.measuring import measure_listed
 from quorum.samples.pseudonyms import PROJECT_KEY_FILE, dropped_row, pseudonymize
@@ -42,12 +42,14 @@ def list_samples(
     out_summary: Path | None = None,
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     config: SamplesConfig,
+    budget: float | None = None,
     threads: int = 1,
 ) -> None:
     """List the samples of any data set, with all that is needed to make them.
 
-    After this step, all data sets look alike. Unless it is set, the voxel size
-    is chosen from the headers, as in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    After this step, all data sets look alike. Unless it is set, the voxel size is chosen from
+    the images' headers and some of their masks; see `quorum.planning.resolution`.
+
     The patients of your own DICOM files have pseudonyms from here on. Your own files are read in
     full for a digest, so that a corrected mask changes the list, and its shard is made again.
 
@@ -60,6 +62,7 @@ def list_samples(
         out_summary: YAML to write: how your own files were understood.
         source: The configuration's block `source`.
         config: The samples' voxel size.
+        budget: The study's `train_model.budget`, which limits the resolution that is chosen.
         threads: Number of files to read at a time.
 
     Raises:
@@ -75,7 +78,7 @@ def list_samples(
         listed, name_rows = pseudonymize(listed, Pseudonyms(PROJECT_KEY_FILE))
 
     drops = {sample.sample_id: Dropped(*sample.dropped) for sample in listed if sample.dropped}
-    sizes: list[ImageSize] = []
+    sizes: dict[str, ImageSize] = {}
     if config.spacing_mm is None:
         # The voxel size is chosen from the images' sizes. These drops include those above.
         sizes, drops = _measure_all(listed, source, threads)
@@ -91,11 +94,10 @@ def list_samples(
         raise no_samples_error(pd.DataFrame(dropped_rows))
 
     if config.spacing_mm is None:
-        is_seen_whole = all(sample.is_unsegmented for sample in usable)
-        spacing = choose_spacing(sizes, config.max_megavoxels, is_seen_whole=is_seen_whole)
+        resolution = plan_resolution(source, usable, sizes, budget)
     else:
-        spacing = ChosenSpacing(config.spacing_mm, "set in the configuration")
-    description = describe_data_set(source, spacing.spacing_mm, spacing.reason)
+        resolution = Resolution(config.spacing_mm, "set in the configuration")
+    description = describe_data_set(source, *resolution)
 
     write_listing(_with_files_digests(usable, source, threads), out_samples)
     write_table(dropped_rows, out_dropped, "dropped_samples")
@@ -148,8 +150,8 @@ def _content_digest(path: Path) -> str:
 
 def _measure_all(
     listed: Sequence[ListedSample], source: SourceConfig, threads: int
-) -> tuple[list[ImageSize], dict[str, Dropped]]:
-    """Return the sizes of the usable images, and by their ids why the others are dropped."""
+) -> tuple[dict[str, ImageSize], dict[str, Dropped]]:
+    """Return the sizes of the usable images, and why the others are dropped, by their ids."""
 
     def measure(sample: ListedSample) -> ImageSize | Dropped:
         try:
@@ -157,7 +159,7 @@ def _measure_all(
         except Dropped as dropped:
             return dropped
 
-    sizes = []
+    sizes = {}
     drops = {}
     with ThreadPoolExecutor(threads) as pool:
         outcomes = progress(pool.map(measure, listed), "headers", len(listed))
@@ -165,5 +167,5 @@ def _measure_all(
             if isinstance(outcome, Dropped):
                 drops[sample.sample_id] = outcome
             else:
-                sizes.append(outcome)
+                sizes[sample.sample_id] = outcome
     return sizes, drops

@@ -23,7 +23,7 @@ from quorum.images.scans import ScanIndex
 from quorum.samples.agreement import reader_agreement
 from quorum.samples.context import ReadContext
 from quorum.samples.description import read_description
-from quorum.samples.grid import PLACES, intensity_window, marked_places, to_grid
+from quorum.samples.grid import PLACES, intensity_window, marked_places, nominal_geometry, to_grid
 from quorum.samples.listing import read_listing
 from quorum.samples.pseudonyms import dropped_row
 from quorum.samples.round_trip import measure_round_trip
@@ -159,6 +159,10 @@ def _fill_shard(
         is_in_pixels = _is_photograph(native) or writer.legend.has_spacing is False
         if is_in_pixels:
             writer.set_length_unit(PIXEL)
+        tables.pairs.extend(_pair_rows(native, writer, PIXEL if is_in_pixels else MM))
+        if writer.legend.common_size_px:
+            geometry = native.geometry or Geometry.regular(native.shape_vox, (1, 1, 1))
+            native = replace(native, geometry=nominal_geometry(geometry, writer.legend))
         stored = native
         if writer.shape_vox is None:
             stored = to_grid(native, writer.spacing_mm, writer.fields.values())
@@ -167,7 +171,6 @@ def _fill_shard(
         masks, grid = writer.add(stored)
         tables.samples.append(_sample_row(stored, entry))
         tables.agreement.extend(_agreement_rows(native, masks, grid, writer.structures))
-        tables.pairs.extend(_pair_rows(native, writer, PIXEL if is_in_pixels else MM))
     return tables
 
 

@@ -1,5 +1,6 @@
 """The step of the rule plan_experiment."""
 
+import json
 import math
 from pathlib import Path
 from typing import Annotated
@@ -11,9 +12,8 @@ from quorum.core.command_line import json_flag
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.tables import read_table
+from quorum.planning.fingerprint import Fingerprint
 from quorum.tasks.classification import ClassificationConfig
-from quorum.training.auto_settings import SampleStatistics
 from quorum.training.experiments import complete_experiment
 
 # ASSUME: a crop that only loses a thin border needs no warning (choice).
@@ -28,38 +28,39 @@ def _parse_experiment(content: object) -> Experiment:
 def plan_experiment(
     *,
     experiment: Annotated[Experiment, json_flag(_parse_experiment)],
-    grid: Path | None = None,
+    fingerprint: Path | None = None,
     out_experiment: Path,
 ) -> None:
     """Write an experiment's full settings, checked before any training.
 
-    Settings that are `auto` are chosen from the samples: a crop with equal sides in mm, no pooling
-    across thick slices, a batch size for a CPU, and the intensity range inside the masks. A
-    classifier's crop is the whole image, downsampled if it is large.
+    The planner chooses the settings that are `auto` from the fingerprint and the budget. The file
+    has each choice with its reason.
 
     Source: settings written as data before training, as in nnU-Net (Isensee 2021,
     10.1038/s41592-020-01008-z).
 
     Args:
         experiment: Its name, consensus, settings and changes.
-        grid: Table `grid`; only needed if a setting is `auto`.
+        fingerprint: That of check_samples; only needed if a setting is `auto`.
         out_experiment: YAML file to write, with every default filled in.
 
     Raises:
         InputError: If the settings contradict each other, such as a crop that the network can't
             halve often enough.
     """
-    samples = SampleStatistics.from_table(read_table(grid, "grid")) if grid else None
+    samples = Fingerprint.read(fingerprint) if fingerprint else None
     complete = complete_experiment(experiment, samples)
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
+    for choice in complete.plan.choices if complete.plan else ():
+        LOG.info("%s: %s", json.dumps(choice.values), choice.reason)
     write_text(out_experiment, yaml.safe_dump(complete.to_dict(), sort_keys=True))
 
 
-def _warn_of_central_crop(experiment: Experiment, samples: SampleStatistics) -> None:
+def _warn_of_central_crop(experiment: Experiment, samples: Fingerprint) -> None:
     crop_vox = experiment.settings.crop_vox
-    sides = zip(crop_vox, samples.shape_vox, strict=True)
+    sides = zip(crop_vox, samples.largest_vox, strict=True)
     share_seen = math.prod(min(crop / whole, 1) for crop, whole in sides)
     if share_seen < _MIN_SHARE_SEEN:
         LOG.warning(

@@ -49,6 +49,7 @@ class Stream(IntEnum):
     BLUR = 9
     LOW_RESOLUTION = 10
     GAMMA = 11
+    TRANSLATION = 12
 
 
 class BatchKey(NamedTuple):
@@ -187,7 +188,7 @@ def random_draw(
     """
     size = len(rows)
     rng = key.rng(Stream.CROPS)
-    start = _random_starts(store, rows, settings, rng)
+    start = _random_starts(store, rows, settings, rng) + random_translations(settings, size, key)
 
     may_flip = np.array([axis in settings.flip_axes for axis in AXES])
     is_flipped = (rng.random((size, 3)) < 0.5) & may_flip
@@ -221,6 +222,12 @@ def random_draw(
         resolution=draw_resolutions(settings.low_resolution, grid, key.rng(Stream.LOW_RESOLUTION)),
         gamma=draw_gammas(settings.gamma, grid, key.rng(Stream.GAMMA)),
     )
+
+
+def random_translations(settings: TrainingConfig, batch_size: int, key: BatchKey) -> IntArray:
+    """Return the shifts (batch, 3) [voxels] of `max_translation`, which may leave the sample."""
+    max_vox = (settings.max_translation * np.array(settings.train_crop_vox)).astype(np.int64)
+    return key.rng(Stream.TRANSLATION).integers(-max_vox, max_vox + 1, (batch_size, 3))
 
 
 def _random_starts(

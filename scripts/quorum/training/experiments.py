@@ -1,27 +1,37 @@
-"""Make an experiment ready for training. This module imports no torch."""
+"""Make an experiment ready for training."""
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
-from quorum.training.auto_settings import SampleStatistics, resolve_auto
+from quorum.planning.fingerprint import Fingerprint
+from quorum.planning.planner import make_plan
 from quorum.training.strategy import strategy_of
 
 
 def complete_experiment(
-    experiment: Experiment, samples: SampleStatistics | None = None
+    experiment: Experiment, fingerprint: Fingerprint | None = None
 ) -> Experiment:
     """Return an experiment without `auto`, whose network fits its crops.
 
     Args:
         experiment: As a study defines it.
-        samples: What is known of the samples; only needed if a setting is `auto`.
+        fingerprint: What is known of the samples; only needed if a setting is `auto`.
 
     Raises:
-        InputError: If the settings contradict each other.
+        InputError: If the settings contradict each other, or need a fingerprint and have none.
     """
     # A strategy must see which settings are `auto`.
     if strategy := strategy_of(experiment.settings):
         strategy.check(experiment.settings)
-    settings = resolve_auto(experiment.settings, samples)
+    settings = experiment.settings
+    if settings.auto:
+        if fingerprint is None:
+            raise InputError(
+                f"the experiment has auto for {', '.join(settings.auto)}, but no fingerprint",
+                "check_samples/fingerprint.yaml",
+                "add --fingerprint, or set them in the experiment's file",
+            )
+        settings, plan = make_plan(settings, fingerprint)
+        experiment = experiment.replace(plan=plan)
     network = settings.network.for_crop(settings.crop_vox)
     settings = settings.replace(network=network)
 

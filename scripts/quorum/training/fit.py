@@ -247,6 +247,8 @@ def set_determinism(settings: TrainingConfig) -> None:
     # Only if it changes, because this call spends a second on imports.
     if settings.is_deterministic != torch.are_deterministic_algorithms_enabled():
         torch.use_deterministic_algorithms(settings.is_deterministic)
+    # All crops have one size, so it pays to time cuDNN's algorithms once. The winner can vary.
+    torch.backends.cudnn.benchmark = not settings.is_deterministic
     if settings.is_deterministic:
         # cuBLAS is deterministic only with a fixed workspace.
         os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"

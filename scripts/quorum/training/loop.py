@@ -85,6 +85,13 @@ class Trainer:
         self.checkpoint_folder = checkpoint_folder
         self.stores = Stores(stores.train.to(self.device), stores.validation.to(self.device))
         self.speed = speed or choose_speed(self.settings.speed, self.device.type)
+        if self.settings.strategy and self.speed.precision == "fp16":
+            # A strategy works on the gradients itself, and knows nothing of their scaling.
+            self.speed = replace(self.speed, precision="fp32")
+        # In fp16, small gradients would vanish, so the loss is scaled up (Micikevicius 2018).
+        self._scaler = torch.amp.GradScaler(
+            self.device.type, enabled=self.speed.precision == "fp16"
+        )
 
         self.network = task.build_network(self.seed, self.device.type).to(self.device)
         if checkpoint is None:
@@ -184,6 +191,8 @@ class Trainer:
         Raises:
             InputError: If the loss isn't finite, or has exploded.
         """
+        # Reading the loss waits for a GPU, which should have the backward pass to work on by then.
+        torch.autograd.backward(self._scaler.scale(loss / self.settings.accumulate_batches))
         value = float(loss.detach())
         limit = sys.float_info.max
         if self.state.history:
@@ -191,7 +200,6 @@ class Trainer:
         # This comparison is also false for NaN.
         if not abs(value) <= limit:
             raise self._divergence_error("the loss", value)
-        torch.autograd.backward(loss / self.settings.accumulate_batches)
         return value
 
     def update(self, optimizer: Optimizer) -> None:
@@ -209,10 +217,13 @@ class Trainer:
             if weight.grad is not None
         ]
         self.group.all_reduce([weight.grad for weight in weights])
+        self._scaler.unscale_(optimizer)
         norm = nn.utils.clip_grad_norm_(weights, self.settings.max_gradient_norm or torch.inf)
-        if not torch.isfinite(norm):
+        # In fp16, an overflow is routine: the scaler skips the step, and lowers its scale.
+        if not self._scaler.is_enabled() and not torch.isfinite(norm):
             raise self._divergence_error("the gradient", float(norm))
-        optimizer.step()
+        self._scaler.step(optimizer)
+        self._scaler.update()
         self.zero_grad()
 
     def zero_grad(self) -> None:
@@ -262,6 +273,7 @@ class Trainer:
             "network": self.network.state_dict(),
             "average": self.average.state_dict(),
             "optimizers": [optimizer.state_dict() for optimizer in self.optimizers],
+            "scaler": self._scaler.state_dict(),
         }
 
     def load_state_dict(self, checkpoint: Checkpoint) -> None:
@@ -271,6 +283,9 @@ class Trainer:
         self.average.load_state_dict(checkpoint["average"])
         for optimizer, state_dict in zip(self.optimizers, checkpoint["optimizers"], strict=True):
             optimizer.load_state_dict(state_dict)
+        # A run may resume on another kind of GPU, with another precision.
+        if checkpoint["scaler"]:
+            self._scaler.load_state_dict(checkpoint["scaler"])
 
     def _train_and_record(self, step: Step) -> None:
         """Take a step, and add its row to the history."""

@@ -1,13 +1,15 @@
 """Optimizers, and the schedule of their learning rate."""
 
 import math
-from collections.abc import Iterable
+from collections import defaultdict
 
 import torch
 from torch import Tensor, nn
 from torch.optim import SGD, AdamW, Optimizer
+from torch.optim.optimizer import ParamsT
 
 from quorum.config.training import OptimizerConfig, TrainingConfig
+from quorum.networks import HasRateFactors
 
 # Of the iteration that brings a matrix's singular values close to 1 (Jordan 2024).
 _NEWTON_SCHULZ_COEFFICIENTS = (3.4445, -4.775, 2.0315)
@@ -18,8 +20,21 @@ _ADAMW_UPDATE_RMS = 0.2
 _POLYNOMIAL_EXPONENT = 0.9
 
 
-def build_optimizer(config: OptimizerConfig, parameters: Iterable[nn.Parameter]) -> Optimizer:
-    """Return the optimizer that the block `optimizer` describes."""
+def parameter_groups(network: nn.Module) -> list[dict[str, object]]:
+    """Return a network's weights in groups, each with the `rate_factor` of its learning rate."""
+    factors = {}
+    for module in network.modules():
+        if isinstance(module, HasRateFactors):
+            for layer, factor in module.rate_factors().items():
+                factors |= dict.fromkeys(layer.parameters(), factor)
+    groups = defaultdict(list)
+    for weight in network.parameters():
+        groups[factors.get(weight, 1.0)].append(weight)
+    return [{"params": weights, "rate_factor": factor} for factor, weights in groups.items()]
+
+
+def build_optimizer(config: OptimizerConfig, parameters: ParamsT) -> Optimizer:
+    """Return the optimizer that the block `optimizer` describes, for weights or their groups."""
     if config.name == "sgd":
         return SGD(
             parameters,
@@ -60,9 +75,9 @@ class Muon(AdamW):
 
         A kernel moves along its orthogonalised Nesterov momentum. Its gradient is then removed.
         """
-        (group,) = self.param_groups
-        momentum = group["betas"][0]
-        for weight in group["params"]:
+        weights = [(group, weight) for group in self.param_groups for weight in group["params"]]
+        for group, weight in weights:
+            momentum = group["betas"][0]
             # A convolution's weight is (out, in, z, y, x); 1 x 1 x 1 doesn't count.
             is_kernel = weight.shape[2:].numel() > 1
             if weight.grad is None or not is_kernel:

@@ -1,4 +1,4 @@
-"""Settings for speed: bf16, the channels-last memory format, and `torch.compile`.
+"""Settings for speed: 16-bit precision, the channels-last memory format, and `torch.compile`.
 
 `auto` is resolved on the machine that runs the training, and the result is stored in the record.
 """
@@ -31,8 +31,8 @@ class Speed:
 
     device: str
     """`cpu`, `cuda` or `mps`."""
-    precision: Literal["fp32", "bf16"]
-    """With `bf16`, weights and losses stay in fp32."""
+    precision: Literal["fp32", "bf16", "fp16"]
+    """That of the network's layers. Weights and losses stay in fp32."""
     is_channels_last: bool
     is_compiled: bool
 
@@ -46,7 +46,8 @@ class Speed:
         """Return the context in which to run a network."""
         if self.precision == "fp32":
             return contextlib.nullcontext()
-        return torch.autocast(self.device, dtype=torch.bfloat16)
+        dtype = torch.bfloat16 if self.precision == "bf16" else torch.float16
+        return torch.autocast(self.device, dtype=dtype)
 
     def guard_long_kernels(self, network: nn.Module) -> None:
         """On a CPU, make each convolution run in fp32 whenever its kernel exceeds its input.
@@ -89,14 +90,16 @@ def choose_speed(config: SpeedConfig, device: str) -> Speed:
 
     precision = config.precision
     if precision == "auto":
-        precision = "bf16" if has_fast_bf16(device) else "fp32"
+        # GPUs before Ampere, such as the T4 and the V100, have tensor cores for fp16 only.
+        without_bf16: Literal["fp32", "fp16"] = "fp16" if device == "cuda" else "fp32"
+        precision = "bf16" if has_fast_bf16(device) else without_bf16
 
     is_channels_last = config.is_channels_last
     if is_channels_last == "auto":
         # Convolutions took 0.5 to 0.7 of the time on a CPU (tests/bench).
-        # ASSUME: on a GPU, it only pays off in bf16, for tensor cores (PyTorch's channels-last
+        # ASSUME: on a GPU, it only pays off in 16 bits, for tensor cores (PyTorch's channels-last
         # docs).
-        is_channels_last = device == "cpu" or precision == "bf16"
+        is_channels_last = device == "cpu" or precision != "fp32"
 
     # Training resolves `auto` by measuring (trial_steps.py); prediction isn't compiled.
     is_compiled = config.is_compiled is True

@@ -55,7 +55,7 @@ class SpeedRecord(Settings):
 
     device: str
     """`cpu`, `cuda` or `mps`."""
-    precision: Literal["fp32", "bf16"]
+    precision: Literal["fp32", "bf16", "fp16"]
     """The precision."""
     is_channels_last: bool
     """Whether the memory layout was channels-last."""

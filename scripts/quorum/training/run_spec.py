@@ -15,6 +15,7 @@ from quorum.config.experiment import Experiment
 from quorum.config.network import NETWORKS
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus, Spacing
+from quorum.core.arrays import MAX_NAMED_READERS
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
@@ -83,6 +84,8 @@ class RunSpec(Settings):
     """Number of image channels."""
     structures: tuple[str, ...] = ()
     """Names of the structures segmented in whole images; empty for cubes around nodules."""
+    num_readers: int = Field(default=0, ge=0, le=MAX_NAMED_READERS)
+    """Number of the data set's readers; 0 if it doesn't name them."""
     legend: Legend = Legend()
     """The channels' units and the structures' labels in the user's files, if known."""
     classes: tuple[str, ...] = ()

@@ -65,6 +65,7 @@ def prepare_run(
         data_kind=samples.data_kind,
         spacing_zyx_mm=samples.spacing_zyx_mm,
         image_unit=samples.image_unit,
+        num_readers=len(samples.legend.readers),
         # A model may be published, so it doesn't name the readers.
         legend=dataclasses.replace(samples.legend, readers=()),
         num_channels=samples.arrays["image"][0],

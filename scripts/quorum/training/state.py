@@ -33,6 +33,8 @@ class Checkpoint(TypedDict):
     average: dict[str, Tensor]
     """The moving average of the network's weights."""
     optimizers: list[StateDict]
+    scaler: StateDict
+    """The scale of the loss in fp16; empty in other precisions."""
 
 
 @dataclass

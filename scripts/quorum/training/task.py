@@ -22,7 +22,7 @@ from quorum.samples.shards import SampleSet
 from quorum.training.added_inputs import clinical_widths
 from quorum.training.batches import BatchKey, Draw, Sampler, random_draw, sample_by_epoch
 from quorum.training.crops import read_crops
-from quorum.training.optimizers import build_optimizer
+from quorum.training.optimizers import build_optimizer, parameter_groups
 from quorum.training.precision import Predict, choose_speed
 from quorum.training.records import CalibrationSummary
 from quorum.training.run_spec import RunSpec
@@ -146,7 +146,7 @@ class Task(Generic[BatchT, CalibrationT]):
 
     def build_optimizers(self, network: nn.Module) -> list[Optimizer]:
         """Return the optimizers. A group's optional `rate_factor` multiplies its learning rate."""
-        return [build_optimizer(self.settings.optimizer, network.parameters())]
+        return [build_optimizer(self.settings.optimizer, parameter_groups(network))]
 
     def sample_batch(self, store: Store, key: BatchKey) -> Draw:
         """Return which samples a batch has, and how each is cropped and augmented.

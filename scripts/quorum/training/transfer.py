@@ -22,10 +22,12 @@ from torch import Tensor, nn
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, reading
+from quorum.core.files import sha256_file
 from quorum.core.logs import LOG
 from quorum.download.weights import check_weights_file, is_safetensors
 from quorum.networks import FeatureSourceConfig
 from quorum.networks.blocks.added_inputs import CLINICAL_PREFIX, ENCODER_PREFIX
+from quorum.networks.blocks.settings import DINOV2_SHA256
 from quorum.splits.seen_patients import find_seen
 from quorum.training.model_files import (
     PRETRAINED_TASKS,
@@ -38,6 +40,7 @@ from quorum.training.model_files import (
 
 _FEATURES_PREFIX = "features."
 _IMAGENET_CLASSES = 1000
+_TOKEN_NDIM = 3
 
 
 class StartingPoint(NamedTuple):
@@ -56,9 +59,10 @@ def with_start_file(experiment: Experiment, path: Path | None) -> Experiment:
     Raises:
         InputError: If `start_from.weights` is neither an experiment nor published weights.
     """
-    if path is None:
-        return experiment
     settings = experiment.settings
+    is_planned_from_scratch = experiment.plan is not None and not settings.start_from.weights
+    if path is None or is_planned_from_scratch:
+        return experiment
     if not settings.start_from.experiment and not settings.start_from.is_published:
         raise InputError(
             f"--start is {path}, but the experiment needs no such file",
@@ -85,7 +89,8 @@ def inspect_start(settings: TrainingConfig) -> StartingPoint:
     path = find_start(settings)
     content = _load_file(path)
     if content.get("schema") != SCHEMA:
-        return StartingPoint(may_have_seen_patients=not _is_for_imagenet(content))
+        is_from_photographs = _is_for_imagenet(content) or sha256_file(path) == DINOV2_SHA256
+        return StartingPoint(may_have_seen_patients=not is_from_photographs)
     model = load_model(path)
     source = model.settings.network
     if not isinstance(source, FeatureSourceConfig):
@@ -251,7 +256,9 @@ def _fitting_weights(
     gets pretrained weights.
     """
     backbone = backbone_names(initial)
-    first_layer = backbone[0]
+    # A transformer's tokens come before the convolution that reads the image.
+    kernels = (name for name in backbone if initial[name].ndim > _TOKEN_NDIM)
+    first_layer = next(kernels, backbone[0])
     has_added_encoder = first_layer.startswith(ENCODER_PREFIX)
     names = backbone if has_added_encoder else list(initial)
     fitting = {}

@@ -5,6 +5,7 @@ columns:
   - run
   - {name: method, dtype: string, unit: null, nullable: false, meaning: network or a baseline's name}
   - {name: network, dtype: string, unit: null, nullable: true, meaning: the network}
+  - {name: architecture, dtype: string, unit: null, nullable: true, meaning: "what reports call it, such as 2D U-Net"}
   - {name: target, dtype: string, unit: null, nullable: true, meaning: the label that was learned}
   - {name: losses, dtype: string, unit: null, nullable: true, meaning: the losses with their weights}
   - {name: num_parameters, dtype: integer, unit: null, nullable: false, meaning: number of fitted parameters}

@@ -123,13 +123,15 @@ class RunInputs:
         """Return the number of threads for an experiment's jobs."""
         return self._study.num_threads(wildcards.experiment)
 
-    def images_grid(self, wildcards: Wildcards) -> Paths:
-        """Return the table of the images' sizes and intensities, if a setting is `auto`."""
-        return (
-            "<results>/check_samples/grid.csv"
-            if self.settings_of(wildcards.experiment).auto
-            else []
-        )
+    def fingerprint(self, wildcards: Wildcards) -> Paths:
+        """Return the fingerprint of the samples, if one of an experiment's settings is `auto`."""
+        is_planned = bool(self.settings_of(wildcards.experiment).auto)
+        return "<results>/check_samples/fingerprint.yaml" if is_planned else []
+
+    def plan_of_weights(self, wildcards: Wildcards) -> Paths:
+        """Return an experiment's plan, if that chooses the weights to start from."""
+        is_planned = "start_from.weights" in self.settings_of(wildcards.experiment).auto
+        return f"<results>/plan_experiment/{wildcards.experiment}.yaml" if is_planned else []
 
     def position_slices(self, wildcards: Wildcards) -> Paths:
         """Return the table of slices, if the crop's position is an input of the network."""
@@ -139,7 +141,7 @@ class RunInputs:
     def starting_model(self, wildcards: Wildcards) -> Paths:
         """Return what a run starts from: a download, or a model of the same fold and seed."""
         start_from = self.settings_of(wildcards.experiment).start_from
-        if start_from.is_published:
+        if start_from.is_published or self.plan_of_weights(wildcards):
             return f"<results>/download_weights/{wildcards.experiment}.weights"
         experiment = start_from.experiment
         if experiment is None:

@@ -5,8 +5,9 @@ from math import prod
 from typing import Annotated, Literal, TypeAlias
 
 from pydantic import Field, PositiveInt
+from typing_extensions import override
 
-from quorum.config.network import NetworkConfig
+from quorum.config.network import Dimensions, NetworkConfig
 from quorum.config.types import Shape
 from quorum.core.errors import InputError
 
@@ -16,6 +17,27 @@ Dropout: TypeAlias = Annotated[float, Field(ge=0, lt=1)]
 Stride: TypeAlias = PositiveInt | Shape
 """One stride for all axes, or one per axis (z, y, x)."""
 Activation: TypeAlias = Literal["sigmoid", "tanh", "relu", "leaky", "noisy"]
+
+DINOV2_WEIGHTS = "facebook/dinov2-small"
+DINOV2_SHA256 = "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"
+DINOV2_PATCH_PX = 14
+DINOV2_NUM_BLOCKS = 12
+
+
+class Dinov2Config(NetworkConfig):
+    """A network that begins with DINOv2's small transformer."""
+
+    source = "Oquab 2024, DINOv2 (arXiv 2304.07193)"
+    supported_dimensions = (2,)
+
+    dimensions: Dimensions = 2
+    """Number of spatial dimensions; only 2."""
+    num_frozen_blocks: int = Field(default=0, ge=0, le=DINOV2_NUM_BLOCKS)
+    """How many of its 12 blocks keep their pretrained weights, counted from the first."""
+
+    @override
+    def total_stride(self) -> int:
+        return DINOV2_PATCH_PX
 
 
 class DenseHeadConfig(NetworkConfig):
@@ -62,7 +84,7 @@ def check_strides(
         )
 
 
-def check_same_length(name: str, **settings: Sequence[int]) -> None:
+def check_same_length(name: str, **settings: Sequence[object]) -> None:
     """Check that settings with one value per level, passed as keywords, are equally long.
 
     Raises:

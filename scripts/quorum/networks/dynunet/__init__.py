@@ -7,7 +7,12 @@ from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape
-from quorum.networks.blocks.settings import Channels, check_strides, multiply_strides
+from quorum.networks.blocks.settings import (
+    Channels,
+    check_same_length,
+    check_strides,
+    multiply_strides,
+)
 
 
 @NETWORKS.register
@@ -24,10 +29,14 @@ class DynUNetConfig(NetworkConfig):
 
     Source: nnU-Net halves an axis while at least four voxels remain.
     """
+    kernels: tuple[Shape, ...] | None = None
+    """Kernel size of each level along z, y and x; empty for 3 throughout."""
     deep_supervision: bool = False
     """Whether to train the outputs of the next two levels too, as nnU-Net does."""
 
     @override
     def total_stride(self) -> Shape:
         check_strides(self.name, self.channels, self.strides, between_levels=False)
+        if self.kernels:
+            check_same_length(self.name, channels=self.channels, kernels=self.kernels)
         return multiply_strides(self.strides)

@@ -18,7 +18,7 @@ class DynUNet(nets.DynUNet):  # type: ignore[misc]
             spatial_dims=config.dimensions,
             in_channels=num_inputs,
             out_channels=num_outputs,
-            kernel_size=[3] * len(strides),
+            kernel_size=strides_in(config.dimensions, config.kernels or [3] * len(strides)),
             strides=strides,
             upsample_kernel_size=strides[1:],
             filters=config.channels,

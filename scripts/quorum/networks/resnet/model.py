@@ -2,17 +2,13 @@
 
 from collections import OrderedDict
 
-import torch
 from monai.networks import nets
-from torch import Tensor, nn
+from torch import nn
 
 from quorum.networks.blocks.convolution import make_activation
 from quorum.networks.blocks.heads import AveragingClassifier
+from quorum.networks.blocks.imagenet import ImageNetInputs
 from quorum.networks.resnet import ResNetConfig
-
-# Of red, green and blue between 0 and 1, as in torchvision and timm.
-_IMAGENET_MEAN = (0.485, 0.456, 0.406)
-_IMAGENET_STD = (0.229, 0.224, 0.225)
 
 
 def create(config: ResNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
@@ -33,28 +29,9 @@ def create(config: ResNetConfig, num_inputs: int, num_outputs: int) -> nn.Module
     del features["avgpool"]
     if config.has_imagenet_inputs:
         features = OrderedDict(
-            standardize=_ImageNetInputs(num_inputs, config.dimensions), **features
+            standardize=ImageNetInputs(num_inputs, config.dimensions), **features
         )
     # Once MONAI has built all stages, `in_planes` is the number of channels of the last one.
     return AveragingClassifier(
         nn.Sequential(features), resnet.in_planes, num_outputs, config.dimensions
     )
-
-
-class _ImageNetInputs(nn.Module):
-    """Standardises images between -1 and 1. Three channels are RGB; any others count as grey."""
-
-    def __init__(self, num_inputs: int, dimensions: int) -> None:
-        super().__init__()
-        mean = torch.tensor(_IMAGENET_MEAN)
-        std = torch.tensor(_IMAGENET_STD)
-        if num_inputs != len(_IMAGENET_MEAN):
-            mean = mean.mean()
-            std = std.mean()
-        # With the batch axis, since the memory format for volumes fits no tensor of four axes.
-        per_channel = [1, -1] + [1] * dimensions
-        self.mean = nn.Buffer(mean.reshape(per_channel), persistent=False)
-        self.std = nn.Buffer(std.reshape(per_channel), persistent=False)
-
-    def forward(self, image: Tensor) -> Tensor:
-        return ((image + 1) / 2 - self.mean) / self.std

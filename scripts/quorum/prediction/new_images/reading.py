@@ -22,7 +22,7 @@ from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan
 from quorum.images.whole_series import axial_geometry
-from quorum.samples.grid import as_stored, to_grid
+from quorum.samples.grid import as_stored, nominal_geometry, to_grid
 from quorum.samples.sample import Sample
 from quorum.samples.shard_writer import covered_box
 from quorum.training.run_spec import RunSpec
@@ -117,8 +117,8 @@ def _plain_channels(run: RunSpec, other_unit: str) -> tuple[Channel, ...]:
 def _as_trained(geometry: Geometry, run: RunSpec) -> Geometry:
     """Return a geometry in pixels if the training images had no spacing, and otherwise as it is."""
     if run.legend.has_spacing is False:
-        return Geometry.regular(geometry.shape, (1, 1, 1), direction=geometry.direction)
-    return geometry
+        geometry = Geometry.regular(geometry.shape, (1, 1, 1), direction=geometry.direction)
+    return nominal_geometry(geometry, run.legend)
 
 
 def _require_like_spacing(case: Case, geometry: Geometry, run: RunSpec) -> None:

@@ -7,9 +7,10 @@ from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
 from quorum.chest.rating_scales import RATINGS, TEXTURES
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, check_name
 from quorum.networks import HasSegmentationLoss
 from quorum.networks.compact_unet.model import CompactUNet
+from quorum.networks.dinov2_segmenter.model import Dinov2Segmenter
 from quorum.samples.shards import SampleSet
 from quorum.tasks.segmentation import SegmentationConfig, nodules, whole_images
 from quorum.tasks.segmentation.calibration import (
@@ -20,6 +21,7 @@ from quorum.tasks.segmentation.calibration import (
 )
 from quorum.tasks.segmentation.hard_shapes import has_hard_shape
 from quorum.tasks.segmentation.loss import supervised_loss
+from quorum.tasks.segmentation.softmax import make_structures_compete
 from quorum.tasks.segmentation.targets import make_targets, num_heads
 from quorum.training.batches import BatchKey, Draw, Stream
 from quorum.training.crops import crop_batch
@@ -79,7 +81,21 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         """Return one channel per structure, or per structure and reader."""
         # A nodule is a single structure without a name.
         num_structures = max(len(self.run.structures), 1)
-        return num_structures * num_heads(self.settings.target, len(self.run.legend.readers))
+        return num_structures * num_heads(self.settings.target, self.run.num_readers)
+
+    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
+        """Return the run's network, whose outputs are each structure's log-odds.
+
+        Quorum's own default networks start by predicting background.
+        """
+        network = super().build_network(seed, device)
+        is_trial = self.settings.max_steps < _MIN_STEPS_FOR_PRIOR
+        head = network.head if isinstance(network, CompactUNet | Dinov2Segmenter) else None
+        if head is not None and head.bias is not None and not is_trial:
+            nn.init.constant_(head.bias, _PRIOR_LOGIT)
+        if self.settings.activation == "softmax":
+            make_structures_compete(network, max(len(self.run.structures), 1))
+        return network
 
     def make_batch(self, store: Store, draw: Draw) -> SegmentationBatch:
         """Return the crops of a draw, with the targets of all structures."""
@@ -102,7 +118,7 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
             present=drawn_by.flatten(),
             drawn_reader=draw.reader.repeat_interleave(num_structures),
             staple=staple,
-            num_readers=len(self.run.legend.readers),
+            num_readers=self.run.num_readers,
         )
         if is_stored:
             # A nodule's STAPLE is an array of its own.
@@ -144,14 +160,6 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
                 f"batches of at least {len(config.oversampling) + 1}",
                 "increase batch_size",
             )
-
-    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
-        """Return the run's network. The compact U-Net starts by predicting background."""
-        network = super().build_network(seed, device)
-        is_trial = self.settings.max_steps < _MIN_STEPS_FOR_PRIOR
-        if not is_trial and isinstance(network, CompactUNet) and network.head.bias is not None:
-            nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
-        return network
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have masks, and note those with a hard shape."""
@@ -206,6 +214,8 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
 
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
+        for name in self.settings.largest_component:
+            check_name(name, run.structures, "structure", "correct train_model.largest_component")
         if self.needs_staple:
             self.columns = (*self.columns, STAPLE_TABLE)
 
@@ -217,7 +227,7 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         return draw
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
-        """Return the mean Dice at the probability 0.5, in a few crops of each image."""
+        """Return the mean Dice at the probability 0.5, in crops that show every structure."""
         return {"dice": whole_images.mean_dice(predict, store, self.run)}
 
     def calibration_type(self) -> type[WholeImageCalibration]:

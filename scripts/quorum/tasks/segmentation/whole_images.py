@@ -12,6 +12,7 @@ from torch import Tensor
 
 from quorum.agreement.consensus import consensus_table
 from quorum.core.arrays import IntArray
+from quorum.samples.grid import PLACES_PER_STRUCTURE
 from quorum.training.batches import Draw, clip_starts, plain_draw
 from quorum.training.crops import crop_batch, read_crops
 from quorum.training.precision import Predict
@@ -22,8 +23,8 @@ from quorum.training.store import STAPLE_TABLE, Store
 _CROPS_PER_FOREGROUND_CROP = 3
 # ASSUME: near means at most a quarter of the crop away (choice).
 _NEAR_DIVISOR = 4
-# ASSUME: during training, this many crops on the foreground are enough to validate with (choice).
-_NUM_VALIDATION_CROPS = 4
+# ASSUME: this many crops on each structure are enough to validate with (choice).
+_VALIDATION_CROPS_PER_STRUCTURE = 2
 
 
 def oversample_foreground(
@@ -53,20 +54,20 @@ def foreground_voxels(store: Store, index: int) -> IntArray:
 def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntArray:
     """Return the first voxels (n, 3) of a sample's validation crops.
 
-    One crop is at the image's centre, and a few are centred on voxels of its masks.
+    One crop is at the image's centre. Others are added until they show every structure of the
+    sample, at several of its voxels.
     """
     crop = np.array(crop_vox)
     size = store.columns["size_vox"][index].numpy()
-    voxels = foreground_voxels(store, index)
-    if len(voxels):
-        evenly_spread = np.linspace(0, len(voxels) - 1, _NUM_VALIDATION_CROPS).astype(int)
-        voxels = voxels[evenly_spread]
-    starts = clip_starts(np.vstack([(size - crop) // 2, voxels - crop // 2]), size, crop)
-    # Nearly identical crops add no information: keep one start per cell of a coarse grid.
-    cells = starts // np.maximum(crop // _NEAR_DIVISOR, 1)
-    first_in_cell = np.unique(cells, axis=0, return_index=True)[1]
-    distinct_starts: IntArray = starts[np.sort(first_in_cell)]
-    return distinct_starts
+    by_structure = foreground_voxels(store, index).reshape(-1, PLACES_PER_STRUCTURE, 3)
+    # The middles of equal parts, since the listed voxels run from a structure's first to its last.
+    step = PLACES_PER_STRUCTURE // _VALIDATION_CROPS_PER_STRUCTURE
+    starts = clip_starts((size - crop) // 2, size, crop)[None]
+    for voxel in by_structure[:, step // 2 :: step].reshape(-1, 3):
+        is_shown = ((starts <= voxel) & (voxel < starts + crop)).all(axis=1).any()
+        if not is_shown:
+            starts = np.vstack([starts, clip_starts(voxel - crop // 2, size, crop)])
+    return starts
 
 
 def validation_dice(
