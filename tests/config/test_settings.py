@@ -77,7 +77,7 @@ def test_each_bundled_experiment_is_valid():
             ["min_diameter_mm is 9", "max_diameter_mm 8"],
         ),
         ({"train_model": {"crop_vox": [48, 64, 64]}}, ["[48, 64, 64]", "[40, 80, 80]"]),
-        ({"train_model": {"max_steps": "auto"}}, ["'auto' at train_model.max_steps"]),
+        ({"train_model": {"method": "auto"}}, ["'auto' at train_model.method"]),
         ({"select_nodules": 3}, ["3 at select_nodules", "inclusion criteria"]),
         ({"select_nodules": {"patients": ["0001"]}}, ["'0001' at select_nodules.patients"]),
         ({"select_nodules": {"seed": "null"}}, ["'null' at select_nodules.seed"]),

@@ -67,7 +67,11 @@ def test_the_schema_accepts_every_study_and_experiment():
 def test_the_schema_allows_auto_where_the_settings_do(key):
     # strided_unet has no setting `grid`.
     network = "lenet" if key == "network.grid" else "strided_unet"
-    block = nest_dotted_keys({"network.name": network, key: "auto"})
+    block = (
+        {key: "auto"}
+        if key == "network"
+        else nest_dotted_keys({"network.name": network, key: "auto"})
+    )
     assert schema_errors({"train_model": block}) == []
 
 
@@ -77,7 +81,7 @@ def test_the_schema_allows_auto_where_the_settings_do(key):
         {"experimants": []},
         {"split_patients": {"test_fraction": 1.5}},
         {"train_model": {"optimizer": {"learning_rte": 0.1}}},
-        {"train_model": {"max_steps": "auto"}},
+        {"train_model": {"accumulate_batches": "auto"}},
         {"train_model": {"network": {"name": "strided_unet", "chanels": [4, 8]}}},
         {"train_model": {"task": {"name": "rating", "min_readers": 0}}},
         {"source": {"kind": "phantom", "num_scans": 3}},

@@ -35,10 +35,15 @@ def network_for_crop(
 
 
 def small_crop(name: str) -> tuple[int, ...]:
-    """Return the smallest crop (z, y, x) from (16, 32, 32) up that a network can train on."""
-    divisors = NETWORKS.parse({"name": name}).crop_divisors()
+    """Return the smallest crop (z, y, x) from (16, 32, 32) up that a network can train on.
+
+    A network that only has two dimensions gets one slice.
+    """
+    config = NETWORKS.parse({"name": name})
+    divisors = config.crop_divisors()
+    smallest_vox = (16 if config.dimensions == 3 else 1, 32, 32)
     z, y, x = (
-        ceil(side / divisor) * divisor for side, divisor in zip((16, 32, 32), divisors, strict=True)
+        ceil(side / divisor) * divisor for side, divisor in zip(smallest_vox, divisors, strict=True)
     )
     # Normalisation needs more than one voxel on the deepest level.
     shrinks_to_one_voxel = (z, y, x) == divisors

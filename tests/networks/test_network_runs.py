@@ -57,7 +57,7 @@ def test_gradients_in_bf16_are_those_of_fp32_but_for_rounding(name, is_channels_
     crop_vox = small_crop(name)
     network, num_inputs = network_for_crop(name, crop_vox)
     speed = Speed("cpu", "bf16", is_channels_last, is_compiled=False)
-    network = network.to(memory_format=speed.memory_format()).eval()
+    network = network.to(memory_format=speed.memory_format(2 if crop_vox[0] == 1 else 3)).eval()
     speed.guard_long_kernels(network)
     image = torch.randn(2, num_inputs, *crop_vox).contiguous(memory_format=speed.memory_format())
     direction = torch.randn(network(image).shape)

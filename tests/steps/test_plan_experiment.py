@@ -11,10 +11,9 @@ from quorum.config.experiment import Experiment, experiment_paths
 from quorum.config.training import TrainingConfig
 from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
-from quorum.core.tables import write_table
+from quorum.planning.fingerprint import Fingerprint
 from quorum.steps.plan_experiment import plan_experiment
 from quorum.study_config import StudyConfig
-from quorum.training.auto_settings import SampleStatistics
 from quorum.training.experiments import complete_experiment
 
 
@@ -33,37 +32,36 @@ def test_the_file_holds_all_settings_and_reads_back(tmp_path):
     }
 
 
-def write_grid(path, shape_vox, median_vox=None):
-    grid = {
-        "spacing_mm": [1.0, 1.0, 1.0],
-        "shape_vox": shape_vox,
-        "median_vox": median_vox or shape_vox,
-        "window": [0, 255],
-    }
-    rows = [{"property": name, "values": values, "why": "a test"} for name, values in grid.items()]
-    write_table(rows, path, "grid")
+def fingerprint_of(largest_vox, median_vox=None, **changes):
+    median_vox = median_vox or largest_vox
+    sizes = {"median_vox": median_vox, "large_vox": median_vox, "largest_vox": largest_vox}
+    return Fingerprint(num_cases=20, spacing_mm=(1, 1, 1), window=(0, 255), **sizes, **changes)
+
+
+def write_fingerprint(path, *sizes_vox):
+    path.write_text(yaml.safe_dump(fingerprint_of(*sizes_vox).to_dict()))
 
 
 @pytest.mark.parametrize(("side", "warns"), [(2048, True), (1000, False)])
 def test_a_classifier_that_sees_only_the_centre_of_outliers_says_so(tmp_path, caplog, side, warns):
-    write_grid(tmp_path / "grid.csv", [1, side, side], median_vox=[1, 512, 512])
+    write_fingerprint(tmp_path / "fingerprint.yaml", [1, side, side], [1, 512, 512])
     classifier = {"task": {"name": "classification"}, "network": {"name": "class_map"}}
     settings = TINY | classifier | {"crop_vox": "auto"}
     plan_experiment(
         experiment=Experiment(name="flat", consensus="majority", settings=settings),
-        grid=tmp_path / "grid.csv",
+        fingerprint=tmp_path / "fingerprint.yaml",
         out_experiment=tmp_path / "flat.yaml",
     )
     assert ("warning: the classifier flat" in caplog.text) == warns
     assert ("25 % of the largest images" in caplog.text) == warns
 
 
-def test_settings_given_as_auto_are_chosen_from_the_samples_grid(tmp_path):
-    write_grid(tmp_path / "grid.csv", [1, 64, 48])
+def test_settings_given_as_auto_are_chosen_from_the_fingerprint(tmp_path):
+    write_fingerprint(tmp_path / "fingerprint.yaml", [1, 64, 48])
     settings = TINY | {"crop_vox": "auto", "hu_window": "auto"}
     plan_experiment(
         experiment=Experiment(name="flat", consensus="majority", settings=settings),
-        grid=tmp_path / "grid.csv",
+        fingerprint=tmp_path / "fingerprint.yaml",
         out_experiment=tmp_path / "flat.yaml",
     )
     chosen = Experiment.read(tmp_path / "flat.yaml").settings
@@ -77,9 +75,13 @@ def test_every_experiment_of_the_repository_is_valid():
     names = list(experiment_paths())
     assert {"unet", "threshold", "ball"} <= set(names)
     study = StudyConfig()
-    cubes = SampleStatistics((40, 80, 80), (40, 80, 80), spacing_mm=(1, 1, 1), window=(-1000, 400))
-    for name in names:
+    cubes = fingerprint_of((40, 80, 80), are_cubes=True)
+    for name in set(names) - {"dinov2_segmenter"}:
         complete_experiment(study.experiment(name), cubes)  # raises if it is invalid
+    pictures = fingerprint_of((1, 56, 56))
+    complete_experiment(
+        StudyConfig(train_model={"budget": 1}).experiment("dinov2_segmenter"), pictures
+    )
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,8 @@ from quorum.core.tables import read_table, read_tables
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.prediction.prediction_files import Predictions, PredictionsWriter, open_predictions
-from quorum.samples.grid import choose_spacing, to_grid
-from quorum.samples.sample import ImageSize, Sample
+from quorum.samples.grid import to_grid
+from quorum.samples.sample import Sample
 from quorum.samples.shards import open_shards
 from quorum.steps.compare_experiments import compare_experiments
 from quorum.steps.score_predictions import score_predictions
@@ -156,16 +156,6 @@ def test_a_cropped_image_keeps_its_position_when_it_is_resampled(spacing_mm):
     center_mm = sample.geometry.index_to_lps((np.array(sample.shape_vox) - 1) / 2)
     # The part's middle is the index (5.5, 7.5, 9.5): (19, 15, 11) mm from the origin as x, y, z.
     assert center_mm == pytest.approx([24, 21, 18])
-
-
-def test_the_spacing_is_made_coarser_only_if_the_images_exceed_the_voxel_limit():
-    chest = ImageSize((400, 500, 500), (1.0, 1.0, 1.0))
-    spacing_mm, reason = choose_spacing([chest] * 8, max_megavoxels=100)
-    # Eight chests have 800 million voxels. Twice the spacing leaves an eighth of them.
-    assert spacing_mm == (2.0, 2.0, 2.0)
-    assert "first run" in reason
-    assert choose_spacing([chest], max_megavoxels=100).spacing_mm == chest.spacing_mm
-    assert choose_spacing([chest] * 8).spacing_mm == chest.spacing_mm
 
 
 def test_a_structure_that_nobody_drew_is_not_scored(tmp_path):

@@ -136,7 +136,7 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
             for k in range(3)
         ],
         "masses_scores": [{**shared, **people[0], "sample_id": "eye0", "synthetic_dice": 0.7654}],
-        "runs": [{**shared, "method": "network", "network": "compact_unet", "diff": "{}"}],
+        "runs": [{**shared, "method": "network", "architecture": "2D compact U-Net", "diff": "{}"}],
         "grid": [{"property": "spacing_mm", "values": [1.0, 1.0, 1.0]}],
         **{name: [shared | {"measure": "hd95_mm"}] for name in ("pairs", "ranks", "spread")},
     }

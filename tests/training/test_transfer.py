@@ -2,6 +2,9 @@
 
 import contextlib
 import functools
+import os
+import subprocess
+import sys
 import threading
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
@@ -9,6 +12,7 @@ import pytest
 import skimage.data
 import torch
 from model_factory import assert_same_run, tiny_settings, weights_of
+from needs import ROOT
 from network_factory import build
 from safetensors.torch import save_file
 from terminations import sigterm_in_validation
@@ -16,6 +20,7 @@ from terminations import sigterm_in_validation
 from quorum.config.experiment import ExperimentFile
 from quorum.core.errors import InputError, Preempted
 from quorum.core.files import sha256_file
+from quorum.networks.blocks.settings import DINOV2_SHA256, DINOV2_WEIGHTS
 from quorum.steps.download_weights import download_weights
 from quorum.training import transfer
 from quorum.training.checkpoints import load_newest
@@ -225,3 +230,37 @@ def test_only_imagenets_weights_are_known_to_have_seen_no_patient(
     torch.save({"fc.bias": torch.zeros(num_classes)}, tmp_path / "start.pt")
     settings = tiny_settings(start_from={"weights": str(tmp_path / "start.pt")})
     assert inspect_start(settings).may_have_seen_patients == is_in_doubt
+
+
+def test_without_the_hub_the_error_says_how_to_give_a_file_or_train_from_scratch(tmp_path):
+    """The hub's variables are read on import, so this needs a process of its own."""
+    script = ROOT / "scripts" / "download_weights.py"
+    flags = ["--weights", "facebook/dinov2-small", "--out-weights", tmp_path / "weights"]
+    offline = {"HF_HOME": str(tmp_path / "cache"), "HF_ENDPOINT": "http://127.0.0.1:9"}
+    result = subprocess.run(
+        [sys.executable, script, *flags], env=os.environ | offline, capture_output=True, text=True
+    )
+    assert result.returncode == 1
+    assert "path/to/model.safetensors" in result.stderr
+    assert "weights: null" in result.stderr
+    assert "Retrying" not in result.stderr
+    assert not (tmp_path / "weights").exists()
+
+
+@pytest.mark.integration
+def test_dinov2_loads_from_the_hub_and_its_features_tell_a_disc_from_its_background(tmp_path):
+    """With wrong layers or names, a patch inside wouldn't be most like the others inside."""
+    path = tmp_path / "weights"
+    download_weights(weights=DINOV2_WEIGHTS, sha256=DINOV2_SHA256, out_weights=path)
+    network = build("dinov2_segmenter").eval()
+    load_pretrained(network, starting_from(path))
+    assert not inspect_start(starting_from(path)).may_have_seen_patients
+
+    # The two halves differ only in the direction of their stripes, and not in brightness.
+    y, x = torch.meshgrid(torch.arange(168.0), torch.arange(168.0), indexing="ij")
+    is_inside = (y - 84).hypot(x - 84) < 56
+    image = torch.where(is_inside, (y / 1.7).sin(), (x / 1.7).sin()) * 0.7
+    with torch.no_grad():
+        features = network.features(image[None, None])[0]
+    similarity = torch.cosine_similarity(features, features[:, 5:6, 5:6], dim=0)
+    assert similarity[4:8, 4:8].min() > similarity[[0, -1]].max()

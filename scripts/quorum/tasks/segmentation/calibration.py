@@ -137,7 +137,13 @@ def calibrate_nodules(
 def calibrate_whole_images(
     predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float] = THRESHOLDS
 ) -> WholeImageCalibration:
-    """Choose each structure's threshold by the mean Dice on the validation samples in `store`."""
+    """Choose each structure's threshold by the mean Dice on the validation samples in `store`.
+
+    After a softmax there is none to choose, since the most probable structure wins.
+    """
+    if run.settings.activation == "softmax":
+        mean = whole_images.mean_dice(predict, store, run)
+        return WholeImageCalibration(thresholds=None, validation_dice=mean)
     dice = whole_images.validation_dice(predict, store, run, thresholds)
     mean_dice = dice.nanmean(0).nan_to_num()  # (structure, threshold)
     best = mean_dice.max(1)
