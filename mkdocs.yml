@@ -96,6 +96,7 @@ nav:
       - explanations/fifth-reader.md
       - explanations/evaluation.md
       - explanations/shards.md
+      - explanations/planner.md
       - explanations/glossary.md
       - explanations/tested.md
   - Extensions:

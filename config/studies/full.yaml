@@ -2,7 +2,7 @@
 #   quorum train --data my_folder --study full
 # To fill a larger GPU, add: --config 'train_model={gpu_memory_gb: 24}'
 train_model:
-  budget: 20000
+  budget: 50000
   gpu_memory_gb: 8
 
 run_folds: [0, 1, 2, 3, 4]

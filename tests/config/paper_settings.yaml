@@ -2,6 +2,11 @@
 luna16/luna16_detection:
   spacing_mm: [2.0, 2.0, 2.0]
   task: {name: detection, stage: 1, varies_crops: true, screened_crops: 4, mined_crops: 1}
+  budget: null
+  gpu_memory_gb: 8.0
+  activation: sigmoid
+  max_translation: 0.0
+  largest_component: []
   method: network
   inputs: image
   clinical: []
@@ -58,6 +63,11 @@ luna16/luna16_detection:
 recipe2021/recipe2021:
   spacing_mm: [1.0, 1.0, 1.0]
   task: {name: segmentation, favours_ground_glass: false, favours_hard_shapes: false}
+  budget: null
+  gpu_memory_gb: 8.0
+  activation: sigmoid
+  max_translation: 0.0
+  largest_component: []
   method: network
   inputs: image
   clinical: []

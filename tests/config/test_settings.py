@@ -65,7 +65,7 @@ def test_each_bundled_experiment_is_valid():
         ({"seeds": "[0..4]"}, ["'[0..4]' at seeds", "list"]),
         ({"seeds": [1, 1]}, ["at seeds", "only once"]),
         ({"experiments": ["unet3"]}, ["'unet3'", "'unet'"]),
-        ({"experiments": ["zzzzz"]}, ["'zzzzz'", "one of"]),
+        ({"experiments": ["zzzzz"]}, ["'zzzzz'", "a name such as"]),
         ({"run_folds": [5]}, ["[5]", "folds from 0 to 4"]),
         (
             {"experiments": ["ball"], "compare_with_readers": {"opens_test_set": True}},

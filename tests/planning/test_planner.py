@@ -97,8 +97,8 @@ def test_a_plan_spends_its_budget(fingerprint, budget):
 
 
 def test_a_few_small_images_get_fewer_steps_than_the_budget_affords():
-    experiment = plan(data((16, 32, 32), num_cases=10))
-    assert experiment.settings.max_steps == 200
+    settings = plan(data((16, 32, 32), num_cases=40)).settings
+    assert settings.max_steps * settings.batch_size == 100 * 40
 
 
 def test_given_settings_win_and_the_others_follow_them():
@@ -106,16 +106,16 @@ def test_given_settings_win_and_the_others_follow_them():
     settings = plan(VOLUMES, **given).settings
     assert (settings.train_crop_vox, settings.max_steps) == ((12, 32, 32), 80)
     assert (settings.optimizer.name, settings.optimizer.learning_rate) == ("sgd", 0.01)
-    assert settings.network.crop_divisors() == (4, 8, 8)
+    assert settings.network.crop_divisors() == (2, 8, 8)
     assert settings.max_shift_vox == (58, 48, 48)
     assert settings.schedule.warmup_steps == 4
 
 
 def test_without_a_budget_only_what_is_auto_is_planned():
-    settings = TrainingConfig.parse({"hu_window": "auto"}, "a study")
+    settings = TrainingConfig().with_changes({"hu_window": "auto"}, "a study")
     experiment = Experiment(name="unet", consensus="majority", settings=settings)
     chosen = complete_experiment(experiment, VOLUMES).settings
-    assert chosen.to_dict() == TrainingConfig(hu_window=(0, 255)).to_dict()
+    assert chosen.to_dict() == settings.with_changes({"hu_window": [0, 255]}, "a test").to_dict()
     with pytest.raises(InputError, match="auto for hu_window"):
         complete_experiment(experiment)
 
@@ -166,7 +166,7 @@ def test_a_classifier_sees_a_large_image_whole_but_downsampled():
 def test_a_gpus_plan_is_comparable_to_nnunets(name):
     """tests/bench/bench_nnunet_plans.py wrote the file, with nnU-Net's own planner."""
     theirs = NNUNET_PLANS[name]
-    structures = [structure(f"label {k}") for k in range(theirs["num_structures"])]
+    structures = [structure(f"label {k}", thickness=5) for k in range(theirs["num_structures"])]
     fingerprint = data(
         theirs["median_vox"],
         theirs["spacing_mm"],
@@ -174,7 +174,7 @@ def test_a_gpus_plan_is_comparable_to_nnunets(name):
         num_cases=theirs["num_cases"],
         num_channels=theirs["num_channels"],
     )
-    experiment = plan(fingerprint, budget=20000, gpu_memory_gb=theirs["memory_gb"])
+    experiment = plan(fingerprint, budget=50000, gpu_memory_gb=theirs["memory_gb"])
     ours = experiment.settings
     assert experiment.plan.memory_gb <= theirs["memory_gb"]
     assert math.prod(ours.crop_vox) == pytest.approx(math.prod(theirs["crop_vox"]), rel=0.4)

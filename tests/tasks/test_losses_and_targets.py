@@ -183,7 +183,7 @@ def test_a_network_that_offers_deep_supervision_is_trained_on_several_outputs(na
     image = torch.randn(1, 1, 16, 32, 32)
     outputs = network.train()(image)
     assert len(outputs) > 1
-    assert {output.shape for output in outputs} == {image.shape}
+    assert outputs[0].shape == image.shape
     supervised_loss(DEFAULT_LOSSES, outputs, (image > 1).float(), torch.ones_like(image)).backward()
     assert all(weight.grad is not None and weight.grad.any() for weight in network.parameters())
 

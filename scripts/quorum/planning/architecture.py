@@ -9,6 +9,7 @@ To segment, there are three recipes:
 To classify, 2D images get DINOv2 too, and volumes and thumbnails a small network.
 """
 
+import bisect
 import math
 
 import numpy as np
@@ -20,7 +21,7 @@ from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
 from quorum.core.yaml_files import Block
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
-from quorum.planning.costs import GPU_BUDGET
+from quorum.planning.costs import GPU_BUDGET, NetworkCost
 from quorum.planning.draft import Draft
 from quorum.planning.resolution import ANISOTROPY, affordable_voxels
 from quorum.planning.topology import (
@@ -59,7 +60,7 @@ _NNUNET_FIRST_CROP_VOXELS = {2: 2048**2, 3: 256**3}
 _NNUNET_MIN_LEVELS = 3
 MIN_BATCH_SIZE = 2
 # ASSUME: with fewer steps than this, a smaller crop is the better use of the budget.
-_NNUNET_MIN_STEPS = 20_000
+_MIN_GPU_STEPS = 20_000
 
 # ASSUME: a classifier's crop is at most twice as wide as the median image, so that one very large
 # image doesn't leave the others mostly padding.
@@ -89,6 +90,12 @@ def choose_architecture(draft: Draft) -> None:
     )
     input_vox = draft.settings.task.input_vox(draft.settings.crop_vox)
     draft.choose({"network.grid": max(input_vox)}, "the network gets every pixel, and no averages")
+
+
+def fits_gpu(draft: Draft, cost: NetworkCost, batch_size: int) -> bool:
+    """Return whether a batch fits into the GPU's memory, and leaves the budget for enough steps."""
+    fits_memory = cost.memory_gb(batch_size) <= draft.settings.gpu_memory_gb
+    return fits_memory and cost.work(batch_size) * _MIN_GPU_STEPS <= draft.total_work
 
 
 def _may_start_from_dinov2(draft: Draft) -> bool:
@@ -190,30 +197,38 @@ def _plan_nnunet(draft: Draft) -> None:
         draft.choose({"crop_vox": crop_vox}, "it predicts on the crop that it trains on")
         return
 
-    # A crop with equal sides in mm, cut off at the borders of the median image.
-    is_extended = np.array(data.median_vox) > 1
-    num_dimensions = 2 if data.is_2d else 3
-    aspect = np.where(is_extended, np.reciprocal(data.spacing_mm), 1)
-    scale = (_NNUNET_FIRST_CROP_VOXELS[num_dimensions] / aspect.prod()) ** (1 / num_dimensions)
-    wanted_vox = np.minimum(np.rint(aspect * scale), data.median_vox)
-    while True:
-        levels = plan_levels(wanted_vox, data.spacing_mm)
-        crop_vox = next_multiples(wanted_vox, levels.divisors)
-        network = _nnunet_network(levels)
-        cost = draft.cost_of(NETWORKS.parse(network), crop_vox)
-        fits_memory = cost.memory_gb(MIN_BATCH_SIZE) <= settings.gpu_memory_gb
-        fits_work = cost.work(MIN_BATCH_SIZE) * _NNUNET_MIN_STEPS <= draft.total_work
-        smaller_vox = _shorten_widest_side(crop_vox, draft)
-        is_smallest = len(plan_levels(smaller_vox, data.spacing_mm).kernels) < _NNUNET_MIN_LEVELS
-        if (fits_memory and fits_work) or is_smallest:
-            break
-        wanted_vox = smaller_vox
+    def fits(crop_vox: Shape) -> bool:
+        network = NETWORKS.parse(_nnunet_network(plan_levels(crop_vox, data.spacing_mm)))
+        return fits_gpu(draft, draft.cost_of(network, crop_vox), MIN_BATCH_SIZE)
 
+    crops_vox = _nnunet_crops(draft)
+    # If none fits, this is the smallest.
+    crop_vox = crops_vox[bisect.bisect_left(crops_vox[:-1], True, key=fits)]
+    network = _nnunet_network(plan_levels(crop_vox, data.spacing_mm))
     draft.choose({"network": network}, "the budget is a GPU's, so this is nnU-Net's U-Net")
     draft.choose(
         {"crop_vox": crop_vox},
         f"the largest crop of which the budget and {settings.gpu_memory_gb:g} GB afford two",
     )
+
+
+def _nnunet_crops(draft: Draft) -> list[Shape]:
+    """Return the crops that nnU-Net tries, from the largest to the smallest.
+
+    The first has equal sides in mm, but is cut off at the borders of the median image.
+    """
+    data = draft.data
+    num_dimensions = 2 if data.is_2d else 3
+    aspect = np.where(np.greater(data.median_vox, 1), np.reciprocal(data.spacing_mm), 1)
+    scale = (_NNUNET_FIRST_CROP_VOXELS[num_dimensions] / aspect.prod()) ** (1 / num_dimensions)
+    wanted_vox = np.minimum(np.rint(aspect * scale), data.median_vox)
+    crops_vox: list[Shape] = []
+    while True:
+        levels = plan_levels(wanted_vox, data.spacing_mm)
+        if crops_vox and len(levels.kernels) < _NNUNET_MIN_LEVELS:
+            return crops_vox
+        crops_vox.append(next_multiples(wanted_vox, levels.divisors))
+        wanted_vox = _shorten_widest_side(crops_vox[-1], draft)
 
 
 def _shorten_widest_side(crop_vox: Shape, draft: Draft) -> FloatArray:

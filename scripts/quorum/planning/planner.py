@@ -6,7 +6,7 @@ import numpy as np
 
 from quorum.config.experiment import Plan
 from quorum.config.training import TrainingConfig
-from quorum.planning.architecture import MIN_BATCH_SIZE, choose_architecture
+from quorum.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
 from quorum.planning.augmentation import choose_intensities, choose_spatial_augmentation
 from quorum.planning.costs import GPU_BUDGET, NetworkCost
 from quorum.planning.draft import Draft
@@ -25,7 +25,7 @@ _MAX_BATCH_SHARE_OF_DATA = 0.05
 _MAX_STEPS = 250_000
 # ASSUME: at a budget of 1, nothing is gained by seeing each voxel more often than this.
 _MAX_EPOCHS = 100
-_MIN_STEPS = 200
+_MIN_STEPS = 150
 _NUM_VALIDATIONS = 8
 _NUM_CHECKPOINTS = 4
 _MAX_CHECKPOINT_STEPS = 1000
@@ -89,7 +89,7 @@ def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:
     if cost and draft.budget >= GPU_BUDGET and settings.task.predicts_masks:
         size = MIN_BATCH_SIZE
         max_size = _MAX_BATCH_SHARE_OF_DATA * _crops_per_epoch(draft)
-        while size + 1 <= max_size and cost.memory_gb(size + 1) <= settings.gpu_memory_gb:
+        while size + 1 <= max_size and fits_gpu(draft, cost, size + 1):
             size += 1
         draft.choose(
             {"batch_size": size},

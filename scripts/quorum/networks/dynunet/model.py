@@ -30,12 +30,13 @@ class DynUNet(nets.DynUNet):  # type: ignore[misc]
     def forward(self, image: Tensor) -> Tensor | list[Tensor]:
         """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x).
 
-        In training with deep supervision, it returns a list of such logits, the final ones first.
+        In training with deep supervision, it returns a list: these logits, and then those of the
+        coarser levels, each at its own resolution.
         """
-        logits = super().forward(image)
+        # MONAI's `forward` would enlarge the coarse logits, which takes much more memory.
+        logits = self.output_block(self.skip_layers(image))
         if self.training and self.deep_supervision:
-            # MONAI has stacked the logits of the levels: (batch, level, output, z, y, x).
-            return list(logits.unbind(1))
+            return [logits, *self.heads]
         return logits
 
 

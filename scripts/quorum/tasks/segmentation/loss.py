@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import torch
 from torch import Tensor
+from torch.nn import functional
 
 from quorum.config.losses import LOSSES
 
@@ -23,13 +24,14 @@ def supervised_loss(
     """Return `total_loss` of one output or, for deep supervision, its weighted mean over several.
 
     The arguments are those of `total_loss`: all tensors are (batch, heads, z, y, x). Of several
-    outputs, the final one comes first.
+    outputs, the final one comes first, and the others may be coarser.
     """
     if isinstance(outputs, Tensor):
         return total_loss(weights, outputs.float(), target, counted)
     level_weights = [_DEEP_SUPERVISION_DECAY**depth for depth in range(len(outputs))]
     losses = [
-        level_weight * total_loss(weights, output.float(), target, counted)
+        level_weight
+        * total_loss(weights, output.float(), _shrunk(target, output), _shrunk(counted, output))
         for level_weight, output in zip(level_weights, outputs, strict=True)
     ]
     return sum(losses[1:], start=losses[0]) / sum(level_weights)
@@ -55,3 +57,11 @@ def total_loss(
             loss = LOSSES.get(name)()
             terms.append(weight * loss(logits, target, counted))
     return torch.stack(terms).sum()
+
+
+def _shrunk(maps: Tensor, output: Tensor) -> Tensor:
+    """Return maps (batch, heads, z, y, x) on an output's grid, by their nearest voxels."""
+    if maps.shape == output.shape:
+        return maps
+    shrunk: Tensor = functional.interpolate(maps, output.shape[2:], mode="nearest-exact")
+    return shrunk
