@@ -118,11 +118,15 @@ def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, 
 def test_a_classifier_returns_its_logits_and_every_parameter_has_a_gradient(
     name, settings, dimensions
 ):
-    if not supports_2d(name):
-        dimensions = 3
+    supported = NETWORKS.get(name).supported_dimensions
+    if dimensions not in supported:
+        (dimensions,) = supported
     torch.manual_seed(0)
     network = build(name, num_inputs=2, num_outputs=3, dimensions=dimensions, **settings).eval()
     crop_vox = (1, 64, 64) if dimensions == 2 else (32, 32, 32)
+    if name == "dinov2_classifier":
+        # A whole number of its patches, so that each has the same share of the class map.
+        crop_vox = (1, 56, 56)
     image = torch.randn(1, 2, *crop_vox)
     logits = network(image)
     assert logits.shape == (1, 3)

@@ -45,7 +45,7 @@ def test_checking_the_settings_of_all_networks_imports_no_torch(root):
         "import sys\n"
         "from quorum.config.network import NETWORKS\n"
         "for name in NETWORKS.all():\n"
-        "    NETWORKS.parse({'name': name}).check_crop((32, 64, 64))\n"
+        "    NETWORKS.parse({'name': name}).crop_divisors()\n"
         "assert 'torch' not in sys.modules\n"
     )
     subprocess.run([sys.executable, "-c", program], cwd=root / "scripts", check=True)

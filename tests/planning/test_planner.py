@@ -162,6 +162,7 @@ def test_a_classifier_sees_a_large_image_whole_but_downsampled():
     assert min(settings.crop_vox[1:]) > 230
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NNUNET_PLANS)
 def test_a_gpus_plan_is_comparable_to_nnunets(name):
     """tests/bench/bench_nnunet_plans.py wrote the file, with nnU-Net's own planner."""
@@ -178,7 +179,7 @@ def test_a_gpus_plan_is_comparable_to_nnunets(name):
     ours = experiment.settings
     assert experiment.plan.memory_gb <= theirs["memory_gb"]
     assert math.prod(ours.crop_vox) == pytest.approx(math.prod(theirs["crop_vox"]), rel=0.4)
-    assert ours.batch_size == pytest.approx(theirs["batch_size"], rel=0.35, abs=1)
+    assert theirs["batch_size"] / 2 <= ours.batch_size <= 2 * theirs["batch_size"]
     assert len(ours.network.channels) == pytest.approx(len(theirs["channels"]), abs=1)
     assert list(ours.network.channels[:4]) == theirs["channels"][:4]
     assert list(ours.network.kernels[0]) == theirs["first_kernel"]

@@ -90,17 +90,22 @@ def test_a_path_is_not_taken_for_a_name_on_the_hub(path):
     assert not starting_from(path).start_from.is_published
 
 
-def test_a_name_is_downloaded_from_the_hub_and_a_truncated_file_is_refused(tmp_path, monkeypatch):
-    published = tmp_path / "lab/net.v1/resolve/main/model.safetensors"
-    published.parent.mkdir(parents=True)
-    save_file({"bias": torch.ones(3)}, published)
-    with served(tmp_path) as server:
-        monkeypatch.setenv("HF_ENDPOINT", server)
-        download_weights(weights="lab/net.v1", out_weights=tmp_path / "whole")
-        published.write_bytes(published.read_bytes()[:-4])
-        with pytest.raises(InputError, match="can't be read"):
-            download_weights(weights="lab/net.v1", out_weights=tmp_path / "truncated")
+def test_the_hubs_cache_is_used_and_a_truncated_file_is_refused(tmp_path, monkeypatch):
+    """No such model is on the hub."""
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
+    model = tmp_path / "models--lab--net.v1"
+    commit = "0" * 40
+    (model / "refs").mkdir(parents=True)
+    (model / "refs" / "main").write_text(commit)
+    cached = model / "snapshots" / commit / "model.safetensors"
+    cached.parent.mkdir(parents=True)
+    save_file({"bias": torch.ones(3)}, cached)
+
+    download_weights(weights="lab/net.v1", out_weights=tmp_path / "whole")
     assert transfer.read_weights(tmp_path / "whole")["bias"].tolist() == [1, 1, 1]
+    cached.write_bytes(cached.read_bytes()[:-4])
+    with pytest.raises(InputError, match="can't be read"):
+        download_weights(weights="lab/net.v1", out_weights=tmp_path / "truncated")
     assert not (tmp_path / "truncated").exists()
 
 

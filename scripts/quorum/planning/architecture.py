@@ -73,7 +73,7 @@ def choose_architecture(draft: Draft) -> None:
         _plan_classifier(draft)
     elif _suits_pretrained_segmenter(draft):
         _choose_dinov2(draft, "dinov2_segmenter")
-        _choose_whole_image(draft)
+        draft.choose({"crop_vox": draft.data.large_vox}, "the whole image")
     elif _suits_nnunet(draft):
         _plan_nnunet(draft)
     else:
@@ -135,11 +135,6 @@ def _choose_dinov2(draft: Draft, name: str) -> None:
         draft.settings = draft.settings.with_changes(
             {"start_from": {"sha256": DINOV2_SHA256}}, "the plan"
         )
-
-
-def _choose_whole_image(draft: Draft) -> None:
-    crop_vox = next_multiples(draft.data.large_vox, _divisors(draft, draft.data.large_vox))
-    draft.choose({"crop_vox": crop_vox}, "the whole image")
 
 
 def _plan_classifier(draft: Draft) -> None:

@@ -44,7 +44,13 @@ class Dinov2(nn.Module):
         blocks[:num_frozen_blocks].requires_grad_(False)
 
     def forward(self, image: Tensor) -> Tensor:
-        """Return (batch, `NUM_FEATURES`, y / 14, x / 14) for images (batch, channel, y, x)."""
+        """Return (batch, `NUM_FEATURES`, y / 14, x / 14) for images (batch, channel, y, x).
+
+        An image is first resized to the nearest whole number of patches, if it must be.
+        """
+        grid = [max(round(int(side) / DINOV2_PATCH_PX), 1) for side in image.shape[2:]]
+        size = [num_patches * DINOV2_PATCH_PX for num_patches in grid]
+        image = functional.interpolate(image, size, mode="bilinear")
         tokens = self.embeddings(self.standardize(image))
         outputs = []
         for number, block in enumerate(self._blocks):
@@ -52,8 +58,7 @@ class Dinov2(nn.Module):
             if number in _OUTPUT_BLOCKS:
                 # The first token is the class token, which belongs to no patch.
                 outputs.append(functional.layer_norm(tokens[:, 1:], (_WIDTH,)))
-        grid = [side // DINOV2_PATCH_PX for side in image.shape[2:]]
-        return torch.cat(outputs, dim=2).mT.unflatten(2, grid)
+        return torch.cat(outputs, dim=2).transpose(1, 2).unflatten(2, grid)
 
     def rate_factors(self) -> dict[nn.Module, float]:
         """Return the share of the learning rate for the embeddings and for each block."""
@@ -82,11 +87,11 @@ class _Embeddings(nn.Module):
         """Return tokens (batch, 1 + patches, width), each with its position added."""
         patches = self.patch_embeddings["projection"](image)
         pretrained_grid = (_PRETRAINED_PATCHES, _PRETRAINED_PATCHES)
-        positions = self.position_embeddings[:, 1:].mT.unflatten(2, pretrained_grid)
+        positions = self.position_embeddings[:, 1:].transpose(1, 2).unflatten(2, pretrained_grid)
         positions = functional.interpolate(positions, patches.shape[2:], mode="bicubic")
         class_token = self.cls_token + self.position_embeddings[:, :1]
         class_tokens = class_token.expand(image.shape[0], -1, -1)
-        return torch.cat([class_tokens, (patches + positions).flatten(2).mT], dim=1)
+        return torch.cat([class_tokens, (patches + positions).flatten(2).transpose(1, 2)], dim=1)
 
 
 class _Block(nn.Module):
@@ -123,7 +128,7 @@ class _Attention(nn.Module):
             for projection in self.attention.values()
         )
         # On a CPU in bf16, `scaled_dot_product_attention` takes three times as long as this.
-        weights = torch.softmax(query * _HEAD_WIDTH**-0.5 @ key.mT, dim=-1)
+        weights = torch.softmax(query * _HEAD_WIDTH**-0.5 @ key.transpose(2, 3), dim=-1)
         return self.output["dense"]((weights @ value).transpose(1, 2).flatten(2))
 
 

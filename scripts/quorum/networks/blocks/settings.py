@@ -5,7 +5,6 @@ from math import prod
 from typing import Annotated, Literal, TypeAlias
 
 from pydantic import Field, PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import Dimensions, NetworkConfig
 from quorum.config.types import Shape
@@ -34,10 +33,6 @@ class Dinov2Config(NetworkConfig):
     """Number of spatial dimensions; only 2."""
     num_frozen_blocks: int = Field(default=0, ge=0, le=DINOV2_NUM_BLOCKS)
     """How many of its 12 blocks keep their pretrained weights, counted from the first."""
-
-    @override
-    def total_stride(self) -> int:
-        return DINOV2_PATCH_PX
 
 
 class DenseHeadConfig(NetworkConfig):
