@@ -15,7 +15,6 @@ from pydantic import (
 
 from quorum.agreement.settings import ComparisonConfig, MaskListConfig
 from quorum.config.cohort import (
-    AgreementConfig,
     AnnotationsConfig,
     CohortConfig,
     GroupingConfig,
@@ -32,7 +31,7 @@ from quorum.config.evaluation import (
 from quorum.config.experiment import Experiment, ExperimentFile, Seeds
 from quorum.config.nnunet import NnUNetConfig
 from quorum.config.papers import PaperFilesConfig, PaperSelection
-from quorum.config.samples import SamplesConfig, ShardsConfig, SimulationConfig
+from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
@@ -86,11 +85,9 @@ class StudyConfig(Settings):
     read_annotations: AnnotationsConfig = AnnotationsConfig()
     group_annotations: GroupingConfig = GroupingConfig()
     label_malignancy: MalignancyConfig = MalignancyConfig()
-    summarize_agreement: AgreementConfig = AgreementConfig()
     select_nodules: CohortConfig = CohortConfig()
     plan_shards: ShardsConfig = ShardsConfig()
     split_patients: SplitConfig = SplitConfig()
-    simulate_images: SimulationConfig = SimulationConfig()
     check_images: ImageChecksConfig = ImageChecksConfig()
     make_samples: SamplesConfig = SamplesConfig()
     train_model: TrainingConfig = Field(default_factory=TrainingConfig)

@@ -16,7 +16,6 @@ from prediction_factory import write_predicted_masks
 from sample_steps import make_cubes, write_assignment
 
 from quorum.config.cohort import CohortConfig
-from quorum.config.samples import SimulationConfig
 from quorum.core.tables import read_table
 from quorum.images.settings import ImageChecksConfig
 from quorum.samples.shards import SampleSet
@@ -53,8 +52,7 @@ def phantom_results(folder: Path) -> Path:
     """Return the results folder of two phantom series, with one nodule each."""
     inputs = write_inputs(folder, _PHANTOM_SCANS)
     files = folder / "files.csv"
-    config = SimulationConfig(noise_hu=25, seed=0)
-    simulate_images(**inputs, out_folder=folder / "images", out_files=files, config=config)
+    simulate_images(**inputs, out_folder=folder / "images", out_files=files)
     return _write_results(folder / "results", **inputs, files=files, root=None)
 
 

@@ -1,7 +1,7 @@
 """Tables of synthetic nodules with four readers each, for tests that run the phantom scanner.
 
 paths = write_inputs(tmp_path, scans)        # assignment, series and slices
-simulate_images(**paths, out_folder=..., out_files=..., config=SimulationConfig())
+simulate_images(**paths, out_folder=..., out_files=...)
 """
 
 from pathlib import Path

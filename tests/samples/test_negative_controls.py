@@ -7,7 +7,6 @@ from sample_steps import make_cubes
 from scipy import ndimage
 
 from quorum.agreement.consensus import dice
-from quorum.config.samples import SimulationConfig
 from quorum.images.settings import ImageChecksConfig
 from quorum.samples.alignment import (
     MIN_NODULES,
@@ -61,9 +60,7 @@ def cubes(tmp_path_factory):
     files = folder / "files.csv"
     issues = folder / "issues.csv"
     slices = folder / "series_slices.parquet"
-    simulate_images(
-        **inputs, out_folder=folder / "dicom", out_files=files, config=SimulationConfig()
-    )
+    simulate_images(**inputs, out_folder=folder / "dicom", out_files=files)
     check_images(
         **inputs, files=files, out_issues=issues, out_slices=slices, config=ImageChecksConfig()
     )

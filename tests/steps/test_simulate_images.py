@@ -13,7 +13,6 @@ from needs import require
 from phantom_inputs import write_inputs
 from scipy import ndimage
 
-from quorum.config.samples import SimulationConfig
 from quorum.core.errors import InputError
 from quorum.core.seeding import seeded_rng
 from quorum.core.tables import read_table
@@ -80,7 +79,7 @@ def made_up_scans() -> list[dict[str, object]]:
 def simulate(paths: dict[str, Path], folder):
     """Run the step, and return its table `files`."""
     outputs = {"out_folder": folder / "shard00", "out_files": folder / "shard00.csv"}
-    simulate_images(**paths, **outputs, config=SimulationConfig(noise_hu=25.0))
+    simulate_images(**paths, **outputs)
     return read_table(folder / "shard00.csv", "files")
 
 
@@ -178,7 +177,7 @@ def test_same_seed_same_pixels_whatever_else_is_in_the_shard(
     series_files, slices, nodule = of_patient(files, inputs, THICK)
     tables = [read_table(inputs[name], name) for name in ("series", "slices")]
     real = RealSeries.from_tables(nodule.series_uid, *tables)
-    written = simulate_series(tmp_path, real, [nodule], SimulationConfig(seed=seed), width_mm)
+    written = simulate_series(tmp_path, real, [nodule], width_mm, seed)
     middle = 5  # a slice through the nodule
     file = written[middle]
     alone = pydicom.dcmread(tmp_path / file.path).pixel_array

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from annotation_factory import make_tables, real_tables
 
-from quorum.config.cohort import AgreementConfig, CohortConfig
+from quorum.config.cohort import CohortConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.steps.compare_readers import compare_readers
@@ -28,7 +28,7 @@ def run_summarize_agreement(tables, folder, cohort=None):
         agreement=agreement,
         out_summary=folder / "summary.csv",
         out_extremes=folder / "extremes.csv",
-        config=AgreementConfig(bootstrap_resamples=50),
+        num_resamples=50,
     )
     summary = read_table(folder / "summary.csv", "reader_agreement")
     return summary, read_table(folder / "extremes.csv", "extremes")
@@ -87,5 +87,4 @@ def test_a_missing_table_is_refused(tmp_path):
             **dict.fromkeys(inputs, tmp_path / "none.csv"),
             out_summary=tmp_path / "summary.csv",
             out_extremes=tmp_path / "extremes.csv",
-            config=AgreementConfig(),
         )

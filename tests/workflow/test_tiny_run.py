@@ -20,11 +20,6 @@ TRAININGS = {"fit_baseline:ball", "train_model:unet"}
 SCORES = {"score_predictions:ball", "score_predictions:unet"}
 MODELS = TRAININGS | {"predict_baseline:ball", "predict_samples:unet"} | SCORES
 EXPERIMENTS = {"plan_experiment:ball", "plan_experiment:unet"}
-SERIES = {
-    f"{rule}:{shard}"
-    for rule in ("simulate_images", "check_images", "make_samples")
-    for shard in SHARDS
-}
 CHECKS = {"check_samples", "accept_samples"}
 PAGES = {"write_cards", "write_report"}
 AFTER_COMPARISON = {"compare_experiments", "describe_splits"} | PAGES
@@ -200,14 +195,10 @@ def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
 @pytest.mark.parametrize(
     ("setting", "jobs"),
     [
-        ("compare_experiments={seed: 5}", AFTER_COMPARISON),
-        ("predict_samples={seed: 5}", MODELS - TRAININGS | AFTER_PREDICTIONS),
+        ("compare_experiments={bootstrap_resamples: 101}", AFTER_COMPARISON),
+        ("predict_samples={flips: true}", MODELS - TRAININGS | AFTER_PREDICTIONS),
         ("train_model={batch_size: 2}", EXPERIMENTS | MODELS | AFTER_TRAINING),
         ("split_patients={seed: 5}", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),
-        (
-            "simulate_images={seed: 5}",
-            SERIES | {"summarize_series"} | CHECKS | MODELS | AFTER_TRAINING,
-        ),
     ],
 )
 def test_a_changed_key_reruns_the_rules_of_its_block_and_what_follows(tiny_run, setting, jobs):

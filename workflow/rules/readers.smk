@@ -64,7 +64,6 @@ rule summarize_agreement:
     params:
         script=script("summarize_agreement"),
         code=step_code("summarize_agreement"),
-        flags=as_flags(CONFIG.summarize_agreement),
     shell:
         "python {params.script:q}"
         " --nodules {input.nodules:q}"
@@ -75,7 +74,6 @@ rule summarize_agreement:
         " --series {input.series:q}"
         " --out-summary {output.summary:q}"
         " --out-extremes {output.extremes:q}"
-        " {params.flags}"
         " > {log:q} 2>&1"
 
 

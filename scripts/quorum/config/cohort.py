@@ -58,15 +58,6 @@ class MalignancyConfig(Settings):
     """
 
 
-class AgreementConfig(Settings):
-    """The statistics of the agreement between readers."""
-
-    bootstrap_resamples: int = Field(default=500, ge=20)
-    """Resamples of whole patients behind each 95 % interval."""
-    seed: NonNegativeInt = 0
-    """Seed of the bootstrap."""
-
-
 class CohortConfig(Settings):
     """The inclusion criteria for LIDC-IDRI's nodules."""
 

@@ -19,8 +19,6 @@ class PredictionConfig(Settings):
     """Distances of a simulated click from the nodule's centre [mm]."""
     flips: bool = True
     """Whether to average the predictions over flips (test-time augmentation)."""
-    seed: NonNegativeInt = 0
-    """Seed of the clicks."""
 
 
 class ExplanationConfig(Settings):
@@ -49,8 +47,6 @@ class ExplanationConfig(Settings):
 
     Source: about a nodule's median diameter, 10 mm.
     """
-    seed: NonNegativeInt = 0
-    """Seed for drawing nodules, and for the random weights of the sanity check."""
 
 
 class BootstrapConfig(Settings):
@@ -61,8 +57,6 @@ class BootstrapConfig(Settings):
 
     Source: Efron & Tibshirani 1993 advise at least 1000 for percentile intervals.
     """
-    seed: NonNegativeInt = 0
-    """Seed of the bootstrap."""
 
 
 class FifthReaderConfig(Settings):

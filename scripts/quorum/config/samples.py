@@ -2,7 +2,7 @@
 
 from typing import Annotated
 
-from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
+from pydantic import Field, PositiveInt
 
 from quorum.config.types import Spacing
 from quorum.core.settings import Settings
@@ -15,15 +15,6 @@ class ShardsConfig(Settings):
 
     num_shards: int = Field(default=2, ge=1, le=100)
     """Number of shards."""
-
-
-class SimulationConfig(Settings):
-    """The simulated scanner."""
-
-    noise_hu: NonNegativeFloat = 25.0
-    """Standard deviation of the correlated noise [HU]."""
-    seed: NonNegativeInt = 0
-    """Seed of the anatomy, the nodules' surfaces and the noise."""
 
 
 class SamplesConfig(Settings):

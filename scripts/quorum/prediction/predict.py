@@ -85,9 +85,7 @@ class NoduleSegmenter:
 
     def segment(self, index: int) -> Iterator[PredictedMask]:
         """Yield a nodule's prediction for each of the clicks' offsets."""
-        clicks = click_points(
-            self._samples, index, offsets_mm=self._config.click_offsets_mm, seed=self._config.seed
-        )
+        clicks = click_points(self._samples, index, offsets_mm=self._config.click_offsets_mm)
         yield from self.segment_at(index, clicks)
 
     def segment_at(self, index: int, clicks: FloatArray) -> Iterator[PredictedMask]:

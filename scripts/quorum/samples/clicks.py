@@ -9,13 +9,15 @@ from quorum.core.arrays import FloatArray
 from quorum.samples.shards import SampleSet
 
 
-def nodule_generator(sample_id: str, seed: int) -> np.random.Generator:
+def nodule_generator(sample_id: str, seed: int = 0) -> np.random.Generator:
     """Return a random generator for one nodule, independent of all other nodules."""
     digest = hashlib.sha256(f"{seed} {sample_id}".encode()).digest()
     return np.random.default_rng(int.from_bytes(digest[:8], "big"))
 
 
-def click_points(samples: SampleSet, index: int, *, offsets_mm: ArrayLike, seed: int) -> FloatArray:
+def click_points(
+    samples: SampleSet, index: int, *, offsets_mm: ArrayLike, seed: int = 0
+) -> FloatArray:
     """Return the clicks on one nodule.
 
     They start from the centroid of a random reader's mask, or from the cube's centre if no mask

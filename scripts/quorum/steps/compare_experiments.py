@@ -75,7 +75,7 @@ def compare_experiments(
         InputError: If the runs were scored on different samples, or on the test set.
     """
     plan = AnalysisPlan.read(analysis_plan)
-    bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
+    bootstrap = Bootstrap(config.bootstrap_resamples)
     all_scores = set_absent_apart(read_runs(scores, "scores"))
     all_distributions = read_runs(distributions, "distributions")
     all_calibrations = read_runs(calibrations, "calibration")

@@ -203,7 +203,7 @@ def _positive_nodules(
         output_by_sample_id = task.outputs_to_explain(task.score(predict, store, model.calibration))
 
     crop_vox = np.array(model.settings.crop_vox)
-    generator = np.random.default_rng(config.seed)
+    generator = np.random.default_rng(0)
     everywhere = np.ones(model.settings.task.input_vox(model.settings.crop_vox), bool)
     targets = []
     positives = [str(name) for name in samples.sample_id[indices] if name in output_by_sample_id]
@@ -218,7 +218,7 @@ def _positive_nodules(
 
 def _choose_nodules(sample_ids: Sequence[str], config: ExplanationConfig) -> list[str]:
     """Return at most `config.num_nodules` of the samples, chosen at random."""
-    order = np.random.default_rng(config.seed).permutation(len(sample_ids))
+    order = np.random.default_rng(0).permutation(len(sample_ids))
     return [sample_ids[index] for index in order[: config.num_nodules]]
 
 
@@ -245,7 +245,7 @@ class _Explainer:
         self._task = task.with_settings(training_crop_vox=None)
         self._network = model.load_network(device)
         # Random weights for the sanity check; their seed differs from that of the training.
-        untrained = task.build_network(model.run.seed + config.seed + 1, device.type)
+        untrained = task.build_network(model.run.seed + 1, device.type)
         self._untrained = untrained.to(device).eval()
 
     def explain(self, target: _Target) -> _Explanation:
@@ -312,7 +312,7 @@ class _Explainer:
         in_crop = paste(consensus, -target.start, self._model.settings.crop_vox)
         in_input = resize_map(in_crop.astype(np.float32), target.mask.shape) > 0
         classifier = PooledLogit(network, target.mask)
-        rows = measure_maps(classifier, inputs, maps, in_input, seed=self._config.seed)
+        rows = measure_maps(classifier, inputs, maps, in_input, seed=0)
         is_mask_an_input = self._task.num_inputs() > self._task.num_image_channels()
         return [row for row in rows if not is_mask_an_input or row["test"] in _TESTS_WITHOUT_MASK]
 

@@ -103,7 +103,7 @@ def predict_samples(
     is_whole = isinstance(segmenter, WholeImageSegmenter)
     # A probabilistic network also draws several masks of each nodule, but not on the test set.
     num_draws = 0 if frozen or is_whole else num_sampled_masks(first_model)
-    sampler = MaskSampler(first_model, samples, config.seed) if num_draws else None
+    sampler = MaskSampler(first_model, samples, seed=0) if num_draws else None
     with (
         atomic_file(out_predictions) as temporary,
         PredictionsWriter(

@@ -93,7 +93,7 @@ def score_experiment(
         runs = [scorer.score(model) for model in progress(trained, "runs")]
         scores = pd.concat([run.scores for run in runs], ignore_index=True)
         task = trained[0].create_task()
-        tables = task.summarize(scores, resamples=config.bootstrap_resamples, seed=config.seed)
+        tables = task.summarize(scores, resamples=config.bootstrap_resamples, seed=0)
         if planned.settings.clinical:
             tables["left_out"] = pd.concat([run.left_out for run in runs])
         if is_test:

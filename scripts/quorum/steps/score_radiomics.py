@@ -65,7 +65,7 @@ def score_radiomics(
         data_kind=samples.data_kind,
         patient_id=scores["sample_id"].map(patient_of),
     )
-    bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
+    bootstrap = Bootstrap(config.bootstrap_resamples)
     stability = table.stability_rows(samples.patient_id[indices], features_by_fold, bootstrap)
     summaries = summarize(
         scores, min_readers=NUM_READERS, resamples=bootstrap.resamples, seed=bootstrap.seed

@@ -67,7 +67,7 @@ def score_ranking(
 
     ensemble = cases[["experiment", "data_kind"]].iloc[0].to_dict()
     ensemble["models_sha256"] = ensemble_digest(models)
-    rows = compare_rankings(cases, Bootstrap(config.bootstrap_resamples, config.seed))
+    rows = compare_rankings(cases, Bootstrap(config.bootstrap_resamples))
     write_table([ensemble | row for row in rows], out_rankings, "rankings")
 
 

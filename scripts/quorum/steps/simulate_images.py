@@ -3,7 +3,6 @@
 from collections import defaultdict
 from pathlib import Path
 
-from quorum.config.samples import SimulationConfig
 from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
@@ -22,7 +21,6 @@ def simulate_images(
     slices: Path,
     out_folder: Path,
     out_files: Path,
-    config: SimulationConfig,
     width_mm: float | None = None,
 ) -> None:
     """Simulate one shard of phantom DICOM series from the real readers' contours.
@@ -42,7 +40,6 @@ def simulate_images(
         out_folder: Folder to write, with a folder for each series (its UID is under 2.25). That has
             the slices, and each nodule's true surface in latent.h5.
         out_files: Table `files` to write, one row per slice.
-        config: Noise and seed.
         width_mm: Render only what cubes of this width need; the rest is air.
 
     Raises:
@@ -60,7 +57,7 @@ def simulate_images(
     with atomic_folder(out_folder) as folder:
         for uid in progress(sorted(nodules_by_series), "series simulated"):
             real = RealSeries.from_tables(uid, series_table, slice_table)
-            files = simulate_series(folder, real, nodules_by_series[uid], config, width_mm)
+            files = simulate_series(folder, real, nodules_by_series[uid], width_mm)
             rows += [_file_row(file, uid, out_folder) for file in files]
     write_table(rows, out_files, "files")
 

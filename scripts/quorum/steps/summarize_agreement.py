@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-from quorum.config.cohort import AgreementConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
@@ -21,7 +20,7 @@ def summarize_agreement(
     series: Path,
     out_summary: Path,
     out_extremes: Path,
-    config: AgreementConfig,
+    num_resamples: int = 500,
 ) -> None:
     """Summarise how well readers agree on masks, detection, ratings and size.
 
@@ -43,7 +42,7 @@ def summarize_agreement(
         series: Table `series`.
         out_summary: Table `reader_agreement` to write.
         out_extremes: Table `extremes` to write: the contours of the best and worst agreement.
-        config: The bootstrap.
+        num_resamples: Resamples of whole patients behind each interval.
     """
     cohort = read_table(nodules, "nodules")
     overlaps = read_table(agreement, "agreement")
@@ -51,7 +50,7 @@ def summarize_agreement(
     summary = agreement_table(
         add_reader_values(cohort, overlaps, read_table(annotations, "annotations"), series_table),
         read_table(all_nodules, "nodules"),
-        Bootstrap(config.bootstrap_resamples, config.seed),
+        Bootstrap(num_resamples),
     )
     extremes = extreme_contours(cohort, overlaps, read_table(contours, "contours"), series_table)
     LOG.info("\n%s", summary[summary["stratum"] == "all"].to_string())

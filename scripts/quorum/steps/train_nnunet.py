@@ -281,7 +281,7 @@ class _Targets:
                 "the samples are cubes, but there is no crop", "its size", "pass --crop-vox"
             )
         offsets_mm = self.prediction.click_offsets_mm
-        clicks = click_points(samples, index, offsets_mm=offsets_mm, seed=self.prediction.seed)
+        clicks = click_points(samples, index, offsets_mm=offsets_mm)
         starts = crop_starts(clicks, self.crop_vox, samples.shape_vox)
         boxes = np.concatenate([starts, starts + self.crop_vox], axis=1)
         return [_Crop(click, box) for click, box in zip(clicks, boxes, strict=True)]

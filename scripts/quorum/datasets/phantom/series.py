@@ -8,7 +8,6 @@ from typing import Self
 import numpy as np
 import pandas as pd
 
-from quorum.config.samples import SimulationConfig
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.seeding import seeded_rng
@@ -24,6 +23,8 @@ _ROTATED_PATIENTS = frozenset(
     f"LIDC-IDRI-{number:04d}"
     for number in (262, 291, 311, 313, 415, 423, 671, 697, 785, 796, 850, 938)
 )
+# The standard deviation of the correlated noise.
+_NOISE_HU = 25.0
 
 
 @dataclass(frozen=True)
@@ -68,8 +69,8 @@ def simulate_series(
     parent_folder: Path,
     real: RealSeries,
     nodules: Sequence[Nodule],
-    config: SimulationConfig,
     width_mm: float | None = None,
+    seed: int = 0,
 ) -> list[SliceFile]:
     """Write a phantom series and its latent surfaces into a new folder named after its UID.
 
@@ -77,8 +78,8 @@ def simulate_series(
         parent_folder: Where to create that folder.
         real: The series to imitate.
         nodules: Its nodules. Only the slices that their cubes need are written.
-        config: Noise and seed.
         width_mm: Render only what cubes of this width need, and leave the rest air.
+        seed: Seed of the anatomy, the nodules' surfaces and the noise.
     """
     slab = Slab(
         z_mm=needed_slices(nodules, real.z_mm),
@@ -87,13 +88,13 @@ def simulate_series(
         sign=-1 if real.patient_id in _ROTATED_PATIENTS else 1,
         window=needed_window(nodules, real.pixel_spacing_mm, width_mm),
     )
-    patient = make_patient(nodules, slab, (real.z_mm[0], real.z_mm[-1]), config.seed)
+    patient = make_patient(nodules, slab, (real.z_mm[0], real.z_mm[-1]), seed)
     header = series_header(
         patient.slab,
         series_uid=real.series_uid,
         study_uid=real.study_uid,
         patient_id=real.patient_id,
-        seed=config.seed,
+        seed=seed,
     )
     images_uid = str(header.SeriesInstanceUID)
     folder = parent_folder / images_uid
@@ -102,10 +103,10 @@ def simulate_series(
         folder / latent.FILE_NAME,
         patient.latents,
         z_mm=slab.z_mm,
-        seed=config.seed,
+        seed=seed,
         images_uid=images_uid,
         series_uid=real.series_uid,
     )
-    noise_rng = seeded_rng(config.seed, real.series_uid, "noise")
-    planes_hu = scan_patient(patient, config.noise_hu, noise_rng)
+    noise_rng = seeded_rng(seed, real.series_uid, "noise")
+    planes_hu = scan_patient(patient, _NOISE_HU, noise_rng)
     return write_slices(folder, header, patient.slab, planes_hu)

@@ -23,7 +23,7 @@ from quorum.screening.lungs.extent import SPACING_MM
 from quorum.screening.points import Point, rounded_point
 
 # ASSUME: two scans show the same lungs if the pattern of their vessels correlates by at least 0.6
-# at most places (chosen with tests/bench/bench_identity.py: 0.19 to 0.47 in five pairs of people,
+# at most places (chosen by measuring: 0.19 to 0.47 in five pairs of people,
 # and 0.83 to 0.93 in six simulated scans of the same person).
 MIN_VESSEL_CORRELATION = 0.6
 # ASSUME: a place is found if its surroundings correlate by at least 0.5 (choice).

@@ -65,7 +65,7 @@ def infer_membership(
     add_positions(samples, planned.settings, slices)
     trained = load_models(models, planned, samples.data_kind, task="segmentation")
     split_table = read_table(splits, "splits")
-    bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
+    bootstrap = Bootstrap(config.bootstrap_resamples)
     with torch.inference_mode():
         rows = [
             _attack(model, samples, split_table, bootstrap) for model in progress(trained, "models")
