@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from model_factory import Cohort
 
 # The slowest comes first.
-INTEGRATION_FOLDERS = ("workflow", "docs", "slurm", "faults", "browser")
+INTEGRATION_FOLDERS = ("slurm", "whole_runs", "workflow", "docs", "faults", "browser")
 
 # Tests run in the background ignore interrupts, and so would their child processes.
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -17,7 +17,7 @@ import quorum  # noqa: F401 (before torch: on a Mac, it lets the CPU do what the
 
 # isort: split
 import torch
-from network_factory import network_for_crop, small_crop
+from network_factory import first_output, network_for_crop, small_crop
 from task_runs import SHORT, do_steps, make_runs, train_resume_score, trainer_on
 from torch.nn.modules.dropout import _DropoutNd
 from torch.utils.flop_counter import FlopCounterMode
@@ -128,19 +128,15 @@ def try_network(name: str, device: str) -> torch.Tensor:
     image = torch.rand(2, num_inputs, *crop_vox).to(device)
     network.to(device)
 
-    def first_output() -> torch.Tensor:
-        output = network(image)
-        return output if isinstance(output, torch.Tensor) else output[0]
-
     with torch.no_grad():
         network.eval()
         # Detectors give -inf wherever they have no candidate.
-        output = first_output().cpu().nan_to_num(nan=torch.nan, neginf=0.0)
+        output = first_output(network, image).cpu().nan_to_num(nan=torch.nan, neginf=0.0)
     network.train()
     if isinstance(network, SelfSupervised):
         network.self_supervised_loss(image, 0.5).backward()
     else:
-        first_output().sum().backward()
+        first_output(network, image).sum().backward()
     return output
 
 

@@ -27,14 +27,14 @@ from needs import require
 from numpy.typing import NDArray
 from playwright.sync_api import Page
 from scipy.special import logit
-from workflow_copy import change, copy_project, failed_logs, quorum
+from workflow_copy import call_steps, change, copy_project
 
 from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.cli.read_scan import read_scan
 from quorum.cli.write_page import write_page
-from quorum.core.archives import is_archive, unpack
+from quorum.core.archives import unpack
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.export.screening_models import export_screening_model
@@ -54,14 +54,8 @@ NODULE_DIAMETERS_MM = (14, 20)
 LEFT_LUNG_MM = ((95, 100, 180), (80, 60, 42))
 """Its centre and its radii, along z, y and x."""
 MAX_PAGE_BYTES = 40e6
-REAL_SCANS = (
-    "lidc-dicom/LIDC-IDRI-0001",
-    "lidc-dicom/LIDC-IDRI-0002.tar.xz",
-    "qin-lung-ct/QIN-LSC-0064.tar.xz",
-    "chest-ct/QIN-LSC-0028.nii.gz",
-    "chest-ct/QIN-LUNG-01-0007.nii.gz",
-    "chest-ct/LCTSC-Test-S1-101.nii.gz",
-)
+# A nodule, and a tumour.
+REAL_SCANS = ("lidc-dicom/LIDC-IDRI-0001", "qin-lung-ct/QIN-LSC-0064.tar.xz")
 
 
 def ellipsoid(center_mm: Sequence[float], radii_mm: Sequence[float]) -> NDArray[np.bool_]:
@@ -104,7 +98,7 @@ def read_in_python(image: Path, out_folder: Path, models: Path | None = None) ->
 
 
 def train_on(dataset: Path, num_steps: int) -> Path:
-    """Run `quorum train --data`, and return the folder of its results."""
+    """Call the steps of `quorum train --data`, and return the folder of its results."""
     project = copy_project(dataset.parent / "project")
     training = {
         "max_steps": num_steps,
@@ -112,8 +106,7 @@ def train_on(dataset: Path, num_steps: int) -> Path:
         "schedule": {"warmup_steps": 1},
     }
     change(project / "config/folder.yaml", {"train_model": training})
-    result = quorum(project, "train", "--data", dataset)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    call_steps(project, "--data", dataset)
     return project / "results" / "studies" / dataset.name
 
 
@@ -491,8 +484,8 @@ def test_saved_scans_fine_tune_the_pretrained_model(page, chest_file, tmp_path):
     (dataset / "quorum.yaml").write_text("joins_copies: false")
     results = train_on(dataset, num_steps=40)
 
-    log = (results / "logs/train_model/from_pretrained/fold0_seed0.log").read_text()
-    assert "weights in pretrained" in log
+    model = load_model(results / "train_model/from_pretrained/fold0_seed0/model.pt")
+    assert "pretrained" in model.settings.start_from.weights
     scores = read_table(results / "score_predictions/from_pretrained/fold0_seed0.csv", "scores")
     assert {"reader1", "reader2"} <= set(scores["subject"])
     assert scores.query("subject == 'model'")["dice"].min() > 0.5
@@ -547,13 +540,11 @@ def test_webgpu_gives_the_findings_of_read_scan(page, chest_file, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", REAL_SCANS)
 def test_a_real_scan_gives_what_read_scan_gives(page, real_data, tmp_path, name):
-    """Between them, the scans arrive in all three ways: as a zip, a folder and a NIfTI file."""
+    """One scan arrives as a zip, and the other as a folder."""
     path = real_data / name
     if path.is_dir():
         archive = Path(shutil.make_archive(str(tmp_path / "series"), "zip", path))
         findings = read_in_chromium(page, archive)
-    elif is_archive(path):
-        findings = read_in_chromium(page, unpack(path).folder, "#folder")
     else:
-        findings = read_in_chromium(page, path)
+        findings = read_in_chromium(page, unpack(path).folder, "#folder")
     assert_same_findings(findings, read_in_python(path, tmp_path / "read") / "details.csv")

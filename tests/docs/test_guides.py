@@ -1,4 +1,7 @@
-"""The files, commands and code of the documentation, run exactly as written."""
+"""The files, commands and code of the documentation, run as written.
+
+Only the tutorial is a whole run. On the other pages, `quorum train` calls its steps in one process.
+"""
 
 import json
 import shutil
@@ -13,7 +16,17 @@ import yaml
 from cohort_factory import write_chest_series
 from dicom_factory import write_series
 from guides import DOCS, is_runnable, run_page
-from workflow_copy import FEW_STEPS, ROOT, TINY, change, copy_project, quorum, reuse_annotations
+from learning import assert_segmenter_learned
+from workflow_copy import (
+    FEW_STEPS,
+    ROOT,
+    TINY,
+    change,
+    copy_project,
+    quorum,
+    report_text,
+    reuse_annotations,
+)
 
 # These take seconds, and need no results.
 QUICK = ["guides/deidentify.md"]
@@ -35,6 +48,7 @@ WITH_OWN_TEST = [
     "guides/read-a-cohort.md",
     "guides/read-a-ct.md",
     "reference/api.md",
+    "tutorial.md",
 ]
 RUNNABLE = [page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if is_runnable(page)]
 AFTER_A_RUN = sorted(set(RUNNABLE) - {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST})
@@ -80,6 +94,16 @@ def test_a_page_works_after_the_first_run(page, finished_clone):
 
 
 @pytest.mark.slow
+def test_the_tutorials_network_learns_and_joins_the_report(finished_clone):
+    # Its learning rate is a tenth of the tiny study's.
+    longer = {"max_steps": 400, "validate_every_steps": 400, "checkpoint_every_steps": 400}
+    change(finished_clone / "config/config.yaml", {"train_model": longer | {"batch_size": 2}})
+    run_page(DOCS / "tutorial.md", finished_clone, train="whole run")
+    assert_segmenter_learned(finished_clone / "results", "slow_learner")
+    assert "slow_learner" in report_text(finished_clone / "results")
+
+
+@pytest.mark.slow
 def test_the_guide_to_runs_works(finished_clone):
     # The tiny run was plain Snakemake's, which records no progress for `quorum status`.
     shutil.rmtree(finished_clone / "results/write_report")
@@ -117,7 +141,7 @@ def test_the_guide_to_cohorts_works(clone):
 def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
     project = copy_project(tmp_path / "quorum")
     shutil.copytree(DOCS / "examples", project / "docs" / "examples")
-    run_page(DOCS / "guides/extension.md", project)
+    run_page(DOCS / "guides/extension.md", project, train="steps with report")
 
     results = tmp_path / "my_work" / "results"
     scores = pd.read_csv(results / "score_experiment/brightness/brightness_scores.csv")
@@ -130,7 +154,6 @@ def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
 
 def test_the_pages_that_these_tests_name_have_something_to_run():
     assert {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST} <= set(RUNNABLE)
-    assert "tutorial.md" in AFTER_A_RUN
 
 
 def prepare_clone(folder: Path, settings: dict[str, object]):

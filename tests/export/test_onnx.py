@@ -4,8 +4,9 @@ import numpy as np
 import onnxruntime
 import pytest
 import torch
-from network_factory import build, names_of_kind, network_for_crop
+from network_factory import build, first_output, network_for_crop, small_crop
 
+from quorum.config.network import NETWORKS
 from quorum.export.onnx import trace_onnx
 
 pytestmark = pytest.mark.slow
@@ -13,15 +14,15 @@ pytestmark = pytest.mark.slow
 # Largest difference of a logit between onnxruntime and PyTorch, from the order of float32 sums.
 # highresnet's logits are largest; measured 1.7e-4.
 MAX_DIFFERENCE = 1e-3
-NETWORKS = {*names_of_kind("segmenter"), *names_of_kind("classifier")}
-# Every network accepts it.
-CROP_VOX = (32, 64, 64)
 
 
-@pytest.mark.parametrize("name", sorted(NETWORKS))
+@pytest.mark.parametrize("name", NETWORKS.all())
 def test_a_network_gives_the_same_logits_as_onnx(name):
-    network, num_inputs = network_for_crop(name, CROP_VOX)
-    assert_same_logits(network, (num_inputs, *CROP_VOX))
+    crop_vox = small_crop(name)
+    # After an image and a mask, its channels hold a condition, without which it can't be traced.
+    num_channels = 3 if name == "inpainting_unet" else 1
+    network, num_inputs = network_for_crop(name, crop_vox, num_channels=num_channels)
+    assert_same_logits(network, (num_inputs, *crop_vox))
 
 
 @pytest.mark.parametrize("name", ["alexnet", "lenet", "xprotonet"])
@@ -37,6 +38,6 @@ def assert_same_logits(network, shape):
     generator = torch.Generator().manual_seed(0)
     traced_image, image = torch.randn(2, 1, *shape, generator=generator)
     session = onnxruntime.InferenceSession(trace_onnx(network, traced_image))
-    (logits,) = session.run(None, {"image": image.numpy()})
+    logits, *_ = session.run(None, {"image": image.numpy()})
     with torch.inference_mode():
-        np.testing.assert_allclose(logits, network(image), atol=MAX_DIFFERENCE)
+        np.testing.assert_allclose(logits, first_output(network, image), atol=MAX_DIFFERENCE)

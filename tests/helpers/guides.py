@@ -11,14 +11,30 @@
 import re
 import sys
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
-from workflow_copy import ROOT, call, environment_of, failed_logs
+from workflow_copy import ROOT, STEPS_IN_PROCESS, call, environment_of, failed_logs
 
 DOCS = ROOT / "docs"
 
 _BLOCK = re.compile(r"(?:^`([^`\n]+)`:\n\n)?^```([^\n]*)\n(.*?)^```$", re.S | re.M)
+# The table of reproduced papers. A row has: paper, figure, published value, ours, and status.
+_PAPER_ROW = re.compile(
+    r"^\| \[.+\]\(\S*config/papers/(\w+)\.yaml\)[^|]*"
+    r" \| (.+) \| ([\d.]+) \| ([\d.]+|-) \| ([\w ]+) \|$",
+    re.MULTILINE,
+)
+
+PAPER_ROWS = _PAPER_ROW.findall((DOCS / "guides/reproduce-papers.md").read_text(encoding="utf-8"))
 _LAUNCHER = f'#!/bin/sh\nexec "{sys.executable}" -m quorum "$@"\n'
+# The same, but `quorum train` calls its steps in one process.
+_QUICK_LAUNCHER = f"""#!/bin/sh
+case "$*" in
+  train*" -n"* | train*" --dry-run"*) ;;
+  train*) shift; exec "{sys.executable}" "{STEPS_IN_PROCESS}" {{flags}} "$@" ;;
+esac
+exec "{sys.executable}" -m quorum "$@"
+"""
 
 
 class Block(NamedTuple):
@@ -41,8 +57,19 @@ def is_runnable(page: Path) -> bool:
     return any(block.language in ("bash", "python") and not block.file for block in blocks)
 
 
-def run_page(page: Path, project: Path) -> None:
-    """Write a page's files and run its code in a copy of the project. All of it must succeed."""
+def run_page(
+    page: Path, project: Path, train: Literal["steps", "steps with report", "whole run"] = "steps"
+) -> None:
+    """Write a page's files and run its code in a copy of the project. All of it must succeed.
+
+    `train` is what `quorum train` does: a whole run, or only its steps (see steps_in_process.py).
+    """
+    launchers = {
+        "steps": _QUICK_LAUNCHER.format(flags=""),
+        "steps with report": _QUICK_LAUNCHER.format(flags="--with-report"),
+        "whole run": _LAUNCHER,
+    }
+    _install_launcher(project, launchers[train])
     python_cells = []
     for block in read_blocks(page):
         if block.file and block.language == "diff":
@@ -60,20 +87,17 @@ def run_page(page: Path, project: Path) -> None:
 
 def _run(project: Path, *argv: str) -> None:
     """Run a program in a copy of the project; fail with its output and logs unless it succeeds."""
-    result = call(project, *argv, **_as_if_installed(project))
+    path = f"{project / 'bin'}:{environment_of({})['PATH']}"
+    result = call(project, *argv, PATH=path, PYTHONPATH=str(project / "scripts"))
     assert result.returncode == 0, result.stdout[-4000:] + failed_logs(project)
 
 
-def _as_if_installed(project: Path) -> dict[str, str]:
-    """Write a launcher `quorum` into a copy of the project; return variables that select both."""
+def _install_launcher(project: Path, script: str) -> None:
+    """Write the command `quorum` into a copy of the project."""
     launcher = project / "bin" / "quorum"
     launcher.parent.mkdir(exist_ok=True)
-    launcher.write_text(_LAUNCHER, encoding="utf-8")
+    launcher.write_text(script, encoding="utf-8")
     launcher.chmod(0o755)
-    return {
-        "PATH": f"{launcher.parent}:{environment_of({})['PATH']}",
-        "PYTHONPATH": str(project / "scripts"),
-    }
 
 
 def _apply_diff(path: Path, diff: str) -> None:

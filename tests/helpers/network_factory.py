@@ -48,3 +48,9 @@ def small_crop(name: str) -> tuple[int, ...]:
     # Normalisation needs more than one voxel on the deepest level.
     shrinks_to_one_voxel = (z, y, x) == divisors
     return (z, y, 2 * x) if shrinks_to_one_voxel else (z, y, x)
+
+
+def first_output(network: torch.nn.Module, image: torch.Tensor) -> torch.Tensor:
+    """Return a network's output, or the first one if it has several."""
+    output = network(image)
+    return output if isinstance(output, torch.Tensor) else output[0]

@@ -16,25 +16,34 @@ from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.jobs.call import study_paths
 
 ROOT = Path(__file__).resolve().parents[2]
+STEPS_IN_PROCESS = ROOT / "tests/helpers/steps_in_process.py"
 PARTS = ("Snakefile", "Makefile", "config", "envs", "profiles", "scripts", "workflow")
 # A copy has Python's compiled files, but not those that another process is writing.
 BEING_WRITTEN = shutil.ignore_patterns("*.pyc.*", "*.json.[0-9]*", ".*", "*.egg-info")
-# Four patients in two shards, a network with few channels and steps.
-TINY = """\
-select_nodules: {num_patients: 4}
-plan_shards: {num_shards: 2}
-split_patients: {test_fraction: 0.0, num_folds: 3}
-train_model:
-  network: {channels: [4, 8]}
-  max_steps: 4
-  validate_every_steps: 2
-  checkpoint_every_steps: 2
-  schedule: {warmup_steps: 1}
-predict_samples: {click_offsets_mm: [0, 4], flips: false}
-explain_predictions: {num_nodules: 1, methods: [grad_cam, cam]}
-compare_experiments: {bootstrap_resamples: 100}
-experiments: [ball, unet]
-"""
+# A network with few channels, and just enough steps to learn to outline a nodule.
+TINY_TRAINING = {
+    "network": {"channels": [4, 8, 16]},
+    "batch_size": 4,
+    "max_steps": 80,
+    "validate_every_steps": 40,
+    "checkpoint_every_steps": 40,
+    "optimizer": {"learning_rate": 0.01},
+    "schedule": {"warmup_steps": 5},
+}
+# Both shards get some. Their nodules are mostly solid: so few wouldn't teach ground glass.
+TINY_PATIENTS = ["LIDC-IDRI-0031", "LIDC-IDRI-0398", "LIDC-IDRI-0507", "LIDC-IDRI-0695"]
+TINY = yaml.safe_dump(
+    {
+        "select_nodules": {"num_patients": None, "patients": TINY_PATIENTS},
+        "plan_shards": {"num_shards": 2},
+        "split_patients": {"test_fraction": 0.0, "num_folds": 3},
+        "train_model": TINY_TRAINING,
+        "predict_samples": {"click_offsets_mm": [0, 4], "flips": False},
+        "explain_predictions": {"num_nodules": 1, "methods": ["grad_cam", "cam"]},
+        "compare_experiments": {"bootstrap_resamples": 100},
+        "experiments": ["ball", "unet"],
+    }
+)
 
 # A short training, for any network.
 FEW_STEPS = {
@@ -44,8 +53,6 @@ FEW_STEPS = {
     "checkpoint_every_steps": 1,
     "schedule": {"warmup_steps": 1},
 }
-# Choosing a threshold predicts each nodule once per flip, and cleans its mask once per threshold.
-SMALL_CROPS = {"crop_vox": [16, 32, 32], "training_crop_vox": None, "flip_axes": []}
 # With these settings a study runs all its rules, but each does little.
 QUICK = {
     "train_model": FEW_STEPS,
@@ -137,9 +144,25 @@ def snakemake(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
 
 def quorum(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
     """Run the command `quorum` of the project in `folder`."""
-    import_folders = [str(folder / "scripts"), variables.get("PYTHONPATH")]
-    variables["PYTHONPATH"] = os.pathsep.join(filter(None, import_folders))
+    variables = _importing_project(folder, variables)
     return call(folder, sys.executable, "-m", "quorum", *flags, **variables)
+
+
+def call_steps(folder: Path, *flags, with_report: bool = False, **variables) -> str:
+    """Call the steps of `quorum train` in one process, which must succeed; return its output.
+
+    See steps_in_process.py, also for what `with_report` adds.
+    """
+    argv = (sys.executable, STEPS_IN_PROCESS, *["--with-report"] * with_report, *flags)
+    result = call(folder, *argv, **_importing_project(folder, variables))
+    assert result.returncode == 0, result.stdout[-4000:]
+    return result.stdout
+
+
+def _importing_project(folder: Path, variables: dict[str, str]) -> dict[str, str]:
+    """Return the variables with the package of a copy of the project first in PYTHONPATH."""
+    import_folders = [str(folder / "scripts"), variables.get("PYTHONPATH")]
+    return variables | {"PYTHONPATH": os.pathsep.join(filter(None, import_folders))}
 
 
 def tiny(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:

@@ -8,11 +8,11 @@ import pytest
 import torch
 import yaml
 from needs import quick_only
-from network_factory import build, names_of_kind, network_for_crop, small_crop
+from network_factory import build, first_output, names_of_kind, network_for_crop, small_crop
 
 from quorum.config.experiment import experiment_paths
 from quorum.config.network import NETWORKS
-from quorum.networks import HasClassMap, HasSegmentationLoss
+from quorum.networks import HasClassMap, HasSegmentationLoss, SelfSupervised
 from quorum.networks.blocks.settings import Activation
 from quorum.networks.blocks.stack_layout import BlockKind
 from quorum.tasks.segmentation.loss import total_loss
@@ -21,7 +21,7 @@ VOLUME = (32, 64, 64)
 SLICE = (1, 64, 96)
 SEGMENTERS = names_of_kind("segmenter")
 LOSS = functools.partial(total_loss, {"dice": 1.0, "cross_entropy": 1.0})
-# It is tried in 3D in the short suite. All others learn two nodules in `make test-full`.
+# It is tried in 3D in the short suite.
 QUICK = "deeplabv3"
 
 
@@ -169,9 +169,32 @@ def test_a_network_has_an_experiment_of_its_own_name(name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", SEGMENTERS)
+@pytest.mark.parametrize("name", NETWORKS.all())
+def test_a_step_against_the_gradient_lowers_a_networks_loss(name):
+    crop_vox = small_crop(name)
+    network, num_inputs = network_for_crop(name, crop_vox)
+    image = torch.rand(2, num_inputs, *crop_vox)
+
+    def loss():
+        torch.manual_seed(0)  # for the same dropout and noise
+        if isinstance(network, SelfSupervised):
+            return network.self_supervised_loss(image, 0.5)
+        output = first_output(network, image)
+        # Detectors give -inf wherever they have no candidate.
+        return (output[output.isfinite()] - 1).square().mean()
+
+    before = loss()
+    before.backward()
+    torch.nn.utils.clip_grad_norm_(network.parameters(), max_norm=1)
+    torch.optim.SGD(network.parameters(), lr=1e-4).step()
+    with torch.no_grad():
+        assert loss() < before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["compact_unet", "strided_unet", "prob_unet"])
 def test_a_network_learns_two_nodules_by_heart(name):
-    max_steps = 300 if name == QUICK else 400
+    max_steps = 400
     crop_vox = small_crop(name)
     network, num_inputs = network_for_crop(name, crop_vox)
     image, target = two_nodules(crop_vox, num_inputs)

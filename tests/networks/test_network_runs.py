@@ -120,7 +120,7 @@ def test_an_experiment_with_an_unusual_network_trains_and_predicts(cohort, tmp_p
     assert probability.min() >= 0
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_compiled_network_learns_what_a_plain_one_learns(tmp_path):
     require(shutil.which("g++") is not None, "torch.compile needs a C++ compiler (g++)")
     cohort = make_cohort(tmp_path)

@@ -26,11 +26,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 import fake_series
-import numpy as np
 import psutil
 import yaml
+from annotation_factory import REAL_TABLES
 from s3_server import s3_server
-from simulated_series import AnnotatedSeries, write_simulated_series
+from simulated_series import AnnotatedSeries, annotated_series, write_simulated_series
 from slurm_cluster import MARK, Cluster, free_port, missing_reason, start_cluster
 from slurm_runs import PROFILE, QUICK, WITHOUT_ACCOUNTING, wait_until_idle
 from workflow_copy import ON_SIMULATED_GPU, ROOT, change, copy_project, failed_logs
@@ -38,7 +38,6 @@ from workflow_copy import ON_SIMULATED_GPU, ROOT, change, copy_project, failed_l
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.download.disk_space import CUBE_MB
-from quorum.images.contours import contours_by_annotation
 from quorum.training.precision import has_fast_bf16
 
 LIMIT_MINUTES = 90
@@ -148,17 +147,8 @@ def list_annotated_series(rehearsal: Rehearsal) -> list[AnnotatedSeries]:
     selection = Rehearsal(rehearsal.project, rehearsal.python, settings)
     selection.finish("selection/select_nodules/nodules.csv")
     nodules = read_table(selection.results / "select_nodules/nodules.csv", "nodules")
-    series = read_table(selection.results / "list_series/series.csv", "series")
-    slices = read_table(selection.results / "list_series/slices.parquet", "slices")
-    contours = read_table(selection.results / "read_annotations/contours.parquet", "contours")
-
-    by_annotation = contours_by_annotation(contours, nodules["annotation_ids"].explode())
-    series = series.set_index("series_uid", drop=False)
-    z_by_series = slices.groupby("series_uid")["z_mm"]
-    return [
-        AnnotatedSeries(series.loc[uid], np.sort(z_by_series.get_group(uid)), rows, by_annotation)
-        for uid, rows in nodules.groupby("series_uid")
-    ]
+    tables = {name: selection.results / path for name, path in REAL_TABLES.items()}
+    return annotated_series(nodules, tables)
 
 
 def simulate_cohort(all_series: list[AnnotatedSeries], folder: Path) -> Cohort:

@@ -116,3 +116,9 @@ def wait_for_checkpoint(folder: Path):
     """Wait until the training has written a checkpoint."""
     checkpoints = folder / "results" / ".checkpoints"
     wait_for(lambda: any(checkpoints.rglob("*.pt")), PATIENCE_S, "no checkpoint was written")
+
+
+def shards_on_disk(project) -> set[str]:
+    """Return the shards whose images are on the disk, complete or not."""
+    patterns = ("results/download_images/shard0?", "results/.partial/shard0?")
+    return {path.name for pattern in patterns for path in project.glob(pattern)}

@@ -32,6 +32,8 @@ from workflow_copy import call, quorum
 
 from quorum.core.errors import InputError
 from quorum.jobs import locks
+from quorum.jobs.profiles import SLURM_PROFILE, Profile
+from quorum.jobs.readiness import Level, check_partitions
 
 
 @pytest.fixture
@@ -193,3 +195,9 @@ def test_what_slurm_can_never_run_is_refused_before_the_first_job(
     assert last.startswith("error: SLURM can't run "), result.stdout[-3000:]
     assert reason in last
     assert not (folder / "results" / "list_series").exists()
+
+
+@pytest.mark.slow
+def test_quorum_doctor_finds_the_profiles_partitions_on_a_real_cluster(cluster):
+    (check,) = check_partitions(Profile.find(SLURM_PROFILE), is_used=True)
+    assert check.level == Level.OK, check

@@ -10,7 +10,7 @@ import pydicom
 import pytest
 from PIL import Image
 from public_collections import public_collection
-from workflow_copy import failed_logs, quorum
+from workflow_copy import call_steps, failed_logs, quorum
 
 from quorum import compare
 
@@ -93,8 +93,7 @@ def test_training_on_ten_readers_has_staple_their_page_the_test_and_exported_mas
                 project / f"discs/p{case}_{name}.png"
             )
     settings = ["consensus=staple", "train_model={target: staple, max_steps: 40}", "run_folds=[0]"]
-    run = quorum(project, "train", "--data", "discs", "--config", *settings)
-    assert run.returncode == 0, run.stdout + failed_logs(project)
+    call_steps(project, "--data", "discs", "--config", *settings, with_report=True)
 
     (page,) = project.glob("results/**/write_report/readers.html")
     results = page.parents[1]

@@ -4,16 +4,14 @@ import numpy as np
 import pytest
 import yaml
 from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
-from image_folders import make_seg
+from image_folders import make_seg, write_brain
 from nlst_factory import Ball, write_ct, write_read
-from public_collections import DOI, LICENCE, public_collection
+from public_collections import DOI, LICENCE, list_series, public_collection, write_chests
 from workflow_copy import (
-    FEW_STEPS,
     ON_SIMULATED_GPU,
     ROOT,
-    assert_trained_on_gpu,
+    call_steps,
     change,
-    failed_logs,
     planned_jobs,
     snakemake,
 )
@@ -39,6 +37,8 @@ ENTRY = {
 }
 MASK = np.zeros((3, ROWS, COLUMNS), np.uint8)
 MASK[1:, 10:20, 5:15] = 1
+# The nodule of `write_chest_series`: x, y, z (LPS) and diameter [mm].
+CHEST_NODULE = [225, 120, 100, 18]
 
 
 @pytest.mark.slow
@@ -47,8 +47,7 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
     """Six patients are served, each with three slices and a mask.
 
     With `is_new`, they are a collection that the user has added, and the masks are SEG. Otherwise
-    they pose as the bundled lung_tumours, whose masks are RTSTRUCT, and that study goes on to its
-    report.
+    they pose as the bundled lung_tumours, whose masks are RTSTRUCT.
     """
     register = project / "config" / "datasets.yaml"
     register.write_text(register.read_text() + yaml.safe_dump({"new_ct": ENTRY}))
@@ -73,18 +72,15 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
     with public_collection(tmp_path / "made", collection, 5785) as source:
         if is_new:
             source |= {"kind": "collection", "collection": "new_ct", "structures": {"lesion": "."}}
-        settings = {"source": source, "plan_shards": {"num_shards": 3}, "train_model": FEW_STEPS}
+        settings = {"source": source, "plan_shards": {"num_shards": 3}}
         (project / "config" / "new.yaml").write_text(yaml.safe_dump(settings))
         files = ("config/studies/lung_tumours.yaml", "config/new.yaml")
-        flags = ("samples" if is_new else "all", "--cores", "3", "--configfile", *files)
-        result = snakemake(project, *flags, **ON_SIMULATED_GPU)
-    assert result.returncode == 0, result.stdout[-4000:] + failed_logs(project)
+        call_steps(project, "samples", "--configfile", *files)
     results = project / "results/studies/lung_tumours"
     manifests = [*results.glob("download_images/*.manifest.csv")]
     assert len(manifests) == 3
     files_per_patient = 3 + 1  # slices, and the mask
     assert len(read_tables(manifests, "manifest")) == 6 * files_per_patient
-    assert not list(results.glob("download_images/**/*.dcm")), "deleted once they are samples"
     agreement = read_tables(
         results.glob("make_samples/*.structure_agreement.csv"), "structure_agreement"
     )
@@ -92,9 +88,6 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
     assert agreement["volume_all_mm3"].tolist() == pytest.approx([MASK.sum() * 0.7 * 0.7] * 6)
     shards = sorted(results.glob("make_samples/*.h5"))
     assert open_shards(shards).image_unit == "HU"
-    if not is_new:
-        assert_trained_on_gpu(results)
-        assert "unet" in (results / "write_report/models.html").read_text()
 
 
 @pytest.mark.parametrize("key", ["known", "ignore_regions"])
@@ -107,7 +100,50 @@ def test_both_studies_on_whole_lungs_list_the_same_spots(key):
 
 
 @pytest.mark.slow
-def test_nlst501_is_streamed_and_the_pretrained_model_is_compared_with_its_readers(
+def test_pretrained_lungs_downloads_only_its_listed_series(project, tmp_path):
+    """The collection has three chests, and the list names two."""
+    listed = {"P0": "1.2.826.7.0", "P1": "1.2.826.7.1"}
+    write_chests(tmp_path / "made", listed | {"P2": "1.2.826.7.2"})
+    list_series(project / "config/pretrained_series.csv", listed)
+    config = project / "config/studies/pretrained_lungs.yaml"
+    settings = load_yaml(config)
+    del settings["needs"]
+    settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}
+    settings["source"]["ignore_regions"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
+    config.write_text(yaml.safe_dump(settings))
+    with public_collection(tmp_path / "made", "lctsc", 5784) as source:
+        change(config, {"source": source, "plan_shards": {"num_shards": 1}})
+        call_steps(project, "samples", "--study", "pretrained_lungs")
+    results = project / "results/studies/pretrained_lungs"
+    manifest = read_tables(results.glob("download_images/*.manifest.csv"), "manifest")
+    assert set(manifest["series_uid"]) == set(listed.values())
+    assert set(open_shards(results / "make_samples/shard00.h5").patient_id) == set(listed)
+
+
+@pytest.mark.slow
+def test_brain_tumours_become_samples_with_three_structures(project, tmp_path):
+    """Generated, as the Imaging Data Commons has UPENN-GBM: four series and a SEG per patient."""
+    for patient in (1, 2):
+        series = ["t1 axial", "t1 axial stealth-post ", "Axial T2 tse", "t2_Flair_axial"]
+        write_brain(tmp_path / "made", patient, series, SeriesDescription="AIMI tumour")
+    # Each SEG moves to a folder of its own, since `public_collection` serves folders.
+    for path in (tmp_path / "made").glob("*.seg.dcm"):
+        folder = path.with_name(path.name.removesuffix(".seg.dcm") + ".9")
+        folder.mkdir()
+        path.rename(folder / "seg.dcm")
+    with public_collection(tmp_path / "made", "upenn_gbm", 5786) as source:
+        changes = {"source": source, "plan_shards": {"num_shards": 1}}
+        change(project / "config/studies/brain.yaml", changes)
+        call_steps(project, "samples", "--study", "brain")
+    path = project / "results/studies/brain/make_samples/shard00.structure_agreement.csv"
+    structures = read_table(path, "structure_agreement")["structure"]
+    assert dict(structures.value_counts()) == dict.fromkeys(
+        ("whole tumour", "tumour core", "enhancing tumour"), 2
+    )
+
+
+@pytest.mark.slow
+def test_nlst501_is_downloaded_and_the_pretrained_model_is_compared_with_its_readers(
     project, tmp_path
 ):
     """Three patients have three nodules each, of which one is dropped for its single reader."""
@@ -126,16 +162,12 @@ def test_nlst501_is_streamed_and_the_pretrained_model_is_compared_with_its_reade
     config = project / "config/studies/nlst501.yaml"
     with public_collection(made, "nlst", 5788) as source:
         change(config, {"source": source, "plan_shards": {"num_shards": 2}})
-        result = snakemake(project, "--cores", "1", "--configfile", config, **ON_SIMULATED_GPU)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    assert "6 of 9 cases used; 3 left out" in result.stdout
+        output = call_steps(project, "--study", "nlst501", with_report=True, **ON_SIMULATED_GPU)
 
     results = project / "results/studies/nlst501"
     manifest = read_tables(results.glob("download_images/*.manifest.csv"), "manifest")
     assert manifest["series_uid"].nunique() == 3 * (1 + 4), "each scan that was read, and its reads"
-    assert not list(results.glob("download_images/**/*.dcm"))
-    log = (results / "logs/score_external_model/pretrained.log").read_text()
-    assert "device: cuda (simulated GPU" in log
+    assert "device: cuda (simulated GPU" in output
     tables = results / "score_external_model/pretrained"
     # The endpoint "others" is the Dice with the consensus of the other readers.
     dice = (

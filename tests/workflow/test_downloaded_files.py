@@ -1,22 +1,18 @@
-"""Studies and papers that download files and train, from a local server to their results."""
+"""Papers that download files and train, from a local server to their results."""
 
 from pathlib import Path
 
 import pytest
 from publisher import kohl_pictures, serve_folder, write_medmnist, write_png_archive
 from workflow_copy import (
-    FEW_STEPS,
     ON_SIMULATED_GPU,
-    assert_trained_on_gpu,
     change,
     failed_logs,
     snakemake,
 )
 
-from quorum.config.evaluation import ExplanationConfig
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.datasets.medmnist.sets import SETS
 from quorum.papers.paper import Paper
 from quorum.steps.reproduce_papers import reproduce_papers
 
@@ -82,44 +78,3 @@ def test_the_probabilistic_unet_runs_from_its_download_to_its_figures(project, t
     assert 0 <= ours["Hungarian-matched IoU"] <= 1
     assert 0 < ours["GED²"] <= 2
     assert "not verified" in (project / "results/logs/fetch_paper_files/kohl2019.log").read_text()
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("study", "class_name", "heat_maps"),
-    [
-        ("medmnist_retina", "grade 4", []),
-        ("medmnist_skin", "melanoma", []),
-        ("medmnist_ultrasound", "malignant", []),
-        ("medmnist_xray", "pneumonia", ExplanationConfig().methods),
-    ],
-    ids=["retina", "skin", "ultrasound", "xray"],
-)
-def test_a_study_on_medmnist_runs_from_its_download_to_its_report(
-    study, class_name, heat_maps, project, tmp_path_factory
-):
-    """With generated images of the set's size, colours and classes, for a few steps."""
-    config = project / "config/studies" / f"{study}.yaml"
-    set_name = load_yaml(config)["source"]["set"]
-    published = tmp_path_factory.mktemp("published")
-    images_per_part = 35
-    md5 = write_medmnist(published, set_name, images_per_part)
-    # The project's copy is made to expect the checksum of the generated file.
-    sets = project / "scripts/quorum/datasets/medmnist/sets.py"
-    sets.write_text(sets.read_text().replace(SETS[set_name].md5, md5))
-    change(project / "config/experiments/classification/classes.yaml", FEW_STEPS)
-    change(config, {"explain_predictions": {"methods": list(heat_maps)}})
-    with serve_folder(published) as url:
-        change(config, {"source": {"endpoint": url}})
-        flags = ("--cores", "2", "--configfile", config)
-        result = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SIMULATED_GPU)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-
-    results = project / "results/studies" / study
-    assert_trained_on_gpu(results)
-    splits = read_table(results / "split_patients/splits.csv", "splits")
-    # The test set is the published one; each of its images counts as a patient.
-    locked = set(splits.loc[splits["part"] == "test", "patient_id"])
-    assert locked == {f"test{number:06d}" for number in range(images_per_part)}
-    assert class_name in "".join(page.read_text() for page in results.glob("write_report/*.html"))
-    assert (results / "explain_predictions/classes/fold0_seed0.h5").is_file() == bool(heat_maps)

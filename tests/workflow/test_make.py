@@ -15,6 +15,7 @@ def folder(tmp_path):
         "Makefile",
         "envs/requirements-read.txt",
         "envs/requirements.txt",
+        "envs/requirements-nnunet.txt",
         "envs/constraints.txt",
     ):
         (tmp_path / part).parent.mkdir(exist_ok=True)
@@ -58,6 +59,44 @@ def test_the_environment_is_installed_once_and_again_when_a_pin_changes(folder):
     os.utime(folder / "envs" / "constraints.txt", (later, later))
     assert call(folder, "make", "env").returncode == 0
     assert len(calls(folder)) == 2 * len(installation)
+
+
+def test_another_build_of_torch_is_installed_first_and_is_never_replaced(folder):
+    fake_environment(folder)
+    with open(folder / ".venv/bin/python", "a") as script:
+        script.write('case "$*" in *"pip list"*) echo torch==2.7.1+cu118;; esac\n')
+    assert call(folder, "make", "env").returncode == 0
+    (folder / "calls.txt").unlink()
+
+    assert call(folder, "make", "env", "TORCH=torch==2.7.1 --find-links wheels").returncode == 0
+    removal, torch, _, requirements, *_ = installation = calls(folder)
+    assert removal.endswith("uninstall -qq --yes torch")
+    assert torch.endswith("install -qq torch==2.7.1 --find-links wheels")
+    assert requirements.endswith("-c .venv/constraints.txt")
+    pins, tested = (
+        set((folder / name / "constraints.txt").read_text().splitlines())
+        for name in (".venv", "envs")
+    )
+    assert pins - tested == {"torch==2.7.1+cu118"}
+    assert [pin.partition("==")[0] for pin in tested - pins] == ["torch"]
+
+    # Later commands need no TORCH, and ignore the variable that other projects' guides export.
+    assert call(folder, "make", "env", TORCH="2.1.0").returncode == 0
+    assert calls(folder) == installation
+    commands = call(folder, "make", "--dry-run", "env-nnunet").stdout
+    assert "install -qq torch==2.7.1 --find-links wheels" in commands
+
+
+def test_only_the_target_system_packages_installs_system_packages():
+    targets = set(re.findall(r"^([a-z-]+):.*##", (ROOT / "Makefile").read_text(), re.M))
+
+    def commands_of(*goals: str) -> str:
+        result = call(ROOT, "make", "--dry-run", "--always-make", *goals)
+        assert result.returncode == 0, result.stdout
+        return result.stdout
+
+    assert "apt-get update" in commands_of("system-packages")
+    assert "apt-get update" not in commands_of(*targets - {"system-packages"})
 
 
 def test_a_failed_installation_is_not_marked_as_installed(folder):

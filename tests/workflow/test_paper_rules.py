@@ -1,22 +1,13 @@
-"""The target reproduce_papers: what it plans, and what it finds."""
+"""The target reproduce_papers: what it plans."""
 
 import re
 
 import pytest
-from workflow_copy import ROOT, failed_logs, planned_jobs, snakemake
+from guides import PAPER_ROWS
+from workflow_copy import planned_jobs, snakemake
 
-from quorum.core.tables import read_table
 from quorum.papers.paper import find_paper, select_papers
 
-# A row's groups: the paper's name, the figure's name, the published value, ours, and the status.
-GUIDE_ROW = re.compile(
-    r"^\| \[.+\]\(\S*config/papers/(\w+)\.yaml\)[^|]*"
-    r" \| (.+) \| ([\d.]+) \| ([\d.]+|-) \| ([\w ]+) \|$",
-    re.MULTILINE,
-)
-GUIDE_ROWS = GUIDE_ROW.findall(
-    (ROOT / "docs/guides/reproduce-papers.md").read_text(encoding="utf-8")
-)
 DEFAULT_JOBS = {"list_series", "read_annotations", "group_annotations", "reproduce_papers"}
 DEFAULT_JOBS |= {f"run_paper:{name}" for name in select_papers(())}
 
@@ -47,26 +38,7 @@ def test_a_wrong_setting_is_a_one_line_error(project, setting, message):
 
 
 def test_the_guide_lists_every_paper_with_the_published_value_of_its_yaml_file():
-    assert {name for name, *_ in GUIDE_ROWS} == set(select_papers("all"))
-    for name, figure_name, published, _, _ in GUIDE_ROWS:
+    assert {name for name, *_ in PAPER_ROWS} == set(select_papers("all"))
+    for name, figure_name, published, _, _ in PAPER_ROWS:
         figures = {figure.name: figure for figure in find_paper(name).figures}
         assert figures[figure_name].published == float(published)
-
-
-@pytest.mark.slow
-def test_a_fresh_clone_reproduces_the_values_and_statuses_in_the_guide(project):
-    result = snakemake(project, "--cores", "2", "reproduce_papers")
-    assert result.returncode == 0, result.stdout + failed_logs(project)
-    results = read_table(project / "results/reproduce_papers/results.csv", "paper_figures")
-    # Every figure that differs from the published one has a note that explains it.
-    assert results.loc[results["status"] == "differs", "note"].notna().all()
-
-    results = results.set_index(["paper", "figure"])
-    for name, figure_name, _, ours, status in GUIDE_ROWS:
-        row = results.loc[name, figure_name]
-        if not find_paper(name).runs_by_default:
-            assert row["status"] == "not run"
-        else:
-            assert row["status"] == status
-            # Other versions of scikit-learn may grow other trees.
-            assert row["ours"] == pytest.approx(float(ours), abs=0.001)

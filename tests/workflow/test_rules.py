@@ -1,23 +1,18 @@
 """Each rule's command fits its step's signature, and steps start quickly."""
 
-import importlib
 import re
-import shlex
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from rule_steps import SCRIPTS, parse_command, step_module, step_of
+from steps_in_process import Command, planned_commands
 from workflow_copy import ROOT, copy_project, snakemake
 
 from quorum.core.command_line import parse_flags
 from quorum.screening.worklist.shards import ListedPatient, ListedScan, assign_shards
 
-SCRIPTS = {
-    path.stem: path
-    for pattern in ("scripts/*.py", "workflow/extensions/*/scripts/*.py")
-    for path in sorted(ROOT.glob(pattern))
-}
 RULE_FILES = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
 RULES = {
     name
@@ -57,15 +52,6 @@ STEPS_WITH_NETWORKS = {
 }
 
 
-def step_module(rule: str) -> str:
-    """Return the module that a rule's script takes its step from."""
-    return re.search(rf"^from (\S+) import {rule}$", SCRIPTS[rule].read_text(), re.MULTILINE)[1]
-
-
-def step_of(rule: str):
-    return getattr(importlib.import_module(step_module(rule)), rule)
-
-
 def dry_run_of_a_cohort(project: Path) -> subprocess.CompletedProcess:
     """Return a dry run with one public scan, and the timeline of its patient."""
     # `assign_shards` writes the listings of list_scans, here for a substitute scan and its patient.
@@ -80,17 +66,9 @@ def dry_run_of_a_cohort(project: Path) -> subprocess.CompletedProcess:
     return snakemake(project, "-n", "-p", *config, "--", "all", timelines)
 
 
-def planned_commands(dry_run: subprocess.CompletedProcess) -> list[tuple[str, list[str]]]:
-    """Return the script's name and flags of each command that `snakemake -n -p` printed."""
-    assert dry_run.returncode == 0, dry_run.stdout
-    pattern = r"python \S*scripts/(\w+)\.py (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$"
-    commands = re.findall(pattern, dry_run.stdout, re.MULTILINE)
-    return [(rule, shlex.split(flags)) for rule, flags in commands]
-
-
 @pytest.fixture(scope="module")
-def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
-    """The rule and flags of every job in dry runs of sources that cover all rules."""
+def commands(tmp_path_factory) -> list[Command]:
+    """The command of every job in dry runs of sources that cover all rules."""
     folder = copy_project(tmp_path_factory.mktemp("rules") / "project")
     (folder / "annotations.xml").touch()
     images = folder / "my {x} & images"  # a name that commands must quote
@@ -135,15 +113,12 @@ def test_every_rule_has_a_script_and_the_scripts_folder_has_no_others():
 
 
 def test_the_dry_runs_cover_every_rule(commands):
-    assert {rule for rule, _ in commands} == RULES
+    assert {command.rule for command in commands} == RULES
 
 
 def test_each_jobs_flags_are_accepted_by_its_step_and_name_an_output(commands):
-    for rule, flags in commands:
-        # Before a checkpoint has run, Snakemake leaves out what depends on it.
-        flags = [flag.replace("<TBD>", "1") for flag in flags]
-        arguments = parse_flags(step_of(rule), flags, program=rule)
-        assert any(name.startswith("out_") for name in arguments), rule
+    for command in commands:
+        assert any(name.startswith("out_") for name in parse_command(command)), command.rule
 
 
 @pytest.mark.parametrize("rule", SCRIPTS)

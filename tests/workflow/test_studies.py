@@ -1,19 +1,31 @@
-"""Ready-made studies: their plans, their results folders, and whole runs."""
+"""Ready-made studies: their plans, their results folders, and their steps."""
 
 import os
 import re
 from pathlib import Path
 
 import pytest
+import yaml
 from needs import quick_only
+from rule_steps import assert_steps_accept_their_flags
+from steps_in_process import planned_commands
 from workflow_copy import (
+    FEW_STEPS,
+    QUICK,
+    TINY,
+    call_steps,
+    change,
+    experiment_file,
     failed_logs,
     planned_jobs,
     quorum,
+    report_text,
+    reuse_annotations,
     snakemake,
     study_file,
 )
 
+from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import study_paths
 from quorum.jobs.needs import ASSUME_NEEDED_FILES
@@ -44,7 +56,7 @@ SELF_CONTAINED = [name for name in study_paths() if name not in (*STUDIES_WITH_F
 
 @pytest.mark.parametrize("name", quick_only(SELF_CONTAINED, "nlst501"))
 def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, name):
-    flags = ("-n", "--configfile", study_file(project, name))
+    flags = ("-n", "-p", "--configfile", study_file(project, name))
     # As after the default run: `results` belongs to the phantoms, and other sources are refused.
     (project / "results").mkdir()
     (project / "results/source.json").write_text(
@@ -52,7 +64,18 @@ def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, na
     )
     last_rule = "write_comparison" if name == "interobserver" else "write_report"
     variables = {"QUORUM_REAL_DATA": "", ASSUME_NEEDED_FILES: "1"}
-    assert last_rule in planned_jobs(snakemake(project, *flags, **variables))
+    dry_run = snakemake(project, *flags, **variables)
+    assert last_rule in planned_jobs(dry_run)
+    assert_steps_accept_their_flags(planned_commands(dry_run))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted({*STUDIES_WITH_FILES} - {*STUDIES_WITH_NEEDS}))
+def test_a_study_of_provided_files_plans_its_report(project, name):
+    provide_empty_data(project)
+    dry_run = snakemake(project, "-n", "-p", "--configfile", study_file(project, name))
+    assert "write_report" in planned_jobs(dry_run)
+    assert_steps_accept_their_flags(planned_commands(dry_run))
 
 
 @pytest.mark.parametrize("name", quick_only(["skin", "readers"], "skin"))
@@ -88,3 +111,38 @@ def test_samples_are_made_outside_the_clone_without_an_activated_environment(pro
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     assert len(open_shards([results / "make_samples" / "shard00.h5"])) > 0
     assert not (project / "results").exists()
+
+
+@pytest.mark.slow
+def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other_patient(project):
+    config = project / "config/config.yaml"
+    change(config, yaml.safe_load(TINY))
+    changes = {
+        "plan_shards": {"num_shards": 1},
+        "split_patients": {"test_fraction": 0.25},
+        "run_folds": [0, 1],
+        "experiments": ["unet"],
+        "compare_with_readers": {"opens_test_set": True},
+    }
+    change(config, QUICK | changes)
+    results = project / "results"
+    reuse_annotations(results)
+    call_steps(project, with_report=True)
+
+    splits = read_table(results / "split_patients/splits.csv", "splits")
+    locked = set(splits.loc[splits["part"] == "test", "patient_id"])
+    scores = read_table(results / "score_predictions/unet/ensemble.csv", "scores")
+    ranked = read_table(results / "score_ranking/unet/cases.csv", "ranked_cases")
+    assert locked
+    assert set(scores["patient_id"]) == set(ranked["patient_id"]) == locked
+    assert "Risk and coverage of unet" in report_text(results)
+
+
+@pytest.mark.slow
+def test_an_extensions_rules_and_sections_reach_the_report(project):
+    experiments = ["perceptron", "dbm"]
+    change(study_file(project, "digits"), QUICK | {"experiments": experiments})
+    for name in experiments:
+        change(experiment_file(project, name), FEW_STEPS)
+    call_steps(project, "--study", "digits", with_report=True)
+    assert "logic gates, but not XOR" in report_text(project / "results/studies/digits")

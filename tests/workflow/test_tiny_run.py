@@ -8,6 +8,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import torch
+from learning import assert_segmenter_learned
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.files import MANIFEST_NAME
@@ -47,6 +48,10 @@ def dry_run(folder: Path, *flags) -> set[str]:
 def add_a_constant(path: Path):
     """Change a file's code without changing its behaviour."""
     path.write_text(path.read_text() + "\nNEVER_USED = 1\n")
+
+
+def test_the_network_has_learned(tiny_run):
+    assert_segmenter_learned(tiny_run / "results", "unet")
 
 
 def test_the_main_rules_left_a_log_and_a_benchmark(tiny_run):

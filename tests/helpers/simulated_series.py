@@ -12,7 +12,8 @@ import pandas as pd
 from dicom_factory import ct_dataset
 from fake_series import ROOT_UID, SLICE_SIDE
 
-from quorum.images.contours import Contour, annotation_mask, contour_box
+from quorum.core.tables import read_table
+from quorum.images.contours import Contour, annotation_mask, contour_box, contours_by_annotation
 
 _LUNG_HU = -850
 _NODULE_HU = 30
@@ -31,6 +32,18 @@ class AnnotatedSeries(NamedTuple):
     """Its rows of the table `nodules`."""
     contours: dict[str, list[Contour]]
     """The readers' contours, by annotation; it may also have those of other series."""
+
+
+def annotated_series(nodules: pd.DataFrame, tables: dict[str, Path]) -> list[AnnotatedSeries]:
+    """Return the series of some nodules, given the tables `series`, `slices` and `contours`."""
+    series = read_table(tables["series"], "series").set_index("series_uid", drop=False)
+    z_by_series = read_table(tables["slices"], "slices").groupby("series_uid")["z_mm"]
+    contours = read_table(tables["contours"], "contours")
+    by_annotation = contours_by_annotation(contours, nodules["annotation_ids"].explode())
+    return [
+        AnnotatedSeries(series.loc[uid], np.sort(z_by_series.get_group(uid)), rows, by_annotation)
+        for uid, rows in nodules.groupby("series_uid")
+    ]
 
 
 def write_simulated_series(folder: Path, series: AnnotatedSeries) -> None:

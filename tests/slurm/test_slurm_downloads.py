@@ -1,6 +1,5 @@
-"""Where jobs go: downloads to nodes with a network, and only networks to nodes with GPUs."""
+"""Downloads on a cluster whose compute nodes have no network."""
 
-import shutil
 import time
 
 import fake_series
@@ -9,18 +8,15 @@ from annotation_factory import real_tables
 from s3_server import s3_server
 from slurm_runs import (
     PATIENCE_S,
-    TRAINED,
-    submissions,
+    shards_on_disk,
     submitting,
     wait_for_success,
 )
 from workflow_copy import copy_project, tiny
 
 from quorum.core.tables import read_table
-from quorum.jobs.profiles import SLURM_PROFILE, Profile
-from quorum.jobs.readiness import Level, check_partitions
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 # One patient per shard, with thin slabs.
 PATIENTS = ["LIDC-IDRI-0037", "LIDC-IDRI-0504"]
@@ -48,11 +44,6 @@ ON_TRANSFER_NODE = (
     *("check_images={shard}", "make_samples={shard}"),
     *("--set-resources", "download_images:slurm_partition=urgent"),
 )
-
-
-def shards_on_disk(project) -> set[str]:
-    patterns = ("results/download_images/shard0?", "results/.partial/shard0?")
-    return {path.name for pattern in patterns for path in project.glob(pattern)}
 
 
 @pytest.mark.parametrize("flags", [(), ON_TRANSFER_NODE], ids=["head", "transfer"])
@@ -90,19 +81,3 @@ def test_shards_are_downloaded_one_at_a_time_on_the_head_node_or_a_transfer_node
     assert max(shard_counts) == 1
     assert all((project / target).is_file() for target in TARGETS)
     assert not shards_on_disk(project)
-
-
-def test_a_baseline_is_submitted_without_a_gpu_and_a_network_with_one(cluster, tiny_copy):
-    project = tiny_copy
-    shutil.rmtree(project / "results/train_model")
-    with submitting(project, TRAINED, TRAINED.replace("unet", "ball")) as process:
-        wait_for_success(process, project)
-    jobs = [cluster.run("scontrol", "show", "job", job).stdout for job in submissions(project)]
-    # Per job: is it the baseline `ball`, is it in the partition gpu, and does it ask for a GPU?
-    placements = {("/ball_" in job, "Partition=gpu" in job, "gres:gpu" in job) for job in jobs}
-    assert placements == {(True, False, False), (False, True, True)}, jobs
-
-
-def test_quorum_doctor_finds_the_profiles_partitions_on_a_real_cluster(cluster):
-    (check,) = check_partitions(Profile.find(SLURM_PROFILE), is_used=True)
-    assert check.level == Level.OK, check

@@ -1,0 +1,42 @@
+"""The step that each rule's script calls, and whether it accepts the rule's command."""
+
+import importlib
+import re
+
+from needs import ROOT
+from steps_in_process import Command
+
+from quorum.core.command_line import parse_flags
+
+SCRIPTS = {
+    path.stem: path
+    for pattern in ("scripts/*.py", "workflow/extensions/*/scripts/*.py")
+    for path in sorted(ROOT.glob(pattern))
+}
+
+
+def step_module(rule: str) -> str:
+    """Return the module that a rule's script takes its step from."""
+    return re.search(rf"^from (\S+) import {rule}$", SCRIPTS[rule].read_text(), re.MULTILINE)[1]
+
+
+def step_of(rule: str):
+    return getattr(importlib.import_module(step_module(rule)), rule)
+
+
+def assert_steps_accept_their_flags(commands: list[Command]) -> None:
+    """Parse the flags of each rule's first command, and of every experiment's plan."""
+    assert commands
+    seen_rules = set()
+    for command in commands:
+        if command.rule in seen_rules and command.rule != "plan_experiment":
+            continue
+        seen_rules.add(command.rule)
+        parse_command(command)
+
+
+def parse_command(command: Command) -> dict[str, object]:
+    """Return the arguments with which a command would call its step."""
+    # Before a checkpoint has run, Snakemake leaves out what depends on it.
+    flags = [flag.replace("<TBD>", "1") for flag in command.flags]
+    return parse_flags(step_of(command.rule), flags, program=command.rule)

@@ -1,0 +1,84 @@
+"""Check a study without a whole run: a dry run lists its commands, and one process calls the steps.
+
+    python tests/helpers/steps_in_process.py [--with-report] FLAGS OF `quorum train`
+
+A whole run starts up to 40 interpreters, and spends most of its time on their imports. This checks
+the same commands and steps, but not what Snakemake does around them: it writes no logs, deletes no
+temporary files and remembers nothing. The steps of `REPORT_RULES` are called only on request.
+"""
+
+import os
+import re
+import runpy
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+from quorum.jobs.hooks import JOB_VARIABLES
+
+REPORT_RULES = ("explain_predictions", "write_cards", "write_report")
+# Such as `python scripts/split_patients.py --seed 0 > split_patients.log 2>&1`.
+_COMMAND = re.compile(r"python (\S*scripts/\w+\.py) (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$", re.M)
+
+
+class Command(NamedTuple):
+    """A job's script and its flags."""
+
+    script: Path
+    flags: tuple[str, ...]
+
+    @property
+    def rule(self) -> str:
+        return self.script.stem
+
+
+def planned_commands(dry_run: subprocess.CompletedProcess) -> list[Command]:
+    """Return the commands that a dry run with `--printshellcmds` has printed, in their order."""
+    assert dry_run.returncode == 0, dry_run.stdout
+    matches = _COMMAND.findall(dry_run.stdout)
+    return [Command(Path(script), tuple(shlex.split(flags))) for script, flags in matches]
+
+
+def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
+    """Call the steps that `quorum train` would run in the working directory."""
+    argv = [sys.executable, "-m", "quorum", "train", *flags, "--dry-run", "--printshellcmds"]
+    triggers = []
+    os.environ.update(JOB_VARIABLES | dict(os.environ))
+    while True:
+        dry_run = subprocess.run(
+            [*argv, *triggers], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+        )
+        checkpoints = re.findall(r"^(?:local)?checkpoint (\w+):", dry_run.stdout, re.M)
+        for command in planned_commands(dry_run):
+            # An input that waits for a checkpoint is <TBD>.
+            is_ready = not any("<TBD>" in flag for flag in command.flags)
+            if is_ready and command.rule not in skipped_rules:
+                _call(command)
+            if command.rule in checkpoints:
+                break
+        else:
+            return
+        # Snakemake has no record of the steps that were called, so only the files' times count.
+        triggers = ["--rerun-triggers", "mtime"]
+
+
+def _call(command: Command) -> None:
+    """Run a rule's script in this process; exit if it fails."""
+    print(f"step: {command.rule}", flush=True)
+    # An extension's package is next to its folder of scripts.
+    sys.path.append(os.fspath(command.script.resolve().parents[1]))
+    sys.argv = [os.fspath(command.script), *command.flags]
+    try:
+        runpy.run_path(sys.argv[0], run_name="__main__")
+    except SystemExit as ending:
+        if ending.code:
+            raise
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--with-report"]:
+        call_steps(sys.argv[2:], skipped_rules=())
+    else:
+        call_steps(sys.argv[1:], skipped_rules=REPORT_RULES)
