@@ -91,6 +91,7 @@ dependencies:
       - psutil==7.2.2
       - PuLP==3.3.2
       - pyarrow==26.0.1
+      - pycocotools==2.0.11
       - pydantic==2.14.3
       - pydantic_core==2.50.4
       - pydicom==3.0.2

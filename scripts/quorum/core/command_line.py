@@ -22,6 +22,7 @@ import tyro
 
 from quorum.core.errors import InputError, Preempted, reading
 from quorum.core.files import raise_for_disk_error
+from quorum.core.logs import LIBRARY_LOG
 
 EXIT_INPUT_ERROR = 1
 EXIT_PREEMPTED = 75
@@ -43,6 +44,8 @@ gc.set_threshold(100_000)
 
 def run_step(step: Callable[..., object]) -> NoReturn:
     """Call a step with the flags of this process, and exit. This is all that a script does."""
+    # A job's output is its log.
+    LIBRARY_LOG.setLevel(logging.DEBUG)
     with as_command():
         call_with_flags(step, sys.argv[1:])
     sys.exit(0)

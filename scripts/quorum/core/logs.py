@@ -1,5 +1,7 @@
 """What a step says while it works: its log, its progress, and what it dropped."""
 
+import contextlib
+import io
 import logging
 import time
 from collections import Counter
@@ -7,9 +9,28 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TypeVar
 
 LOG = logging.getLogger("quorum")
+LIBRARY_LOG = LOG.getChild("libraries")
+"""Libraries' remarks, at the level DEBUG. They go to log files, and never to the console."""
 
 _PROGRESS_EVERY_S = 10.0
 _Item = TypeVar("_Item")
+
+
+@contextlib.contextmanager
+def recording_libraries() -> Iterator[io.StringIO]:
+    """Collect the remarks of `LIBRARY_LOG` in a block, for the log of a command that is no job."""
+    text = io.StringIO()
+    handler = logging.StreamHandler(text)
+    level, propagates = LIBRARY_LOG.level, LIBRARY_LOG.propagate
+    LIBRARY_LOG.setLevel(logging.DEBUG)
+    LIBRARY_LOG.propagate = False
+    LIBRARY_LOG.addHandler(handler)
+    try:
+        yield text
+    finally:
+        LIBRARY_LOG.removeHandler(handler)
+        LIBRARY_LOG.setLevel(level)
+        LIBRARY_LOG.propagate = propagates
 
 
 def progress(items: Iterable[_Item], label: str, total: int | None = None) -> Iterator[_Item]:

@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import reading
+from quorum.core.logs import LIBRARY_LOG
 from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
 from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, unreadable
@@ -58,6 +59,18 @@ _BYTES_PER_HU = {
     sitk.sitkInt64: 8,
     sitk.sitkFloat64: 8,
 }
+
+
+class _ItkLog(sitk.LoggerBase):  # type: ignore[misc]
+    """Sends ITK's messages to Python's logging. ITK itself would print them between our results."""
+
+    def DisplayText(self, text: str) -> None:
+        LIBRARY_LOG.debug("ITK: %s", " ".join(text.split()))
+
+
+# ITK doesn't keep its logger alive.
+_ITK_LOG = _ItkLog()
+_ITK_LOG.SetAsGlobalITKLogger()
 
 
 class ImageHeader(NamedTuple):

@@ -216,6 +216,14 @@ def test_a_label_that_no_reader_has_is_the_models_mistake(tmp_path):
     assert "labels that no reader has: 18" in said(description)
 
 
+def test_a_model_cant_have_voxels_ignored(tmp_path):
+    save_all(tmp_path / "readers", disc, ".png")
+    save_all(tmp_path / "model", lambda k: 255 * disc(k), ".png")
+    description = with_model(tmp_path, ignore=255)
+    assert lowest_dice(description) == {"roi": 1}
+    assert masks_of(description, 0).ignored is None
+
+
 def test_one_organ_among_a_models_many_is_found_by_its_overlap(tmp_path):
     save_all(tmp_path / "readers", lambda _: ball(5, (8, 16, 12)))
     save_all(tmp_path / "model", lambda _: 5 * ball(5, (8, 16, 12)) + ball(4, (24, 16, 12)))

@@ -100,7 +100,9 @@ class _Model:
         grids = {}
         own = []
         for case in cases:
-            sources = tuple(replace(one, reader=self.name) for one in found.get(case.name, ()))
+            sources = tuple(
+                replace(one, reader=self.name, is_model=True) for one in found.get(case.name, ())
+            )
             if sources:
                 whole = replace(case, masks=case.masks + sources)
                 # A case that can't be opened is skipped when it is measured, with the reason.
@@ -112,7 +114,7 @@ class _Model:
         listed = (rule for rule in self.rules.values() if isinstance(rule, tuple))
         known = known_labels(legend).union(*listed)
         scales = self.description.settings.scale_of or {}
-        surveyor = MaskSurveyor(known, legend.background[0], scales, threads, is_model=True)
+        surveyor = MaskSurveyor(known, legend.background[0], scales, threads)
         for surveyed in surveyor.survey(own, grids):
             self.own[surveyed.case.name] = surveyed.case
             self.files |= surveyed.files
@@ -247,8 +249,7 @@ class _Model:
     def _labels(self, source: MaskSource) -> set[int]:
         if not self._is_label_map(source):
             return set()
-        legend = self.description.legend
-        return set(self.files[source.path].labels) - {*legend.background, *legend.ignored}
+        return set(self.files[source.path].labels) - set(self.description.legend.background)
 
     def _is_drawn(self, mark: Mark, sources: Sequence[MaskSource]) -> bool:
         """Return whether a mark occurs, unlike most in the table of a program with many labels."""
@@ -298,7 +299,7 @@ class _Model:
                 found = [part for part in parts if part.structure in marks]
                 if is_for_all and not found:
                     found = [replace(source, values=labels if self._is_label_map(source) else ())]
-                sources += [replace(one, structure=name, has_unused_labels=True) for one in found]
+                sources += [replace(one, structure=name) for one in found]
         return sources
 
     def _require_same_convention(self, cases: Sequence[Case]) -> None:

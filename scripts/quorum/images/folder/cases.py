@@ -9,6 +9,7 @@ from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped, DropReason
 from quorum.images.folder.cuts import Cut
 from quorum.images.folder.declarations import instances_file
+from quorum.images.folder.outlines import file_of
 from quorum.images.legend import Legend
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
@@ -43,8 +44,8 @@ class MaskSource:
     """The name that its file gives it; empty if it stands for the whole file."""
     cut: Cut | None = None
     """How its graded values become labels, if it has such."""
-    has_unused_labels: bool = False
-    """Whether it is known to have labels of no structure."""
+    is_model: bool = False
+    """Whether it is a model's. That may have labels of no structure, and can't ignore voxels."""
 
     @property
     def reading(self) -> str:
@@ -135,7 +136,8 @@ class Case:
         """Return the files that it is read from. `series_files` are relative to `root`."""
         slices = [root / path for path in chain.from_iterable(self.series_files)]
         images = () if self.is_series else self.images
-        paths = [Path(path) for path in (*images, *self.mask_files, self.field_of_view) if path]
+        files = filter(None, (*images, *self.mask_files, self.field_of_view))
+        paths = [Path(path) for path in dict.fromkeys(map(file_of, files))]
         others = [file for path in paths for file in detached_data_files(path) + side_files(path)]
         others += filter(Path.is_file, (instances_file(Path(path)) for path in self.mask_files))
         return slices + paths + others

@@ -11,6 +11,7 @@ import SimpleITK as sitk
 from quorum.core.arrays import Array, FloatArray, paste
 from quorum.core.errors import Dropped
 from quorum.images.folder.label_files import LabelFile
+from quorum.images.folder.outlines import has_outlines
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, as_itk
 from quorum.images.usable_files import require_same_grid
@@ -251,7 +252,7 @@ def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> Array:
 
 
 def _has_no_position(path: str) -> bool:
-    return path.lower().endswith(PHOTOGRAPH_SUFFIXES)
+    return path.lower().endswith(PHOTOGRAPH_SUFFIXES) or has_outlines(path)
 
 
 def _share_a_transform(path: Path, other: Path) -> bool:

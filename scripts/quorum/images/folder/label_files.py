@@ -5,7 +5,6 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
-from typing import NamedTuple
 
 import numpy as np
 import scipy  # Loads its parts on first use.
@@ -17,6 +16,7 @@ from quorum.images import tiff_files
 from quorum.images.folder.cases import MaskSource
 from quorum.images.folder.cuts import WHITE, Cut, Shades, are_graded
 from quorum.images.folder.declarations import read_instance_classes
+from quorum.images.folder.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, write_volume
 from quorum.images.legend import FIRST_COLOUR
@@ -39,14 +39,6 @@ _MAX_THIN_COLOURS = 8
 _TABLE_ENTRY = re.compile(r'<Label Key="(\d{1,9})"[^<>]*>\s*(?:<!\[CDATA\[)?([^<\]]+)')
 
 
-class NamedLabel(NamedTuple):
-    """A segment that a file names."""
-
-    name: str
-    layer: int
-    value: int
-
-
 @dataclass(frozen=True, eq=False)
 class LabelFile:
     """The content of a mask file."""
@@ -57,6 +49,8 @@ class LabelFile:
     segments: tuple[NamedLabel, ...] = ()
     palette: dict[int, int] = field(default_factory=dict)
     """If the labels are a palette's indices: the colour of each that occurs, as a label."""
+    ignored: tuple[int, ...] = ()
+    """The labels that its format reserves for voxels to ignore."""
 
 
 class NeedsCut(Dropped):
@@ -82,9 +76,14 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
         Dropped: If it is damaged, or isn't a mask; `NeedsCut` if its values are graded.
     """
     path = source.path
+    if has_outlines(path):
+        layers, segments = read_outlines(path)
+        geometry = Geometry.regular((1, *layers.shape[1:]), (1, 1, 1))
+        return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
     values, geometry = read_usable_image(path)
     values = _round_if_whole(values)
-    if segments := _slicer_segments(Path(path), len(values)) or _label_table(Path(path)):
+    segments = _slicer_segments(Path(path), len(values)) or _label_table(Path(path))
+    if segments and values.dtype.kind != "f":
         return LabelFile(values, geometry, segments + _unnamed_labels(values, segments))
 
     is_photograph = path.lower().endswith(PHOTOGRAPH_SUFFIXES)

@@ -24,6 +24,7 @@ from quorum.images.folder.grids import (
 )
 from quorum.images.folder.label_files import LabelFile, read_labels
 from quorum.images.folder.names import image_suffix
+from quorum.images.folder.outlines import has_outlines
 from quorum.images.geometry import Geometry
 from quorum.images.legend import COLOURS, HU, Legend, format_label
 from quorum.images.mask import Mask
@@ -111,7 +112,7 @@ def read_grid(case: Case, scans: Sequence[Scan]) -> CaseGrid:
     else:
         headers = read_mask_headers(case)
         path = next(iter(headers), case.masks[0].path)
-        geometry = headers.get(path) or read_usable_geometry(path)
+        geometry = headers.get(path) or _read_mask_header(path)
         if has_spacing(path, geometry):
             return enclosing_grid(path, headers)
     geometry = _with_spacing(geometry, path, case)
@@ -123,7 +124,7 @@ def read_mask_headers(case: Case) -> dict[str, Geometry]:
     headers = {}
     for path in case.mask_files:
         with contextlib.suppress(Dropped):
-            headers[path] = read_usable_geometry(path)
+            headers[path] = _read_mask_header(path)
     return headers
 
 
@@ -240,6 +241,12 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
         raise Dropped("unknown labels", f"{path} has [{found}]; known are [{expected}] ({names})")
 
 
+def _read_mask_header(path: str) -> Geometry:
+    return (
+        read_labels(MaskSource(path)).geometry if has_outlines(path) else read_usable_geometry(path)
+    )
+
+
 def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: Geometry) -> list[Mask]:
     numbers = {number for source in sources for number in source.values or ()}
     segments = read_segments(Path(sources[0].path), scan, numbers)
@@ -265,10 +272,11 @@ def _read_label_file(
     own_labels = {label for source in sources for label in source.values or ()}
     file = read_labels(first, known_labels(legend) | own_labels)
     layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
-    by_label = [_split_labels(layer, legend.background) for layer in layers]
+    by_label = [_split_labels(layer, set(legend.background) - own_labels) for layer in layers]
+    ignored = () if first.is_model else (*legend.ignored, *file.ignored)
     has_listed_labels = all(source.values is not None for source in sources)
-    if has_listed_labels and not (file.segments or first.has_unused_labels):
-        require_known_labels(first.path, sorted(by_label[0].keys() - own_labels), legend)
+    if has_listed_labels and not (file.segments or first.is_model):
+        require_known_labels(first.path, sorted(by_label[0].keys() - ignored), legend)
 
     def merge(layer: int, labels: Collection[int]) -> Mask:
         found = by_label[layer] if layer < len(by_label) else {}
@@ -276,9 +284,9 @@ def _read_label_file(
 
     masks = []
     for source in sources:
-        labels = by_label[0].keys() - legend.ignored if source.values is None else source.values
+        labels = by_label[0].keys() - ignored if source.values is None else source.values
         masks.append(merge(source.layer, labels))
-    return masks, merge(0, legend.ignored)
+    return masks, merge(0, ignored)
 
 
 def _split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
@@ -306,5 +314,7 @@ def _with_spacing(geometry: Geometry, path: str, case: Case) -> Geometry:
 def _file_format(source: MaskSource) -> str:
     if source.is_dicom:
         return source.coding
+    if has_outlines(source.path):
+        return ".png"
     is_slicers = source.path.lower().endswith(_SLICER_SUFFIX)
     return _SLICER_SUFFIX if is_slicers else image_suffix(Path(source.path))

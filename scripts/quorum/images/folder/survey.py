@@ -24,7 +24,8 @@ from quorum.images.folder.grids import (
     labels_on_grid,
     to_canonical,
 )
-from quorum.images.folder.label_files import LabelFile, NamedLabel, NeedsCut, read_labels
+from quorum.images.folder.label_files import LabelFile, NeedsCut, read_labels
+from quorum.images.folder.outlines import NamedLabel
 from quorum.images.folder.reading import open_scans, read_grid, read_mask_headers
 from quorum.images.folder.settings import open_question
 from quorum.images.legend import FIRST_COLOUR
@@ -109,9 +110,10 @@ class MaskValues:
     @classmethod
     def of(cls, file: LabelFile, path: str, placed: Array, placement: Placement) -> Self:
         """Summarise a file, whose layers are `placed` on its case's grid."""
+        labels = distinct_values(file.layers).tolist()
         corners = set(placed[0][np.ix_([0, -1], [0, -1], [0, -1])].ravel().tolist())
         return cls(
-            labels=tuple(distinct_values(file.layers).tolist()),
+            labels=tuple(label for label in labels if label not in file.ignored) or (0,),
             corner_label=corners.pop() if len(corners) == 1 else None,
             segments=file.segments,
             palette=file.palette,
@@ -154,14 +156,12 @@ class MaskSurveyor:
         background: The label of where a mask doesn't reach.
         scales: The declared scales of graded values, by reader or model.
         threads: Number of cases to read at a time.
-        is_model: Whether they are a model's, whose files may be unsure everywhere.
     """
 
     known: Collection[int]
     background: int
     scales: Mapping[str, Scale]
     threads: int
-    is_model: bool = False
 
     def survey(self, cases: Sequence[Case], grids: Mapping[str, CaseGrid]) -> list[SurveyedMasks]:
         """Read the cases' masks, and again those whose values prove to be graded, or colours.
@@ -197,17 +197,19 @@ class MaskSurveyor:
                 if not source.is_dicom:
                     paths_of[source.reader or ONLY_READER].append(source.path)
 
+        # Unlike a reader's, a model's files may be unsure everywhere.
+        is_model = any(source.is_model for case in cases for source in case.masks)
         cuts: dict[str, Cut] = {}
         for reader, paths in paths_of.items():
             shades = {path: graded[path] for path in paths if path in graded}
             declared = self.scales.get(reader)
-            if not (declared or self.is_model):
+            if not (declared or is_model):
                 shades = {path: one for path, one in shades.items() if not one.may_be_image}
-            is_habit = self.is_model and len(shades) >= _MIN_GRADED_SHARE * len(paths)
+            is_habit = is_model and len(shades) >= _MIN_GRADED_SHARE * len(paths)
             cut = choose_cut(list(shades.values()), declared) if shades or declared else None
             if cut:
                 cuts |= dict.fromkeys(paths if declared or is_habit else shades, cut)
-            elif self.is_model and 2 * len(shades) > len(paths):
+            elif is_model and 2 * len(shades) > len(paths):
                 raise self._scale_question(reader, shades.values())
         return cuts
 
