@@ -60,6 +60,7 @@ nav:
           - guides/own-images.md
           - guides/predict.md
           - guides/describe-a-folder.md
+          - guides/mask-formats.md
           - guides/public-data.md
           - guides/compare-settings.md
           - guides/classifier.md
