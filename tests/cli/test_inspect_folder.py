@@ -1,6 +1,8 @@
 """`quorum inspect` shows a folder's structures, and its odd cases first."""
 
-from labelled_folders import CORE, LABELS, ORGAN, save_pairs
+import nibabel
+import numpy as np
+from labelled_folders import CORE, LABELS, ORGAN, ct, made, save_pairs
 
 from quorum.cli.inspect_folder import inspect_folder
 
@@ -14,3 +16,14 @@ def test_the_page_has_counts_sizes_and_the_odd_cases_first(tmp_path, capsys):
     assert max(page.index("<b>c5</b>"), page.index("<b>c6</b>")) < page.index("<b>c0</b>")
     assert page.count("<svg") == 4 * 3
     assert "structures: label 1, label 2" in capsys.readouterr().out
+
+
+def test_itks_warnings_stay_in_the_log(tmp_path, capfd):
+    """As in ACDC, the sform lacks the spacing."""
+    for name, array in {"images": ct(0), "masks": np.uint8(ORGAN)}.items():
+        image = nibabel.Nifti1Image(array.T, np.eye(4))
+        image.header.set_zooms((1.5, 1.5, 5))
+        nibabel.save(image, made(tmp_path / "data" / name / "c.nii"))
+    inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "out")
+    assert "sform" not in "".join(capfd.readouterr())
+    assert "unexpected scales in sform" in (tmp_path / "out/log.txt").read_text()

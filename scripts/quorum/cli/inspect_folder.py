@@ -5,6 +5,7 @@ from pathlib import Path
 import tyro
 
 from quorum.core.files import atomic_folder, check_replaceable, write_text
+from quorum.core.logs import recording_libraries
 from quorum.core.provenance import step
 from quorum.folder_preview.oddities import find_oddities, measure_masks
 from quorum.folder_preview.page import render_page
@@ -48,14 +49,17 @@ def inspect_folder(
     out_folder = out_folder or Path("results", "inspect", plain_name(folder.resolve().name))
     check_replaceable(out_folder)
     settings = settings_from_flags(description, images, masks)
-    described = describe_folder(folder, settings, needs_images=None, threads=max(threads, 1))
-    described, drawings = measure_masks(described, max(threads, 1))
-    oddities = find_oddities(described, drawings)
-    page = render_page(described, drawings, oddities, max(max_cases, 1))
+    with recording_libraries() as log:
+        described = describe_folder(folder, settings, needs_images=None, threads=max(threads, 1))
+        described, drawings = measure_masks(described, max(threads, 1))
+        oddities = find_oddities(described, drawings)
+        page = render_page(described, drawings, oddities, max(max_cases, 1))
     with atomic_folder(out_folder, kind="inspect") as temporary:
         write_text(temporary / "index.html", page)
         write_text(temporary / SETTINGS_FILE, to_yaml(described))
         write_text(temporary / TABLE_NAME, to_csv(final_rows(described)))
+        if log.getvalue():
+            write_text(temporary / "log.txt", log.getvalue())
     print(*summarize(described), f"odd cases: {len(oddities)}", sep="\n")
     print(f"\nOpen {out_folder / 'index.html'}", flush=True)
     described.require_cases()

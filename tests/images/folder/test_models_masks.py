@@ -86,7 +86,8 @@ def said(description):
 def follow_advice(root, question, choice=0):
     with pytest.raises(InputError, match=question) as error:
         with_model(root)
-    (root / "readers/quorum.yaml").write_text(re.findall("`(.*?)`", error.value.fix)[choice])
+    with open(root / "readers/quorum.yaml", "a") as file:
+        file.write(re.findall("`(.*?)`", error.value.fix)[choice])
     return with_model(root)
 
 
@@ -144,7 +145,7 @@ def test_a_sigmoid_per_region_is_cut_channel_by_channel(tmp_path):
     save_all(tmp_path / "readers", lambda k: shells(k, [1, 2]))
     save_all(tmp_path / "model", regions)
     settings = {"structures": {"whole": [1, 2], "core": [2]}}
-    with pytest.raises(InputError, match="channel 1 where the readers have whole"):
+    with pytest.raises(InputError, match="channel 0 where the readers have core"):
         with_model(tmp_path, **settings)
     rules = {"net": {"whole": "channel 1", "core": "channel 0"}}
     description = with_model(tmp_path, structures_of=rules, **settings)
@@ -249,6 +250,8 @@ def test_nnunets_dataset_json_names_a_models_labels(tmp_path):
 
 
 def save_organs(folder, *names):
+    if folder.name == "readers":
+        made(folder / "quorum.yaml").write_text("masks: '{case}/{structure}.nii'\n")
     for k in range(NUM_CASES):
         for place, name in enumerate(names):
             save(folder / f"case{k}/{name}.nii", ball(3 + k / 4, (6 + 10 * place, 16, 12)))
@@ -300,3 +303,18 @@ def test_twenty_thin_labels_without_images_are_twenty_structures(tmp_path):
             save(tmp_path / f"reader{reader}/case{k}.nii", labels)
     drawn = masks_of(describe(tmp_path, needs_images=False), 0).drawn
     assert [one["reader1"].dice(one["reader2"]) for one in drawn.values()] == [0.8] * 20
+
+
+def test_a_readers_labels_can_be_mapped_too(tmp_path):
+    save_all(tmp_path / "reader1", lambda k: shells(k, [1, 2]))
+    save_all(tmp_path / "reader2", lambda k: shells(k, [7, 1]))
+    rules = {"reader2": {"label 1": 7, "label 2": 1}}
+    drawn = masks_of(describe(tmp_path, needs_images=False, structures_of=rules), 0).drawn
+    assert [one["reader1"].dice(one["reader2"]) for one in drawn.values()] == [1, 1]
+
+
+def test_numpy_arrays_are_refused_by_name(tmp_path):
+    save_all(tmp_path / "readers", lambda k: shells(k, [1]))
+    np.save(made(tmp_path / "model/case0.npy"), shells(0, [1]))
+    with pytest.raises(InputError, match=r"\.npy files"):
+        with_model(tmp_path)

@@ -18,12 +18,12 @@ from quorum.images.folder import matching
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.declarations import read_declaration
 from quorum.images.folder.description import FolderDescription, split_segments
-from quorum.images.folder.file_table import FolderQuery, match_patterns
-from quorum.images.folder.formats import dicom
+from quorum.images.folder.file_table import FolderQuery, match_patterns, unsupported_format_error
+from quorum.images.folder.formats import annotations, dicom
 from quorum.images.folder.grouping import mask_source
 from quorum.images.folder.mask_facts import Fact, joined, treatment_facts
 from quorum.images.folder.matching import Mark, Matches
-from quorum.images.folder.names import image_stem
+from quorum.images.folder.names import UNSUPPORTED_SUFFIXES, image_stem
 from quorum.images.folder.pairing import case_aliases, find_case
 from quorum.images.folder.reading import known_labels, open_scans, read_grid, read_masks
 from quorum.images.folder.segments import match_segment
@@ -228,6 +228,11 @@ class _Model:
                 "masks of the readers' cases, each with its image's size or a true header",
                 "save them on the images' grids, with the images' headers",
             )
+        query = FolderQuery(self.folder)
+        annotations.refuse_foreign_format(query)
+        others = [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]
+        if others and not query.image_paths:
+            raise unsupported_format_error(others[0])
         raise InputError(
             f"{self.folder} has no mask of any case in {self.description.root}",
             "images or volumes that are named like the cases, or SEG or RTSTRUCT files",
@@ -383,8 +388,9 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         }
         paths = list(names)
     else:
-        paths = query.image_paths
-        named = {path: match for path in paths if (match := find_case(path, aliases))}
+        names = annotations.find_outlines(query) or {path: path for path in query.image_paths}
+        paths = list(names)
+        named = {path: match for path in paths if (match := find_case(names[path], aliases))}
         named = _without_lookalikes(named, description)
         is_only_mask = len(cases) == len(paths) == 1 and not named
         if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):

@@ -13,6 +13,7 @@ from typing import TypeAlias
 from quorum.core.errors import Dropped
 from quorum.images.folder.cases import Case
 from quorum.images.folder.file_table import FileTable
+from quorum.images.folder.formats.annotations import find_foreign_format
 from quorum.images.folder.layouts import are_masks
 from quorum.images.folder.listing import NO_ROLE
 from quorum.images.folder.names import group_like_paths, image_stem
@@ -37,7 +38,7 @@ _MIN_CASES_OF_HABIT = 3
 _MAX_READ_GROUPS = 10
 # ASSUME: at most a tenth of a mask is outside the field of view (choice).
 _MAX_SHARE_OUT_OF_VIEW = 0.1
-_ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$|\.(?:geojson|roi)$", re.I)
+_ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 
 _Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
 """A case's masks that aren't empty, by reader and structure."""
@@ -61,7 +62,7 @@ def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str
 
     compared = [read(case) for case in _cases_to_compare(cases)]
     warnings = [
-        *_unread_annotations(table),
+        *_unread_annotations(table, root),
         *_empty_readers(cases, read),
         *_far_readers(compared),
         *_swapped_between_readers(compared),
@@ -91,9 +92,12 @@ def shared_patients(table: FileTable) -> Iterator[str]:
         yield f"{name} and other cases may be of one patient, {patient}; if so, use {{patient}}"
 
 
-def _unread_annotations(table: FileTable) -> Iterator[str]:
-    paths = (row.path for row in table.with_role("unused"))
-    if path := next(filter(_ANNOTATION_FILE.search, paths), None):
+def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
+    paths = [row.path for row in table.with_role("unused")]
+    if found := find_foreign_format(root, paths):
+        known, path = found
+        yield f"nothing read {path}, which is in {known.name}"
+    elif path := next(filter(_ANNOTATION_FILE.search, paths), ""):
         yield f"nothing read {path}, which looks like annotations"
 
 

@@ -14,6 +14,8 @@ DATASET_JSON = "dataset.json"
 """nnU-Net's description of a data set, in version 1 or 2."""
 
 _MAX_JSON_MB = 64
+_CLASS_NAMES = "class_names.txt"
+_VOC_VOID = 255
 _LABELMAP = "labelmap.txt"
 _LABELMAP_LINE = re.compile(r"^([^#:\n]+):(\d+),(\d+),(\d+):", re.MULTILINE)
 
@@ -33,14 +35,16 @@ class Declaration:
 
 
 def read_declaration(root: Path) -> Declaration:
-    """Return what a folder's dataset.json or labelmap.txt declares, if it has one.
+    """Return what a folder's dataset.json, labelmap.txt or class_names.txt declares, if any.
 
     Raises:
         InputError: If it is wrong.
     """
     content = read_dataset_json(root)
     if not content:
-        return _read_labelmap(root / _LABELMAP) if (root / _LABELMAP).is_file() else Declaration()
+        if (root / _LABELMAP).is_file():
+            return _read_labelmap(root / _LABELMAP)
+        return _read_class_names(root / _CLASS_NAMES)
     path = root / DATASET_JSON
     labels = _parse_labels(content.get("labels", {}), path)
     if _has_instances(root):
@@ -127,6 +131,21 @@ def _has_instances(root: Path) -> bool:
         if folder.name.startswith("labels") or is_mask_name(folder.name)
         for mask in sorted(filter(image_stem, folder.iterdir()))[:1]
     )
+
+
+def _read_class_names(path: Path) -> Declaration:
+    """Return what labelme's export to Pascal VOC's layout declares, if the file is from it."""
+    if not path.is_file():
+        return Declaration()
+    with (
+        reading(path, "labelme's list of classes", "correct it"),
+        open(path, encoding="utf-8") as file,
+    ):
+        names = file.read(_MAX_JSON_MB << 20).strip().splitlines()
+    if names[:1] != ["_background_"]:
+        return Declaration()
+    structures = {name.strip(): (label,) for label, name in enumerate(names) if label}
+    return Declaration(dict(structures), ignored=(_VOC_VOID,), file_name=_CLASS_NAMES)
 
 
 def _read_labelmap(path: Path) -> Declaration:

@@ -17,14 +17,16 @@ from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.copies import find_copies
 from quorum.images.folder.declarations import read_declaration
 from quorum.images.folder.file_table import FileTable, FolderQuery
-from quorum.images.folder.formats import case_table
+from quorum.images.folder.formats import annotations, case_table
 from quorum.images.folder.grouping import to_cases
 from quorum.images.folder.listing import list_files
 from quorum.images.folder.mask_facts import Fact
 from quorum.images.folder.names import natural_order
+from quorum.images.folder.outlines import has_outlines
 from quorum.images.folder.settings import (
     FolderSettings,
     OpenQuestionError,
+    StructureRule,
     UnclearRolesError,
     open_question,
     pattern_lines,
@@ -141,6 +143,7 @@ def describe_folder(
     try:
         return _describe(query, threads)
     except UnclearRolesError as error:
+        annotations.refuse_foreign_format(query)
         raise trials.with_offers(error, query, _trial(query, error.what)) from None
     except OpenQuestionError as question:
         raise trials.with_tried_answers(question, _trial(query, question.what)) from None
@@ -344,7 +347,10 @@ class _Draft:
         return any(segments.match_segment(source, self.rules) for source in sources)
 
     def _decide_structures(self, files: Mapping[str, MaskValues]) -> None:
-        sources = [source for case in self.cases for source in case.masks]
+        # The structures are those of the readers who have no labels or names of their own.
+        cases = readers.change_masks(self.cases, lambda one: [] if self._own_rules(one) else [one])
+        cases = cases if any(case.masks for case in cases) else self.cases
+        sources = [source for case in cases for source in case.masks]
         named = [source for source in sources if source.structure]
         label_maps = {one.path: files[one.path] for one in sources if not one.structure}
         are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
@@ -353,8 +359,8 @@ class _Draft:
 
         if named and not are_labels_declared:
             if not self.rules:
-                self.rules = dict.fromkeys(segments.choose_names(self.cases))
-                segments.refuse_synonyms(self.cases, list(self.rules))
+                self.rules = dict.fromkeys(segments.choose_names(cases))
+                segments.refuse_synonyms(cases, list(self.rules))
                 self._require_binary_files(named, files)
                 self.origins["structures"] = "the masks' names"
             found = segments.named_structures(named, self.rules)
@@ -366,11 +372,13 @@ class _Draft:
             if len(found) > 1:
                 structures.require_shared_labels(sources, label_maps, self.legend)
                 if not self.settings.missing:
-                    structures.require_complete_readers(self.cases, files, self.legend)
+                    structures.require_complete_readers(cases, files, self.legend)
             self.origins["structures"] = f"the values in all {len(label_maps)} masks"
         self.legend = replace(self.legend, structures=found)
 
-        missing = self.settings.missing or ("not_drawn" if named else "absent")
+        # Annotation tools leave out the categories that an image doesn't show.
+        may_be_partial = not all(has_outlines(source.path) for source in named)
+        missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
         self.is_missing_absent = missing == "absent"
         self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"
 
@@ -390,14 +398,15 @@ class _Draft:
         for source in case.masks:
             if not source.structure:
                 file = files[source.path]
+                legend = structures.with_own_labels(self.legend, self._own_rules(source))
                 try:
-                    structures.require_declared_labels(source.path, file, self.legend)
+                    structures.require_declared_labels(source.path, file, legend)
                     masks += structures.split_label_map(
-                        source, file, self.legend, is_missing_absent=self.is_missing_absent
+                        source, file, legend, is_missing_absent=self.is_missing_absent
                     )
                 except Dropped as fault:
                     case = case.without_file(source.path, fault)
-            elif matches := segments.match_segment(source, self.rules):
+            elif matches := segments.match_segment(source, self.rules | self._own_rules(source)):
                 masks += matches
             else:
                 unused.add(source.structure)
@@ -410,6 +419,9 @@ class _Draft:
         if not masks and self.settings.segments and not case.category:
             raise Dropped("no mask", "the setting segments matches none of its masks")
         return case
+
+    def _own_rules(self, source: MaskSource) -> dict[str, StructureRule]:
+        return (self.settings.structures_of or {}).get(source.reader, {})
 
     def _mask_files(self) -> dict[str, MaskValues]:
         surveys = (self.surveys[case.name] for case in self.cases)

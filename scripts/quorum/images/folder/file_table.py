@@ -17,6 +17,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import MANIFEST_NAME
 from quorum.images.folder.cases import CaseLabel, Coding
 from quorum.images.folder.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidden
+from quorum.images.folder.outlines import has_outlines
 from quorum.images.folder.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.images.folder.settings import FolderSettings
 from quorum.images.image_files import SUFFIXES
@@ -31,7 +32,8 @@ Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
 _OUTPUT_MARKERS = ("source.json", MANIFEST_NAME)
 # DICOM files can have any name, so it is easier to say which files aren't DICOM.
 _NOT_DICOM = re.compile(
-    r"\.(?:json|xml|txt|[ct]sv|xlsx?|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$", re.IGNORECASE
+    r"\.(?:json(?:#[^/]+)?|xml|txt|[ct]sv|xlsx?|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$",
+    re.IGNORECASE,
 )
 _NUM_NEAREST_PATHS = 3
 _MAX_COMPARED_PATHS = 500
@@ -162,6 +164,8 @@ def match_patterns(
     compiled.sort(key=lambda pair: pair[0].specificity, reverse=True)
     rows = []
     remaining = [*query.image_paths, *_dicom_candidates(query)]
+    if any(role == "mask" and one.text.lower().endswith(".json") for one, role in compiled):
+        remaining += filter(has_outlines, query.paths)
     for pattern, role in compiled:
         unmatched = []
         for path in remaining:

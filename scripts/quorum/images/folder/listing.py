@@ -12,8 +12,17 @@ from quorum.images.folder.file_table import (
     match_patterns,
     unsupported_format_error,
 )
-from quorum.images.folder.formats import bids, case_table, datalist, dicom, files_csv, nnunet
+from quorum.images.folder.formats import (
+    annotations,
+    bids,
+    case_table,
+    datalist,
+    dicom,
+    files_csv,
+    nnunet,
+)
 from quorum.images.folder.names import UNSUPPORTED_SUFFIXES
+from quorum.images.folder.outlines import file_of
 from quorum.images.folder.settings import UnclearRolesError
 from quorum.images.image_files import SUFFIXES
 
@@ -22,6 +31,7 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     datalist.list_files,
     nnunet.list_files,
     bids.list_files,
+    annotations.list_files,
     dicom.list_files,
     layouts.list_files,
 )
@@ -53,7 +63,7 @@ def find_roles(query: FolderQuery) -> FileTable:
         return table
     if has_patterns:
         rows = match_patterns(query, query.settings)
-        has_dicom = any(not row.path.lower().endswith(SUFFIXES) for row in rows)
+        has_dicom = any(not row.path.lower().endswith((*SUFFIXES, ".json")) for row in rows)
         return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
     for list_format in FORMATS:
         if table := list_format(query):
@@ -82,7 +92,7 @@ def list_files(query: FolderQuery) -> FileTable:
     patients.assign_patients(rows_by_case, table, query)
     grouping.mark_incomplete(rows_by_case, query)
 
-    listed = {row.path for row in table.rows}
+    listed = {file_of(row.path) for row in table.rows}
     table.rows += [
         FileRow(path, "unused", reason=_why_unused(path))
         for path in query.paths

@@ -121,6 +121,8 @@ class Confusion:
     def _dice(self, name: str, marks: Sequence[Mark]) -> float:
         shared = sum(self.shared_vox[name][mark] for mark in marks)
         marked = sum(self.mark_vox[name][mark] for mark in marks)
+        # Marks may overlap each other.
+        shared = min(shared, self.structure_vox[name])
         return 2 * shared / max(marked + self.structure_vox[name], 1)
 
 
@@ -144,7 +146,7 @@ def structures_line(model: str, matches: Matches, settings: FolderSettings) -> s
 
 
 def _to_rule(marks: Sequence[Mark]) -> object:
-    if names := [re.escape(mark) for mark in marks if isinstance(mark, str)]:
+    if names := [re.escape(mark).replace("\\ ", " ") for mark in marks if isinstance(mark, str)]:
         return f"^({'|'.join(names)})$"
     labels = [one if int(one) < FIRST_COLOUR else format_label(int(one)) for one in marks]
     return labels[0] if len(labels) == 1 else labels

@@ -276,7 +276,7 @@ def _read_label_file(
     ignored = () if first.is_model else (*legend.ignored, *file.ignored)
     has_listed_labels = all(source.values is not None for source in sources)
     if has_listed_labels and not (file.segments or first.is_model):
-        require_known_labels(first.path, sorted(by_label[0].keys() - ignored), legend)
+        require_known_labels(first.path, sorted(by_label[0].keys() - own_labels), legend)
 
     def merge(layer: int, labels: Collection[int]) -> Mask:
         found = by_label[layer] if layer < len(by_label) else {}

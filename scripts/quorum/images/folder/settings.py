@@ -101,9 +101,9 @@ class FolderSettings(Settings):
     With `null`, it is the segment of that name or, in masks without names, all labels together.
     """
     structures_of: dict[str, dict[str, StructureRule]] | None = None
-    """For a model with other labels or names than the readers': its own, as in `structures`.
+    """For a model or reader with other labels or names than the rest: its own, as in `structures`.
 
-    For example, `{nnunet: {liver: 5, kidney: 'kidney_(left|right)'}}`. Other labels aren't used.
+    For example, `{nnunet: {liver: 5, kidney: 'kidney_(left|right)'}}`.
     """
     scale_of: dict[str, PositiveFloat | Literal["logits"]] | None = None
     """For a reader or model with graded masks: the value for a probability of 1, or `logits`.

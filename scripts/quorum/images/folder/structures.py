@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from quorum.core.errors import Dropped
+from quorum.core.errors import Dropped, check_name
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.cuts import WHITE
 from quorum.images.folder.reading import require_known_labels
@@ -174,6 +174,22 @@ def declared_structures(
         own = [value for value in values if value not in inner] or values or [index + 1]
         structures.append(Structure(name, values, class_order[index] if class_order else own[0]))
     return tuple(structures)
+
+
+def with_own_labels(legend: Legend, rules: Mapping[str, StructureRule]) -> Legend:
+    """Return a legend with the labels that one reader uses for its structures.
+
+    Raises:
+        InputError: If a rule is for an unknown structure.
+    """
+    if not rules:
+        return legend
+    own = {structure.name: structure for structure in legend.structures}
+    for name, rule in rules.items():
+        check_name(name, own, "structure", "correct `structures_of`")
+        if isinstance(rule, tuple):
+            own[name] = replace(own[name], values=rule)
+    return replace(legend, structures=tuple(own.values()))
 
 
 def require_declared_labels(path: str, file: MaskValues, legend: Legend) -> None:

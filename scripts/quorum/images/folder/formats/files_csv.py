@@ -14,6 +14,7 @@ from quorum.images.folder.file_table import (
     may_be_dicom,
 )
 from quorum.images.folder.formats.case_table import parse_labels
+from quorum.images.folder.outlines import file_of
 from quorum.images.folder.patterns import WILDCARDS
 
 _CASE_COLUMNS = ("patient", "class", "part", "site")
@@ -43,7 +44,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
         row.labels = own_labels
         if role == "unused":
             row.reason = values["reason"] or f"{file.path.name} says so"
-        elif not (query.root / row.path).is_file():
+        elif not (query.root / file_of(row.path)).is_file():
             row.reason, row.detail = "missing file", f"line {line} names {row.path}"
         rows.append(row)
 
