@@ -113,6 +113,14 @@ def test_coco_files_of_the_same_images_are_readers_and_can_be_a_models(tmp_path)
     assert sizes_of(description) == [{"organ": 3 * ORGAN[SLICE].sum()}, {"organ": 0}]
 
 
+def test_a_coco_file_per_category_is_one_reader(tmp_path):
+    save_coco(tmp_path / "organs.json", {"a.png": [(1, ORGAN_POLYGON)]})
+    save_coco(tmp_path / "lesions.json", {"a.png": [(2, plain_runs(LESION[SLICE]))]})
+    description = describe(tmp_path, needs_images=False)
+    assert description.readers == ("reader",)
+    assert sizes_of(description) == [{"organ": ORGAN[SLICE].sum(), "lesion": LESION[SLICE].sum()}]
+
+
 @pytest.mark.parametrize(
     ("outline", "reason"),
     [

@@ -57,6 +57,7 @@ UNUSABLE = {
     "resized under a copied header": (as_image(ORGAN[:, ::2, ::2]), "other size"),
     "transposed under a copied header": (as_image(ORGAN.T), "other size"),
     "another scan's": (as_image(ORGAN[1:, 1:], (0.9, 0.9, 3), ORIGIN_MM + 90), "other position"),
+    "a film": (sitk.JoinSeries([as_image(LABELS), as_image(ORGAN)]), "4D mask"),
     "an image": (as_image(ct(1)), "unclear mask"),
 }
 

@@ -143,7 +143,8 @@ def describe_folder(
     try:
         return _describe(query, threads)
     except UnclearRolesError as error:
-        annotations.refuse_foreign_format(query)
+        if not (error.guess and error.guess.images and error.guess.masks):
+            annotations.refuse_foreign_format(query)
         raise trials.with_offers(error, query, _trial(query, error.what)) from None
     except OpenQuestionError as question:
         raise trials.with_tried_answers(question, _trial(query, question.what)) from None
@@ -151,6 +152,8 @@ def describe_folder(
 
 def _describe(query: FolderQuery, threads: int) -> FolderDescription:
     draft = _Draft(query)
+    if draft.table.is_guessed and not all(map(draft.table.with_role, ("image", "mask"))):
+        annotations.refuse_foreign_format(query)
     draft.decide(threads)
     table = draft.table
     warnings = [

@@ -56,12 +56,16 @@ class LabelFile:
 class NeedsCut(Dropped):
     """A file has graded values, and no `Cut` was decided for it."""
 
-    def __init__(self, source: MaskSource, shades: Shades) -> None:
-        super().__init__(
-            "unclear mask",
-            f"{source.path} has graded values from {shades.low:.4g} to {shades.high:.4g}, not "
-            "labels; if they are probabilities, declare their scale with `scale_of`",
-        )
+    def __init__(self, path: str, values: Array) -> None:
+        shades = Shades.of(values, is_lossy=_is_lossy(path))
+        found = f"values from {shades.low:.4g} to {shades.high:.4g}"
+        if len(values) > 1:
+            reason = "4D mask"
+            what = f"{len(values)} frames with {found}, and 4D masks aren't read: save each frame"
+        else:
+            reason, what = "unclear mask", f"graded {found}, not labels"
+        advice = "if they are probabilities, declare their scale with `scale_of`"
+        super().__init__(reason, f"{path} has {what}; {advice}")
         self.shades = shades
 
 
@@ -105,11 +109,8 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
         return LabelFile(_by_class(values[0], classes, path)[None], geometry)
     if source.cut:
         return _apply_cut(source.cut, values, geometry, path)
-    if len(values) > 1 and values.dtype.kind != "f" and 1 < values.max() < WHITE / 2:
-        detail = f"{path} has {len(values)} label maps; 4D masks aren't read, so save each frame"
-        raise Dropped("time series", detail)
     if len(values) > 1 or (_is_lossy(path) and values.any()) or are_graded(values[0], known):
-        raise NeedsCut(source, Shades.of(values, is_lossy=_is_lossy(path)))
+        raise NeedsCut(path, values)
     return LabelFile(values, geometry)
 
 

@@ -104,7 +104,9 @@ def read_coco(path: Path) -> CocoFile:
 def _parse_coco(path: Path, _version: int) -> CocoFile:
     content = read_json_object(path)
     name_of = {category["id"]: str(category["name"]) for category in content["categories"]}
-    named = [(name_of[one["category_id"]], one) for one in content["annotations"]]
+    # Captions and panoptic annotations have neither.
+    shapes = [one for one in content["annotations"] if "bbox" in one or "segmentation" in one]
+    named = [(name_of[one["category_id"]], one) for one in shapes]
     outlined = {name for name, annotation in named if annotation.get("segmentation")}
     annotations: dict[str, dict[str, list[Block]]] = defaultdict(dict)
     for name, annotation in named:

@@ -3,7 +3,7 @@
 import os
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
@@ -107,6 +107,9 @@ FOREIGN_FORMATS = (
         "decode each row to a PNG file, as the competition describes",
     ),
     ForeignFormat(
+        "COCO's panoptic format", (".json",), r'"segments_info"', "export COCO's instances instead"
+    ),
+    ForeignFormat(
         "COCO without outlines",
         (".json",),
         r'\A(?!.*"segmentation"\s*:\s*(?:\[\s*\[|\{)).*"category_id".*"bbox"',
@@ -118,7 +121,7 @@ FOREIGN_FORMATS = (
 def list_files(query: FolderQuery) -> FileTable | None:
     """Return the images that COCO or labelme files annotate, and these files as their masks.
 
-    Several files that annotate one image are its readers'.
+    Several files that annotate one image are its readers', unless each has other categories.
 
     Raises:
         InputError: If a COCO file is damaged.
@@ -131,7 +134,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     image_of = {mask: found[mask] or name for mask, name in named.items()}
     images = dict.fromkeys(image_of.values())
     stems = Counter(Path(image).stem for image in images)
-    has_readers = len(images) < len(image_of)
+    has_readers = len(images) < len(image_of) and _share_categories(query.root, image_of)
 
     rows = {}
     for mask, image in image_of.items():
@@ -145,7 +148,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
         if found[mask]:
             rows.setdefault(image, FileRow(image, "image", case, part=part))
         reader = " ".join(word for word in words if not _part(word)) if has_readers else ""
-        rows[mask] = FileRow(mask, "mask", case, reader=reader)
+        rows[mask] = FileRow(mask, "mask", case, reader=reader, merge=not has_readers)
     formats = {"labelme" if file_of(mask) == mask else "COCO" for mask in named}
     return FileTable(list(rows.values()), " and ".join(sorted(formats)))
 
@@ -224,6 +227,16 @@ class _ImageIndex:
         ranked = sorted(candidates, key=fit, reverse=True)
         is_clear = len(ranked) == 1 or (len(ranked) > 1 and fit(ranked[0]) > fit(ranked[1]))
         return str(ranked[0]) if is_clear else None
+
+
+def _share_categories(root: Path, image_of: Mapping[str, str]) -> bool:
+    """Return whether two files that annotate one image have a category in common, in any image."""
+    categories = {}
+    for file in {file_of(mask) for mask in image_of} - image_of.keys():
+        categories[file] = set().union(*read_coco(root / file).annotations.values())
+    # A labelme file doesn't list the categories that it lacks.
+    pairs = ((image, categories.get(file_of(mask), {""})) for mask, image in image_of.items())
+    return max(Counter((image, name) for image, names in pairs for name in names).values()) > 1
 
 
 def _part(path: str) -> str:
