@@ -62,7 +62,7 @@ class CollectionSource(CaseSource):
             return list_index(tables[INDEX_TABLE])
         settings = FolderSettings(
             patient=self.patient,
-            segments=self.segments,
+            segments=(self.segments,) if self.segments else None,
             structures=None if self.structures is None else dict(self.structures),
         )
         description = describe_folder(self.require_root(), settings, trusts_patient_ids=True)

@@ -152,7 +152,8 @@ def describe_folder(
 
 def _describe(query: FolderQuery, threads: int) -> FolderDescription:
     draft = _Draft(query)
-    if draft.table.is_guessed and not all(map(draft.table.with_role, ("image", "mask"))):
+    has_pairs = draft.table.with_role("image") and draft.table.with_role("mask")
+    if draft.table.is_guessed and not has_pairs:
         annotations.refuse_foreign_format(query)
     draft.decide(threads)
     table = draft.table

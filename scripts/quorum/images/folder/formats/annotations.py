@@ -136,7 +136,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     stems = Counter(Path(image).stem for image in images)
     has_readers = len(images) < len(image_of) and _share_categories(query.root, image_of)
 
-    rows = {}
+    rows: dict[str, FileRow] = {}
     for mask, image in image_of.items():
         stem = Path(image).stem
         case = stem if stems[stem] == 1 else str(PurePosixPath(image).with_suffix(""))
