@@ -209,8 +209,8 @@
 
 - name: Confidence intervals are too narrow, nodules are resampled instead of patients
   file: scripts/quorum/core/bootstrap.py
-  old: interval(terms, known_patients, lambda
-  new: interval(terms, range(len(terms)), lambda
+  old: sum_by_patient(terms, known_patients)
+  new: sum_by_patient(terms, range(len(terms)))
   tests: [tests/core/test_bootstrap.py::test_whole_patients_are_resampled]
 
 # Report and exports

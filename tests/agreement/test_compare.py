@@ -63,7 +63,7 @@ def test_three_readers_have_the_measures_of_their_shapes_and_may_lack_a_case(tmp
 
 def test_lesions_say_who_missed_them_and_empty_masks_follow_the_rule(tmp_path):
     two_lesions = bar(10)
-    two_lesions[3, 12, 30] = 1
+    two_lesions[3, 12, 28:33] = 1
     masks = {"ann/p1": two_lesions, "bob/p1": bar(10), "ann/p2": bar(5), "bob/p2": bar(0)}
     folder = write(tmp_path / "in", masks | {"ann/p3": bar(0), "bob/p3": bar(0)})
     result = quorum.compare(folder, tmp_path / "out")
@@ -99,13 +99,13 @@ def test_models_get_their_verdicts_and_change_nothing_about_the_readers(tmp_path
     main(["compare", str(readers), "--out-folder", str(tmp_path / "out"), *flags])
 
     tests = pd.read_csv(tmp_path / "out/fifth_reader.csv").query("endpoint == 'others'")
-    assert tests["verdict"].tolist() == ["not_inferior", "not_shown", "none"]
+    assert tests["verdict"].tolist() == ["not_inferior", "inferior", "none"]
     ann, good, bob = np.arange(10) + np.array([[10], [12], [14]])
     advantages = ann / (ann + good) + good / (good + bob) - 2 * ann / (ann + bob)
     assert tests["difference"].iloc[0] == pytest.approx(advantages.mean(), abs=1e-6)
     printed = capsys.readouterr().out
-    assert "only 10 patients" in printed
-    assert "no mask for 7 of 10 cases" in printed
+    assert "good is not inferior to these two readers" in printed
+    assert "no usable mask for 7 of 10 cases" in printed
     with_models = pd.read_csv(tmp_path / "out/structures.csv")
     alone = quorum.compare(readers).structures
     pd.testing.assert_frame_equal(with_models, alone, check_dtype=False, atol=1e-6)
@@ -143,7 +143,7 @@ def test_with_letters_no_file_names_a_reader_and_a_damaged_case_is_counted(tmp_p
 def test_ratings_need_no_masks(tmp_path):
     (tmp_path / "r.csv").write_text("case,reader,<b>\na,x,no\na,y,no\nb,x,yes\nb,y,yes\n")
     result = quorum.compare(ratings=tmp_path / "r.csv", out_folder=tmp_path / "out")
-    assert result.ratings["value"].tolist() == [1, 1, 1]
+    assert result.ratings["value"].tolist() == [1, 1, 1, 1]
     assert "&lt;b&gt;" in (tmp_path / "out/index.html").read_text(encoding="utf-8")
 
 
@@ -174,11 +174,15 @@ def test_the_observers_of_chase_db1_are_compared_in_pixels(real_data, tmp_path):
 
 
 @pytest.mark.slow
-def test_nine_real_segs_are_nine_readers_and_their_majority_reads_back(real_data, tmp_path):
+def test_nine_real_segs_are_three_readers_with_repeats_and_their_majority_reads_back(
+    real_data, tmp_path
+):
     with tarfile.open(real_data / "qin-lung-ct/QIN-LSC-0064.tar.xz") as archive:
         archive.extractall(tmp_path / "in", filter="data")
     result = quorum.compare(tmp_path / "in", tmp_path / "out")
-    assert len(result.pairs) == 36
+    (summary,) = result.structures.itertuples()
+    assert summary.num_readers == 3
+    assert [summary.dice_within, summary.dice] == pytest.approx([0.981, 0.855], abs=1e-3)
     again = quorum.compare(tmp_path / "in", models={"vote": tmp_path / "out/consensus/majority"})
     assert again.masks["volume_mm3"].iloc[-1] == result.cases["volume_majority_mm3"].item()
 

@@ -141,8 +141,27 @@ def test_distances_are_monais(seed):
 
 
 @pytest.mark.parametrize("tolerance_mm", [0.0, 0.6, 1.0, 2.5])
-def test_surface_dice_dice_and_iou_match_monai(tolerance_mm):
-    from monai.metrics import compute_dice, compute_iou, compute_surface_dice
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_the_surface_dice_is_that_of_its_authors_package(tolerance_mm):
+    import surface_distance
+
+    for seed in range(4):
+        for plane, spacing_mm in ((slice(None), SPACING_MM), (4, SPACING_MM[1:])):
+            a, b = blobs(seed)[plane], blobs(seed + 100)[plane]
+            a[0] = True  # touches the border
+            distances = surface_distance.compute_surface_distances(a, b, spacing_mm)
+            # A distance of exactly the tolerance is within it, however its root is rounded.
+            reach_mm = tolerance_mm + 1e-6
+            theirs = surface_distance.compute_surface_dice_at_tolerance(distances, reach_mm)
+            masks = [
+                GridMask(np.array(mask, ndmin=3), SPACING_MM, is_2d=mask.ndim == 2)
+                for mask in (a, b)
+            ]
+            assert surface_dice(MaskPair(*masks), tolerance_mm) == pytest.approx(theirs)
+
+
+def test_dice_and_iou_match_monai():
+    from monai.metrics import compute_dice, compute_iou
 
     for seed in range(8):
         a = blobs(seed)
@@ -150,11 +169,6 @@ def test_surface_dice_dice_and_iou_match_monai(tolerance_mm):
         # MONAI takes one-hot masks: (batch, background and foreground, z, y, x).
         masks = [np.stack([~mask, mask])[None].astype(np.float32) for mask in (a, b)]
         pair = [torch.from_numpy(mask) for mask in masks]
-        theirs = compute_surface_dice(*pair, class_thresholds=[tolerance_mm], spacing=SPACING_MM)
-        ours = surface_dice(
-            MaskPair(GridMask(a, SPACING_MM), GridMask(b, SPACING_MM)), tolerance_mm
-        )
-        assert ours == pytest.approx(float(theirs), abs=1e-6)
         scores = compare(a, b)
         assert scores["dice"] == pytest.approx(float(compute_dice(*pair, include_background=False)))
         assert scores["iou"] == pytest.approx(float(compute_iou(*pair, include_background=False)))
@@ -269,7 +283,6 @@ def test_distances_in_2d_are_monais():
     theirs = {
         "hd95_mm": metrics.compute_hausdorff_distance(*masks, percentile=95, **options),
         "assd_mm": metrics.compute_average_surface_distance(*masks, symmetric=True, **options),
-        "surface_dice_1mm": metrics.compute_surface_dice(*masks, [1.0], **options),
     }
     for name, value in theirs.items():
         assert ours[name] == pytest.approx(float(value), rel=1e-5), name

@@ -126,7 +126,7 @@ def test_non_inferiority_is_shown_for_good_masks_but_not_for_empty_ones(entry):
 
     segment(entry, lambda image: image > 3000)  # no voxel is that dense
     empty = score(entry)
-    assert set(empty["verdict"]) == {"not_shown"}
+    assert set(empty["verdict"]) == {"inferior"}
     assert empty.loc["others", "model"] == 0
     assert empty["reader"].equals(verdict["reader"])
 

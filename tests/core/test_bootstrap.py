@@ -4,7 +4,7 @@ import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorum.core.bootstrap import MIN_PATIENTS, Bootstrap
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap
 
 VALUE_AND_PATIENT = st.tuples(st.floats(-1, 1), st.integers(0, 15))
 
@@ -65,16 +65,33 @@ def test_about_95_percent_of_the_intervals_contain_the_true_mean():
     assert 0.88 <= num_covering / 200 <= 0.99
 
 
+def test_studentised_intervals_of_skewed_values_cover_with_few_patients():
+    values = -np.random.default_rng(0).gamma(2, size=(10, 2000)) + 2
+    coverage = {}
+    for is_studentised in (False, True):
+        means = Bootstrap(400, 0, is_studentised).plausible_means(values, np.ones_like(values))
+        low, high = np.percentile(means, INTERVAL, axis=0)
+        coverage[is_studentised] = np.mean((low <= 0) & (high >= 0))
+    assert coverage[False] < 0.9
+    assert 0.93 <= coverage[True] <= 0.98
+
+
 @settings(max_examples=30, deadline=None)
-@given(samples=st.lists(VALUE_AND_PATIENT, max_size=60), seed=st.integers(0, 99))
-def test_an_interval_is_within_the_range_of_the_values_and_repeatable(samples, seed):
+@given(
+    samples=st.lists(VALUE_AND_PATIENT, max_size=60),
+    seed=st.integers(0, 99),
+    is_studentised=st.booleans(),
+)
+def test_an_interval_is_within_the_range_of_the_values_and_repeatable(
+    samples, seed, is_studentised
+):
     values = [value for value, _ in samples]
     patients = [patient for _, patient in samples]
-    mean = Bootstrap(resamples=200, seed=seed).mean(values, patients)
+    mean = Bootstrap(200, seed, is_studentised).mean(values, patients)
     assert mean.num_nodules == len(samples)
     if mean.num_patients < MIN_PATIENTS:
         # Hypothesis also draws cohorts that are too small for an interval.
         assert np.isnan(mean.low)
         return
     assert min(values) - 1e-9 <= mean.low <= mean.high <= max(values) + 1e-9
-    assert mean == Bootstrap(resamples=200, seed=seed).mean(values, patients)
+    assert mean == Bootstrap(200, seed, is_studentised).mean(values, patients)

@@ -215,7 +215,10 @@ def _write_fifth_reader(folder: Path, cubes: SampleSet) -> Path:
             "low": -0.04,
             "high": 0.02,
             "margin": 0.03,
+            "question": "overlap",
+            "answer": "none",
             "verdict": "none",
+            "num_readers": 4,
             "no_verdict_reason": NO_CLAIM[cubes.data_kind],
         }
         for name in _DICE_BY_EXPERIMENT

@@ -101,6 +101,7 @@ def _write_score_tables(folder: Path, shards: list[Path], predictions: list[Path
             out_scores=scores[run],
             out_distributions=distributions[run],
             out_calibration=calibrations[run],
+            out_votes=folder / "votes.parquet",
             consensus="majority",
         )
     names = ("summary", "offsets", "pairs", "spread", "ranks", "bland_altman", "calibration")

@@ -3,9 +3,10 @@
 import json
 import shlex
 
-import pandas as pd
 import pytest
+from image_tables import write_filled
 
+from quorum.core.errors import InputError
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.console import outcome_lines
@@ -31,8 +32,9 @@ def last_line(tmp_path):
     (tmp_path / "freeze_plan" / "plan.json").write_text(json.dumps({"plan": plan}))
 
     def line(*rows: dict) -> str:
-        pd.DataFrame(rows).to_csv(tmp_path / "compare_with_readers" / "fifth_reader.csv")
-        return outcome_lines(tmp_path)[-1]
+        write_filled(tmp_path / "compare_with_readers" / "fifth_reader.csv", "fifth_reader", rows)
+        # A verdict's evidence is indented.
+        return [line for line in outcome_lines(tmp_path) if not line.startswith(" ")][-1]
 
     return line
 
@@ -43,12 +45,22 @@ def test_the_advice_opens_the_test_set_of_the_full_study(last_line):
     assert study.config.compare_with_readers.opens_test_set
 
 
+def test_a_test_set_is_not_opened_with_too_few_seeds_unless_the_user_decides_so():
+    def load(*settings):
+        return SnakemakeCall.build(["--config", *settings], study="nodules").load_study()
+
+    with pytest.raises(InputError, match=r"requires 3 seeds.*without_verdict"):
+        load("compare_with_readers={opens_test_set: true}")
+    load("compare_with_readers={opens_test_set: true}", "seeds=[0, 1, 2]")
+    load("compare_with_readers={opens_test_set: true, without_verdict: true}")
+
+
 @pytest.mark.parametrize(
     ("verdict", "start"),
     [
-        ("not_inferior", "verdict on the test set: unet agrees"),
-        ("not_shown", "verdict on the test set: unet was not shown"),
-        ("none", "no verdict on the test set: a second access"),
+        ("not_inferior", "test set: unet is not inferior"),
+        ("inferior", "test set: unet is inferior"),
+        ("none", "test set: No verdict on unet: a second access"),
     ],
 )
 def test_the_planned_networks_verdict_comes_last(last_line, verdict, start):

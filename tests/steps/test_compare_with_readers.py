@@ -8,20 +8,25 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from image_tables import fill_rows
+from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, votes_table, write_folders
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
-from quorum.agreement.fifth_reader import non_inferiority_p
-from quorum.core.bootstrap import Bootstrap
+import quorum
+from quorum.agreement.consensus import dice
+from quorum.agreement.subgroups import level_label
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.analysis_plan import (
+    FIRST_PLAN,
     AnalysisPlan,
     FrozenPlan,
     log_test_set_access,
     read_frozen_plan,
 )
-from quorum.evaluation.fifth_reader import Trial, measure_endpoints
-from quorum.evaluation.subgroups import group_rows, level_label, sample_groups, sample_results
+from quorum.evaluation.fifth_reader import StructureTest, Trial
+from quorum.evaluation.subgroups import group_rows, sample_groups, sample_results
+from quorum.report.inputs import ReportInputs
+from quorum.report.sections.verdict import Verdict
 from quorum.steps.compare_with_readers import compare_with_readers
 
 pytestmark = pytest.mark.integration
@@ -35,6 +40,8 @@ TABLES = {
     "out_by_group": "by_group",
     "out_results": "sample_results",
     "out_test_set_accesses": "test_set_accesses",
+    "out_sensitivity": "fifth_reader_sensitivity",
+    "out_power": "fifth_reader_power",
 }
 
 
@@ -58,12 +65,24 @@ def make_ensemble(kind, lift, **options):
     return frame.assign(fold=-1, seed=-1)
 
 
+def make_cases(num_cases=NUM_NODULES, num_readers=4):
+    """Return masks of readers, and of a model that is more precise than they are."""
+    panel = Panel()
+    return [(panel.readers(num_readers), panel.blob(0.5)) for _ in range(num_cases)]
+
+
+def votes_of(scores, votes):
+    """Return `votes` with the names of a run's samples, and with its columns."""
+    names = ["sample_id", "patient_id", "experiment", "fold", "seed", "part", "data_kind"]
+    return votes.assign(**scores[names].drop_duplicates(ignore_index=True))
+
+
 @pytest.fixture
 def study(tmp_path):
     """Freeze the plan, and return a function from scores to the step's tables, as in `TABLES`.
 
     It takes the scores of `runs` on the folds, and those of `ensembles` on the test set. Each
-    ensemble is logged as an access to the test set.
+    ensemble is logged as an access to the test set. All have the votes of `make_cases`.
     """
     frozen_plan = freeze(tmp_path)
     access_log = tmp_path / "test_set_accesses"
@@ -82,10 +101,14 @@ def study(tmp_path):
             "covariate_diameter_mm": 5.0 + np.arange(NUM_NODULES),
         }
         write_table(samples_table(samples), tmp_path / "samples.csv", "samples")
+        votes = votes_table(make_cases())
+        all_votes = pd.concat([votes_of(scores, votes) for scores in (*runs, *ensembles)])
+        write_table(all_votes, tmp_path / "votes.parquet", "votes")
         outputs = {name: tmp_path / f"{name}.csv" for name in TABLES}
         compare_with_readers(
             scores=write_runs(tmp_path, "scores", runs),
             test_scores=write_runs(tmp_path, "scores", ensembles, name="ensemble"),
+            votes=[tmp_path / "votes.parquet"],
             samples=tmp_path / "samples.csv",
             frozen_plan=frozen_plan,
             access_log=access_log,
@@ -97,13 +120,18 @@ def study(tmp_path):
 
 
 def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(study):
-    fifth_reader, groups, nodules, accesses = study(
+    fifth_reader, groups, nodules, accesses, sensitivity, power = study(
         make_runs("scan", lift=0.0), [make_ensemble("scan", lift=0.0)]
     )
     assert_not_inferior_on_the_test_set(fifth_reader)
     assert_no_verdict_on_cross_validation(fifth_reader)
     assert_grouped_by_the_known_covariates(groups)
     assert len(accesses) == 1
+    assert {"without ann", "size: largest third"} <= set(sensitivity["analysis"])
+    assert power["chance"].tolist()[0] == 0, "the plan requires 20 patients"
+    assert power["chance"].tolist()[-1] == 1
+    shown = Verdict(ReportInputs(tables={"fifth_reader": fifth_reader})).build()
+    assert shown.values["summary"] == "unet is not inferior to these four readers."
     assert len(nodules) == 2 * NUM_NODULES  # in cross-validation and in the test set
 
 
@@ -112,11 +140,7 @@ def assert_not_inferior_on_the_test_set(fifth):
     of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
     assert of_test["verdict"].tolist() == ["not_inferior"] * 3
     assert of_test["no_verdict_reason"].isna().all()
-    assert of_test.loc["others", "difference"] == pytest.approx(0, abs=1e-9)
-    # In `make_scores`, pairs of readers have 0.05 less Dice than the model with a reader. All
-    # volumes are 100 mm³ instead of 110: an error of 10 / 105, relative to their mean.
-    assert of_test.loc["readers", "difference"] == pytest.approx(0.05)
-    assert of_test.loc["volume", ["reader", "difference"]].tolist() == [pytest.approx(10 / 105), 0]
+    assert (of_test["low"] > 0).all()
     assert of_test["num_seeds"].tolist() == [3] * 3
     assert of_test["num_nodules"].tolist() == [NUM_NODULES] * 3
 
@@ -139,39 +163,57 @@ def assert_grouped_by_the_known_covariates(groups):
     assert "malignancy" not in set(groups["group"])  # without ratings, no group
 
 
-@pytest.mark.parametrize(
-    ("lift", "verdict"), [(-0.02, "not_inferior"), (-0.04, "not_shown"), (0.1, "not_inferior")]
-)
-@pytest.mark.slow
-def test_a_model_is_not_inferior_if_its_dice_is_at_most_the_margin_below_the_readers(
-    study, lift, verdict
-):
-    # The margin is 0.03. Every nodule has the same difference, so the interval has no width.
-    fifth, *_ = study(make_runs("scan", lift), [make_ensemble("scan", lift)])
-    of_test = fifth[fifth["part"] == "test"]
-    assert set(of_test["verdict"]) == {verdict}
-    row = of_test[of_test["endpoint"] == "others"].iloc[0]
-    assert row["difference"] == pytest.approx(lift)
-    assert row["is_above_margin"] == (verdict == "not_inferior")
+@pytest.mark.parametrize("fault", ["lesions", "blank reader"])
+def test_the_pipeline_and_quorum_compare_give_the_same_test(fault, tmp_path):
+    panel = Panel(seed=1)
+    cases = make_cases(20, num_readers=3)
+    for number, (readers, model) in enumerate(cases):
+        if fault == "lesions":
+            for mask in readers:
+                mask |= panel.dots(SMALL_LESIONS)
+            model |= panel.dots(ELSEWHERE)
+        elif number % 2:
+            readers[0] = EMPTY
+    (test,) = StructureTest.all_of(votes_table(cases, seed=-1), PLAN.replace(seed=0))
+    ours = pd.DataFrame(test.judge(obstacle=None)[0])
+    readers, models = write_folders(tmp_path, cases)
+    theirs = quorum.compare(readers, models=models).fifth_reader
+    numbers = ["model", "reader", "low", "high", "failure_bound"]
+    np.testing.assert_allclose(ours[numbers], theirs[numbers].astype(float))
+    for column in ("verdict", "answer", "notes"):
+        assert ours[column].tolist() == theirs[column].tolist()
 
 
-def test_a_good_dice_with_wrong_volumes_is_not_enough(study):
-    """The model's volume is 120 mm³ instead of 100; the readers' are 100 instead of 110.
+def test_a_model_that_is_told_the_place_is_not_tested_on_lesions():
+    panel = Panel()
+    cases = [(readers, model | panel.dots(ELSEWHERE)) for readers, model in make_cases(3)]
+    for is_located, num_endpoints in ((False, 5), (True, 3)):
+        votes = votes_table(cases, seed=0).assign(is_located=is_located)
+        (test,) = StructureTest.all_of(votes, PLAN)
+        assert len(test.judge(obstacle=None)[0]) == num_endpoints
 
-    Each error is relative to the mean of the two volumes.
-    """
-    ensemble = make_ensemble("scan", lift=0.1)
-    is_model = ensemble["subject"] == "model"
-    ensemble.loc[is_model, ["volume_mm3", "volume_error_mm3"]] = [120.0, 20.0]
-    fifth, *_ = study(make_runs("scan", lift=0.1), [ensemble])
-    of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
-    assert of_test["is_above_margin"].to_dict() == {
-        "others": True,
-        "readers": True,
-        "volume": False,
-    }
-    assert of_test.loc["volume", "difference"] == pytest.approx(10 / 105 - 20 / 110)
-    assert set(of_test["verdict"]) == {"not_shown"}
+
+def test_version_1_keeps_its_percentile_interval_and_its_rule_for_ties():
+    cases = make_cases(20, num_readers=3)
+    plan = AnalysisPlan.read(FIRST_PLAN)
+    (test,) = StructureTest.all_of(votes_table(cases, seed=0), plan)
+    others = test.judge(obstacle=None)[0][0]
+    advantages = np.zeros(len(cases))
+    for number, (readers, model) in enumerate(cases):
+        for left_out, reader in enumerate(readers):
+            union = np.delete(readers, left_out, axis=0).any(axis=0)
+            advantages[number] += (dice(model, union) - dice(reader, union)) / 3
+    means = plan.bootstrap.patient_weights(20) @ advantages / 20
+    assert [others["low"], others["high"]] == pytest.approx(np.percentile(means, (2.5, 97.5)))
+
+
+def test_each_structure_has_its_own_verdict():
+    cases = make_cases(20)
+    missed = votes_table([(readers, EMPTY) for readers, _ in cases]).assign(structure="tumour")
+    votes = pd.concat([votes_table(cases), missed], ignore_index=True).assign(seed=0)
+    tests = StructureTest.all_of(votes, PLAN)
+    verdicts = {test.structure: test.judge(obstacle=None)[0][0]["verdict"] for test in tests}
+    assert verdicts == {"roi": "not_inferior", "tumour": "inferior"}
 
 
 def test_only_the_first_access_to_the_test_set_gets_a_verdict(study):
@@ -179,7 +221,7 @@ def test_only_the_first_access_to_the_test_set_gets_a_verdict(study):
         run for name in ("unet", "ball") for run in make_runs("scan", lift=0.1, experiment=name)
     ]
     tests = [make_ensemble("scan", lift=0.1, experiment=name) for name in ("unet", "ball")]
-    fifth, _, _, accesses = study(runs, tests)
+    fifth, _, _, accesses, *_ = study(runs, tests)
     of_test = fifth[fifth["part"] == "test"].drop_duplicates("experiment").set_index("experiment")
     assert of_test["verdict"].to_dict() == {"unet": "not_inferior", "ball": "none"}
     assert "this is access 2 to the test set" in of_test.loc["ball", "no_verdict_reason"]
@@ -200,14 +242,13 @@ def test_too_few_seeds_get_no_verdict(study):
     assert of_test["no_verdict_reason"].str.contains("2 seeds, the plan requires 3").all()
 
 
-def test_too_few_patients_or_an_improper_access_to_the_test_set_get_no_verdict():
+def test_an_improper_access_to_the_test_set_gets_no_verdict():
     # Times are compared as text, so "1", "2" and "3" stand for successive moments.
     frozen = FrozenPlan(plan=PLAN, plan_sha256="a", frozen_utc="1")
     accesses = pd.DataFrame({"plan_sha256": ["a"], "time_utc": "2", "frozen_utc": "1"})
     accesses = accesses.assign(access=2, is_exploratory=False)
     trial = Trial(data_kind="scan", part="test", num_seeds=3, accesses=accesses, frozen=frozen)
-    assert trial.no_verdict_reason(num_patients=30) is None
-    assert "9 patients" in trial.no_verdict_reason(num_patients=9)
+    assert trial.obstacle() is None
     for improper, reason in (
         (accesses.iloc[:0], "was not logged"),
         (accesses.assign(plan_sha256="b"), "other than the frozen one"),
@@ -215,15 +256,15 @@ def test_too_few_patients_or_an_improper_access_to_the_test_set_get_no_verdict()
         (accesses.assign(is_exploratory=True), "exploratory: this is access 2"),
     ):
         improper_trial = dataclasses.replace(trial, accesses=improper)
-        assert reason in improper_trial.no_verdict_reason(num_patients=30)
+        assert reason in improper_trial.obstacle()
 
 
 def test_truncated_nodules_and_those_of_three_readers_are_left_out_and_counted():
-    scores = make_scores(nodules=6, lift=0.1)
-    scores.loc[scores["sample_id"] == "nodule00", "is_truncated"] = True
-    three = scores["sample_id"] == "nodule01"
-    scores = scores[~(three & scores["reference"].isin(["others4", "reader4"]))]
-    rows = [result.as_row() for result in measure_endpoints(scores, PLAN)]
+    votes = votes_table(make_cases(5) + make_cases(1, num_readers=3), seed=0)
+    votes = votes.assign(is_located=True, is_truncated=votes.index == 0)
+    (test,) = StructureTest.all_of(votes, PLAN)
+    rows, _ = test.judge(obstacle=None)
+    assert "4 patients" in rows[0]["no_verdict_reason"]
     assert [row["endpoint"] for row in rows] == ["others", "readers", "volume"]
     for row in rows:
         assert (row["num_nodules"], row["num_truncated"], row["num_too_few_readers"]) == (4, 1, 1)
@@ -275,40 +316,15 @@ def test_a_group_has_its_dice_and_a_difference_only_if_there_are_readers(covaria
         assert np.isfinite(north["difference"]) == has_readers
 
 
-def test_the_p_value_follows_the_margin():
-    """The mean difference is at minus the margin, then above that, then below it."""
-    margin = 0.03
-    patients = np.arange(40).repeat(2)
-    noise = np.random.default_rng(0).normal(0, 0.05, 80)
-    noise -= noise.mean()
-    bootstrap = Bootstrap(resamples=4000)
-    assert 0.4 < non_inferiority_p(noise - margin, patients, margin, bootstrap) < 0.6
-    assert non_inferiority_p(noise, patients, margin, bootstrap) < 0.001
-    assert non_inferiority_p(noise - 2 * margin, patients, margin, bootstrap) > 0.999
-
-
-def test_a_single_patient_gives_no_p_value():
-    bootstrap = Bootstrap(resamples=4000)
-    p_value = non_inferiority_p([0.1, 0.2], patients=["a", "a"], margin=0.03, bootstrap=bootstrap)
-    assert np.isnan(p_value)
-
-
 def test_the_p_value_and_the_interval_agree():
-    """Skewed differences: a centred bootstrap would contradict the percentile interval."""
-    values = 0.02 - np.random.default_rng(1).gamma(0.5, 0.04, 12)
-    patients = np.arange(12)
-    bootstrap = Bootstrap(resamples=1999, seed=3)
-    mean = bootstrap.mean(values, patients)
-    outcomes = set()
-    # The model is not inferior if the interval's lower end is above -margin. Each margin is chosen
-    # so that the lower end is `gap` above that limit: too low twice, then high enough twice.
-    for gap in (-0.004, -0.001, 0.001, 0.004):
-        margin = gap - mean.low
-        # The test is one-sided, so 0.025 corresponds to one end of the 95 % interval.
-        is_significant = non_inferiority_p(values, patients, margin, bootstrap) < 0.025
-        assert is_significant == (mean.low > -margin)
-        outcomes.add(is_significant)
-    assert outcomes == {True, False}
+    votes = votes_table([(readers[:3], readers[3]) for readers, _ in make_cases(20)], seed=0)
+
+    def row_at(margin):
+        (test,) = StructureTest.all_of(votes, PLAN.replace(margin_dice=margin))
+        return test.judge(obstacle=None)[0][0]
+
+    low = row_at(0.03)["low"]
+    assert row_at(-1.1 * low)["p_non_inferior"] < 0.025 < row_at(-0.9 * low)["p_non_inferior"]
 
 
 @given(st.lists(st.floats(-5, 5), min_size=1, max_size=4, unique=True), st.floats(-6, 6))

@@ -1,5 +1,6 @@
 """freeze_plan: the plan is stored before the test set is used, and can't be replaced later."""
 
+import hashlib
 import json
 from datetime import UTC, datetime, timedelta
 
@@ -12,6 +13,7 @@ from score_factory import ANALYSIS_PLAN, changed_plan, freeze
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
 from quorum.evaluation.analysis_plan import (
+    FIRST_PLAN,
     AnalysisPlan,
     content_digest,
     log_test_set_access,
@@ -56,6 +58,17 @@ def test_after_an_access_only_the_same_plan_is_frozen_again(tmp_path):
     with pytest.raises(InputError, match="used 1 times under another analysis plan"):
         freeze(tmp_path, changed_plan(tmp_path, margin_dice=0.05))
     assert read_frozen_plan(tmp_path / "plan.json").plan.margin_dice == 0.03
+
+
+def test_a_test_set_that_was_used_under_version_1_keeps_that_plan(tmp_path):
+    as_written = json.dumps(yaml.safe_load(FIRST_PLAN.read_text()), sort_keys=True)
+    freeze(tmp_path, FIRST_PLAN)
+    use_test_set(tmp_path)
+    frozen = read_frozen_plan(freeze(tmp_path))
+    assert frozen.plan_sha256 == hashlib.sha256(as_written.encode()).hexdigest()
+    criteria = frozen.plan.criteria
+    assert (list(criteria.margins.values()), criteria.ties) == ([0.03, 0.03, 0.04], ("inside",))
+    assert not criteria.bootstrap.is_studentised
 
 
 def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):

@@ -9,9 +9,11 @@ import pytest
 from model_factory import make_cohort
 from score_factory import changed_plan, freeze
 
+from quorum.agreement.votes import Votes
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.analysis_plan import read_test_set_accesses
+from quorum.pages.formatting import python_rows
 from quorum.samples.shards import open_shards
 from quorum.steps.score_predictions import score_predictions
 
@@ -75,6 +77,7 @@ def score(cohort, tmp_path):
             out_scores=tmp_path / "scores.csv",
             out_distributions=tmp_path / "distributions.csv",
             out_calibration=tmp_path / "calibration.csv",
+            out_votes=tmp_path / "votes.parquet",
             consensus=consensus,
             **options,
         )
@@ -171,6 +174,34 @@ def test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged(score, of_te
     # The median of `READERS_DISTANCE_MM` over what the ensemble's members were trained on: all
     # folds, but no patient of the test set.
     assert (scores["readers_distance_mm"] == 3).all()
+
+
+def test_a_test_set_that_would_give_no_verdict_stays_locked_until_the_user_decides(
+    score, of_test_set, tmp_path, monkeypatch
+):
+    # As if these phantoms were real, and could get a verdict.
+    monkeypatch.setattr("quorum.steps.score_predictions.NO_CLAIM", {})
+    real = shutil.copy(of_test_set, tmp_path / "real.h5")
+    with h5py.File(real, "r+") as file:
+        file.attrs.update(experiment="unet", seeds=[0, 1, 2])
+    access_log = tmp_path / "test_set_accesses"
+    options = {"frozen_plan": of_test_set.with_name("plan.json"), "access_log": access_log}
+    with pytest.raises(InputError, match=r"requires 20 patients.*without_verdict"):
+        score(real, **options)
+    assert read_test_set_accesses(access_log).empty
+    score(real, **options, without_verdict=True)
+    assert len(read_test_set_accesses(access_log)) == 1
+
+
+def test_the_votes_give_the_same_dice_as_the_scores(score, of_fold, tmp_path):
+    scores = score(of_fold).query("subject == 'model' and offset_mm == 0")
+    dice = scores.set_index(["sample_id", "reference"])["dice"]
+    rows = python_rows(read_table(tmp_path / "votes.parquet", "votes"))
+    assert len(rows) == scores["sample_id"].nunique()
+    for row in rows:
+        of_model = Votes.from_row(row).against_others()[0][-1]
+        expected = [dice[row["sample_id"], f"others{reader}"] for reader in (1, 2, 3, 4)]
+        assert of_model == pytest.approx(expected)
 
 
 def test_sampled_masks_are_scored_as_a_distribution(score, of_test_set, tmp_path):

@@ -70,6 +70,7 @@ def score_first_reader(images, folder, finds_tumour=True, has_probabilities=True
             shards=images.shards,
             splits=images.splits,
             consensus="reader1",
+            out_votes=folder / "votes.parquet",
             **{f"out_{name}": paths[name][fold] for name in TABLES},
         )
     return paths

@@ -84,16 +84,16 @@ def test_the_cards_give_the_runs_numbers(phantom):
 def test_a_phantom_run_is_compared_with_radiologists_but_gets_no_verdict(phantom, page):
     """The numbers are the invented ones of `make_card_inputs`."""
     text = (phantom / page).read_text()
-    assert "radiologist is −0.020 (−0.040 to 0.020) in the Dice with the majority" in text
-    assert "(margin 0.03): no verdict (phantom images say" in text
+    assert "Advantage −0.020 (−0.040 to +0.020), margin −0.030" in text
+    assert "No verdict on unet: phantom images say" in text
     assert "Averaging radiologists alone gains 0.030 in Dice" in text
 
 
 @pytest.mark.parametrize("page", PAGES_WITH_VERDICT)
 def test_a_run_that_used_its_test_set_reports_the_test_sets_verdict(real, page):
     text = (real / page).read_text()
-    assert "locked test set, 4 cut-out nodules" in text
-    assert "(margin 0.03): not inferior to a radiologist." in text
+    assert "locked test set): unet" in text
+    assert "unet is not inferior to these four readers." in text
 
 
 def reference_keys(cards: Path) -> list[str]:

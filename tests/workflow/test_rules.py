@@ -80,7 +80,7 @@ def commands(tmp_path_factory) -> list[Command]:
         "plan_shards={num_shards: 1}",
         "experiments=[unet, suspicion]",
         "train_nnunet={schedules: [small]}",
-        "compare_with_readers={opens_test_set: true}",
+        "compare_with_readers={opens_test_set: true, without_verdict: true}",
         "needs={phantom: needed.yaml}",
         "final_models=[unet]",
         "papers=all",

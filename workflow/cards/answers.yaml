@@ -206,6 +206,10 @@ statistics:
     95 % intervals are percentiles over {{ study.compare_experiments.bootstrap_resamples|number }}
     bootstrap resamples of {{ terms.patients }}. With fewer than {{ min_patients }}, there is no
     interval.
+    {% if facts.fifth_reader_result %}
+    The fifth-reader test has the intervals of its analysis plan. Its null hypothesis, that the model
+    is worse than a reader by at least the margin, was tested at a one-sided alpha of 0.025.
+    {% endif %}
     {% if facts.correction %}
     Segmentations were compared with paired permutation tests, clustered by {{ terms.patient }} and
     corrected for multiple tests ({{ facts.correction|sentence }}).

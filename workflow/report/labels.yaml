@@ -57,10 +57,18 @@ codes:
     others: Dice with the majority of the other readers
     readers: Dice with each single reader
     volume: relative error of the volume
+    missed: share of lesions missed
+    invented: share of lesions invented
   verdict:
-    not_inferior: not inferior to a {reader}
-    not_shown: non-inferiority not shown
+    not_inferior: not inferior to these {reader}s
+    inferior: inferior to these {reader}s
+    inconclusive: inconclusive
     none: no verdict
+  answer:
+    not_inferior: not inferior
+    inferior: inferior
+    inconclusive: inconclusive
+    none: none
   read:
     primary: in the paper or its repository
     second_hand: quoted by others

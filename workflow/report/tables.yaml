@@ -195,19 +195,35 @@ fifth-reader:
   columns:
     experiment: model
     part:
+    structure:
     endpoint: measure
     model:
     reader: '{reader}'
     difference low high: advantage of the model (95 % CI)
     margin: [margin, 2]
     p_non_inferior: p
+    answer:
     verdict:
+    num_failed_cases: complete failures
     num_nodules:
     num_patients:
     num_seeds:
     num_truncated: 'left out: larger than the cube'
     num_too_few_readers: 'left out: fewer than four readers'
     access: test-set access
+
+fifth_reader_sensitivity:
+  caption: The test without each {reader}, without suspicious cases, and in subgroups
+  columns:
+    experiment: model
+    part:
+    structure:
+    analysis:
+    endpoint: measure
+    difference low high: advantage of the model (95 % CI)
+    margin: [margin, 2]
+    answer: the interval says
+    num_patients:
 
 issues:
   caption: Series that are incomplete, repaired or excluded

@@ -104,6 +104,7 @@ rule write_comparison:
         cases="<results>/list_masks/cases.json",
         shards=MASKS.shards,
         ratings=branch(MASKS.ratings, MASKS.ratings),
+        subgroups=branch(MASKS.subgroups, MASKS.subgroups),
     output:
         folder=directory("<results>/write_comparison"),
     log:
@@ -119,7 +120,7 @@ rule write_comparison:
         script=script("write_comparison"),
         code=step_code("write_comparison"),
         templates=files_digest(THEME, COMPARISON_TEMPLATES),
-        optional=optional_inputs("ratings"),
+        optional=optional_inputs("ratings", "subgroups"),
         flags=as_flags(CONFIG.compare_masks),
     shell:
         "python {params.script:q}"

@@ -39,6 +39,7 @@ rule score_predictions:
         scores="<results>/score_predictions/{experiment}/{run}.csv",
         distributions="<results>/score_predictions/{experiment}/{run}.distributions.csv",
         calibration="<results>/score_predictions/{experiment}/{run}.calibration.csv",
+        votes="<results>/score_predictions/{experiment}/{run}.votes.parquet",
     log:
         "<logs>/score_predictions/{experiment}/{run}.log",
     benchmark:
@@ -56,6 +57,7 @@ rule score_predictions:
         code=step_code("score_predictions"),
         optional=optional_inputs("agreement", "frozen_plan"),
         flags=as_flags(consensus=CONFIG.consensus, access_log=ACCESS_LOG),
+        decision=RUNS.test_set_decision,
     shell:
         "python {params.script:q}"
         " --predictions {input.predictions:q}"
@@ -65,6 +67,8 @@ rule score_predictions:
         " --out-scores {output.scores:q}"
         " --out-distributions {output.distributions:q}"
         " --out-calibration {output.calibration:q}"
+        " --out-votes {output.votes:q}"
+        " {params.decision}"
         " {params.flags}"
         " > {log:q} 2>&1"
 
@@ -128,6 +132,14 @@ rule compare_with_readers:
                 "<results>/score_predictions/{experiment}/ensemble.csv", experiment=SEGMENTATIONS
             ),
         ),
+        votes=RUNS.scored_runs("<results>/score_predictions/{run}.votes.parquet"),
+        test_votes=branch(
+            CONFIG.compare_with_readers.opens_test_set,
+            expand(
+                "<results>/score_predictions/{experiment}/ensemble.votes.parquet",
+                experiment=SEGMENTATIONS,
+            ),
+        ),
         samples=rules.check_samples.output.samples,
         splits=rules.split_patients.output.splits,
         frozen_plan=rules.freeze_plan.output.plan,
@@ -137,6 +149,8 @@ rule compare_with_readers:
             caption="../report/captions/fifth_reader.rst",
             category="Models",
         ),
+        sensitivity="<results>/compare_with_readers/sensitivity.csv",
+        power="<results>/compare_with_readers/power.csv",
         by_group="<results>/compare_with_readers/by_group.csv",
         results="<results>/compare_with_readers/results.csv",
         accesses="<results>/compare_with_readers/test_set_accesses.csv",
@@ -155,10 +169,13 @@ rule compare_with_readers:
         "python {params.script:q}"
         " --scores {input.scores:q}"
         " --test-scores {input.test_scores:q}"
+        " --votes {input.votes:q} {input.test_votes:q}"
         " --samples {input.samples:q}"
         " --splits {input.splits:q}"
         " --frozen-plan {input.frozen_plan:q}"
         " --out-fifth-reader {output.fifth_reader:q}"
+        " --out-sensitivity {output.sensitivity:q}"
+        " --out-power {output.power:q}"
         " --out-by-group {output.by_group:q}"
         " --out-results {output.results:q}"
         " --out-test-set-accesses {output.accesses:q}"

@@ -34,7 +34,7 @@ iou: {dtype: number, unit: null, nullable: true, meaning: '|A∩B| / |A∪B|'}
 hd95_mm: {dtype: number, unit: mm, nullable: true, meaning: Larger of the 95th percentiles of the distances from each surface to the other}
 hd95_pooled_mm: {dtype: number, unit: mm, nullable: true, meaning: '95th percentile of both directions together; never above HD95, used in some papers'}
 assd_mm: {dtype: number, unit: mm, nullable: true, meaning: 'Mean distance from each surface to the other, over both directions together'}
-surface_dice_1mm: {dtype: number, unit: null, nullable: true, meaning: 'Fraction of both surfaces within 1 mm of the other one (Nikolov 2021, 10.2196/26151)'}
+surface_dice_1mm: {dtype: number, unit: null, nullable: true, meaning: 'Fraction of both surfaces'' area within 1 mm of the other one (Nikolov 2021, 10.2196/26151)'}
 surface_dice_readers: {dtype: number, unit: null, nullable: true, meaning: 'Same, within `readers_distance_mm`: the typical distance between two readers'' surfaces'}
 center_distance_mm: {dtype: number, unit: mm, nullable: true, meaning: Distance between the centres of mass}
 volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: Volume of the mask minus that of the reference}
@@ -49,12 +49,14 @@ intervals: ["*_low", "*_high"]
 case: {dtype: string, meaning: "name of the case"}
 num_cases: {dtype: integer, meaning: "cases that were compared"}
 is_model: {dtype: boolean, meaning: "whether the mask is a model's"}
-surface_dice: {dtype: number, nullable: true, meaning: "share of both surfaces within the tolerance of the other one"}
+surface_dice: {dtype: number, nullable: true, meaning: "share of both surfaces' area within the tolerance of the other one"}
 added_path_length_mm: {dtype: number, unit: mm, nullable: true, meaning: "contour to draw, slice by slice, to turn the first mask into the second"}
-dice_others: {dtype: number, nullable: true, meaning: "Dice with the majority of the other readers"}
+dice_others: {dtype: number, nullable: true, meaning: "Dice with the majority of the other readers; the mean of both rules for ties"}
+dice_within: {dtype: number, nullable: true, meaning: "Dice between the readings of one reader; missing without repeats"}
+num_cases_without_distance: {dtype: integer, meaning: "cases in which one of two masks is empty; the means of distances leave these pairs out"}
 conformity_index: {dtype: number, nullable: true, meaning: "the pairs' summed intersections over their summed unions"}
 volume_bias: {dtype: number, nullable: true, meaning: "volume over the mean of the case's readers, minus 1"}
 num_empty_masks: {dtype: integer, meaning: "masks without a voxel; they have no distances"}
-num_lesions_found: {dtype: integer, nullable: true, meaning: "lesions that it marked, of those that at least half of the other readers marked"}
-num_lesions_missed: {dtype: integer, nullable: true, meaning: "the rest of those"}
-num_lesions_extra: {dtype: integer, nullable: true, meaning: "lesions that it marked, and no other reader did"}
+num_lesions_found: {dtype: number, nullable: true, meaning: "lesions of another reader of which it covers a tenth; mean over those readers"}
+num_lesions_missed: {dtype: number, nullable: true, meaning: "the rest of that reader's lesions"}
+num_lesions_extra: {dtype: number, nullable: true, meaning: "its own lesions that such a reader misses"}

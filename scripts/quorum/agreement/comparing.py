@@ -8,6 +8,7 @@ from quorum.agreement.folder import ComparedFolder
 from quorum.agreement.page.writing import write_page
 from quorum.agreement.ratings import read_ratings
 from quorum.agreement.settings import ComparisonConfig
+from quorum.agreement.subgroups import read_case_columns
 from quorum.agreement.tables import CASE_TABLES, Comparison, as_tables, summarize
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder, check_replaceable
@@ -21,6 +22,7 @@ def compare(
     *,
     models: Mapping[str, str | Path] | None = None,
     ratings: str | Path | None = None,
+    subgroups: str | Path | None = None,
     description: Mapping[str, object] | None = None,
     **settings: object,
 ) -> Comparison:
@@ -31,6 +33,8 @@ def compare(
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.
         models: By a model's name, the folder of its masks.
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
+        subgroups: A CSV file with the column `case`. Each other column, such as the site, divides
+            the cases into subgroups.
         description: What the folder's files leave open, with the keys of its quorum.yaml.
         **settings: As the flags of `quorum compare`, such as `ties` and `margin_dice`.
 
@@ -46,6 +50,7 @@ def compare(
     model_folders = {name: Path(path) for name, path in (models or {}).items()}
     _check_folders([Path(folder), *model_folders.values()] if folder else [], out_folder)
     given_ratings = read_ratings(Path(ratings)) if ratings else None
+    case_columns = read_case_columns(Path(subgroups)) if subgroups else None
 
     source = None
     if folder:
@@ -63,7 +68,7 @@ def compare(
             tables = source.measure(config, out / "consensus" if out else None)
         else:
             tables = as_tables(dict.fromkeys(CASE_TABLES, ()))
-        comparison = summarize(tables, given_ratings, config)
+        comparison = summarize(tables, list(model_folders), given_ratings, case_columns, config)
         if out:
             comparison.write(out)
             write_page(comparison, source, config, out)

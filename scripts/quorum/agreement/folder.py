@@ -3,7 +3,7 @@
 import functools
 import itertools
 import string
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -15,7 +15,7 @@ from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.settings import MeasuringConfig, ReaderNames
 from quorum.agreement.structure import DrawnStructure
-from quorum.agreement.tables import CASE_TABLES, as_tables
+from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, as_tables
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.files import sha256_text, write_text
@@ -70,7 +70,9 @@ class ComparedFolder:
         for name, folder in models.items():
             description = add_reader(description, name, folder)
         facts = list_facts(description)
-        readers = [name for name in description.readers if name not in models]
+        repeats = description.cases[0].legend.repeats
+        people = (repeats[name][0] if name in repeats else name for name in description.readers)
+        readers = [name for name in dict.fromkeys(people) if name not in models]
         if not readers or not any(map(_has_pair, description.cases)):
             found = [fact for fact in facts if fact.topic in ("readers", "structures")]
             summary = "; ".join(f"{fact.topic}: {fact.value}" for fact in found) or "no masks"
@@ -143,7 +145,7 @@ class ComparedFolder:
 
         for name, structure in wanted:
             masks, image = read_case(name)
-            yield self._structure(masks, structure), image
+            yield self._structure(case_by_name[name], masks, structure), image
 
     def _measure_case(
         self, case: Case, config: MeasuringConfig, consensus: Path | None
@@ -151,8 +153,7 @@ class ComparedFolder:
         """Yield a case's rows with their tables' names; or raise `Dropped`, before the first."""
         if case.dropped:
             raise Dropped(*case.dropped)
-        annotated = {mask.structure for mask in case.masks if mask.reader not in self.models}
-        if not annotated:
+        if all(mask.reader in self.models for mask in case.masks):
             raise Dropped("no mask", "no reader annotated it")
         masks = read_masks(case, self.root)
         for file in masks.unusable:
@@ -160,12 +161,18 @@ class ComparedFolder:
             yield "skipped", {"name": case.name, "reason": file.reason, "detail": detail}
         unit = "mm" if self.has_spacing else "pixel"
         key = {"case": case.name, "patient_id": case.patient, "unit": unit}
+        known = {"class": case.category, **case.labels}
+        key |= {
+            f"{COVARIATE_PREFIX}{name}": str(value)
+            for name, value in known.items()
+            if isinstance(value, str | int | float)
+        }
         majority = []
         staple = []
         for structure in case.legend.structures:
-            if structure.name not in annotated:
+            if not masks.drawn.get(structure.name, {}).keys() - self.models:
                 continue
-            drawn = self._structure(masks, structure.name)
+            drawn = self._structure(case, masks, structure.name)
             for table, rows in measure_structure(drawn, config).items():
                 yield from ((table, {**row, **key, "structure": structure.name}) for row in rows)
             majority.append(
@@ -175,7 +182,7 @@ class ComparedFolder:
             staple.append(NewMask(structure, is_inside, drawn.staple, drawn.start))
 
         has_several_readers = len(case.legend.readers) - len(self.models) > 1
-        if consensus and has_several_readers:
+        if consensus and majority and has_several_readers:
             writer = MaskWriter(
                 case.name, case.legend, masks.geometry, masks.file_format, masks.scan
             )
@@ -183,14 +190,15 @@ class ComparedFolder:
             writer.write_masks(consensus / "staple", staple, "STAPLE")
             writer.write_probabilities(consensus / "soft", majority, "share of readers")
 
-    def _structure(self, masks: CaseMasks, structure: str) -> DrawnStructure:
-        drawn = {self.letters.get(name, name): one for name, one in masks.drawn[structure].items()}
+    def _structure(self, case: Case, masks: CaseMasks, structure: str) -> DrawnStructure:
+        drawn = masks.drawn[structure]
+        readings = defaultdict(list)
+        for name in sorted(drawn.keys() - self.models, key=natural_order):
+            reader = case.legend.repeats[name][0] if name in case.legend.repeats else name
+            readings[self.letters.get(reader, reader)].append(drawn[name])
         return DrawnStructure(
-            readers={
-                name: drawn[name]
-                for name in sorted(drawn, key=natural_order)
-                if name not in self.models
-            },
+            readers={name: readings[name][0] for name in sorted(readings, key=natural_order)},
+            repeats={name: later for name, (_, *later) in readings.items()},
             models={name: drawn[name] for name in self.models if name in drawn},
             geometry=masks.geometry,
             has_spacing=self.has_spacing,

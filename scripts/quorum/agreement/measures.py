@@ -4,12 +4,14 @@ To add one, write a function of a `MaskPair`, list it in `MEASURES`, and declare
 workflow/schemas/columns.yaml. The summary, the report and the tests follow from that.
 
 Surface voxels are mask voxels with at least one of their 6 neighbours outside the mask, and
-distances are measured between voxel centres, as in MONAI.
+distances are measured between voxel centres, as in MONAI. Only the surface Dice has its own
+surface: the elements of marching cubes, weighted by their area.
 """
 
 import functools
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -17,6 +19,9 @@ from numpy.typing import ArrayLike
 from quorum.agreement.consensus import dice
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.table_schemas import Column, load_schema
+
+if TYPE_CHECKING:
+    from scipy.spatial import cKDTree
 
 PERCENTILE = 95.0
 # ASSUME: surface Dice at 1 mm, the nodules' grid, as smaller distances aren't resolved (choice).
@@ -98,6 +103,24 @@ class GridMask:
             points_mm[:, 0] = self.slice_z_mm[voxels[:, 0]]
         return points_mm
 
+    @functools.cached_property
+    def surface_elements(self) -> "_SurfaceElements":
+        """The pieces of its surface, or of its contour in 2D, at the corners between voxels."""
+        from scipy.spatial import cKDTree
+
+        # Where nothing is known beyond the only slice, there is only a contour too.
+        is_flat = self.is_2d or (self.coverage is not None and len(self.mask) == 1)
+        plane = 0 if is_flat else slice(None)
+        spacing_mm = self.spacing_mm[1:] if is_flat else self.spacing_mm
+        codes = _corner_codes(self.mask[plane])
+        areas_by_code = _element_areas(tuple(spacing_mm))
+        all_inside = len(areas_by_code) - 1
+        is_surface = (codes > 0) & (codes < all_inside)
+        if self.coverage is not None:
+            is_surface &= _corner_codes(self.coverage[plane]) == all_inside
+        points_mm = np.argwhere(is_surface) * spacing_mm
+        return _SurfaceElements(points_mm, areas_by_code[codes[is_surface]], cKDTree(points_mm))
+
     def distances_to_surface_mm(self, points_mm: FloatArray) -> FloatArray:
         """Return each point's distance to the nearest surface voxel: (points,)."""
         return self._query_surface(points_mm)[0]
@@ -121,6 +144,12 @@ class GridMask:
         from scipy.spatial import cKDTree
 
         return cKDTree(self.surface_points_mm).query  # type: ignore[no-any-return]
+
+
+class _SurfaceElements(NamedTuple):
+    points_mm: FloatArray
+    areas_mm2: FloatArray
+    tree: "cKDTree"
 
 
 @dataclass(frozen=True)
@@ -213,15 +242,22 @@ class Measure:
 
 
 def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
-    """Return the fraction of both surfaces within a distance of the other one.
+    """Return the fraction of both surfaces' area that is within a distance of the other surface.
 
     It is 0 if one mask is empty, and nan if both are.
 
-    Source: Nikolov 2021, doi 10.2196/26151.
+    Source: Nikolov 2021, doi 10.2196/26151. The tests compare it with the authors' package.
     """
     if not pair.has_surfaces:
         return 0.0 if pair.num_empty == 1 else np.nan
-    return float((pair.pooled_distances_mm <= tolerance_mm + _ROUNDING_MM).mean())
+    surfaces = (pair.subject.surface_elements, pair.reference.surface_elements)
+    reach_mm = tolerance_mm + _ROUNDING_MM
+    near_mm2 = 0.0
+    for own, other in (surfaces, surfaces[::-1]):
+        distances_mm, _ = other.tree.query(own.points_mm, distance_upper_bound=reach_mm)
+        near_mm2 += own.areas_mm2[np.isfinite(distances_mm)].sum()
+    total_mm2 = sum(surface.areas_mm2.sum() for surface in surfaces)
+    return float(near_mm2 / total_mm2) if total_mm2 else np.nan
 
 
 def added_path_length_mm(pair: MaskPair, tolerance_mm: float) -> float:
@@ -242,6 +278,28 @@ def added_path_length_mm(pair: MaskPair, tolerance_mm: float) -> float:
     wanted_mm = np.argwhere(pair.reference.contour) * spacing_mm
     distances_mm, _ = drawn.query(wanted_mm, distance_upper_bound=reach_mm)
     return float(np.isinf(distances_mm).sum() * pixel_mm.mean())
+
+
+def _corner_codes(mask: BoolArray) -> Array:
+    """Return for each corner between voxels which of the 8 around it (4 in 2D) are set, as bits."""
+    codes = np.pad(mask, 1).astype(np.uint8)
+    for step, axis in enumerate(reversed(range(mask.ndim))):
+        along = np.moveaxis(codes, axis, 0)
+        codes = np.moveaxis(along[:-1] << 2**step | along[1:], 0, axis)
+    return codes
+
+
+@functools.lru_cache(maxsize=16)
+def _element_areas(spacing_mm: tuple[float, ...]) -> FloatArray:
+    """Return the surface's area for each of the `_corner_codes`; in 2D, the contour's length."""
+    from surface_distance import lookup_tables
+
+    areas: FloatArray
+    if len(spacing_mm) == 2:
+        areas = lookup_tables.create_table_neighbour_code_to_contour_length(spacing_mm)
+    else:
+        areas = lookup_tables.create_table_neighbour_code_to_surface_area(spacing_mm)
+    return areas
 
 
 def _dice(pair: MaskPair) -> float:
@@ -343,7 +401,7 @@ _ALL_MEASURES = (
         name="surface_dice_1mm",
         label="surface Dice at 1 mm",
         function=_surface_dice_1mm,
-        example=184 / 244,
+        example=0.7753925,
         larger_is_better=True,
         is_overlap=True,
         is_of_surface=True,
@@ -352,7 +410,7 @@ _ALL_MEASURES = (
         name="surface_dice_readers",
         label="surface Dice at the distance between readers",
         function=_surface_dice_readers,
-        example=152 / 244,
+        example=0.6539898,
         larger_is_better=True,
         is_overlap=True,
         is_of_surface=True,

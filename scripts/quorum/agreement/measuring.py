@@ -1,12 +1,17 @@
 """Measure one structure of one case: the rows that it adds to the tables of a comparison."""
 
+from collections.abc import Sequence
+from itertools import combinations
+
 import numpy as np
-from scipy import ndimage
+import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
+from quorum.agreement.lesions import MIN_COVERED_SHARE
 from quorum.agreement.measures import MEASURES, MaskPair, added_path_length_mm, surface_dice
 from quorum.agreement.settings import MeasuringConfig
-from quorum.agreement.structure import TOUCHING, DrawnStructure
+from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
 
@@ -19,12 +24,16 @@ _IMAGE_SIDES = ("left", "right", "top", "bottom", "first slices", "last slices")
 
 def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[str, list[Row]]:
     """Return rows by the table's name, without the columns that name the case and the structure."""
-    masks = drawn.readers | drawn.models
+    readers, models = (
+        {name: each.mask for name, each in masks.items()} for masks in (drawn.readers, drawn.models)
+    )
+    votes = Votes.count(readers, models, drawn.spacing_mm)
     lesions = _Lesions(drawn)
     return {
         "pairs": measure_pairs(drawn, config),
-        "left_out": _left_out_rows(drawn, config),
-        "masks": [_mask_row(drawn, name, lesions) for name in masks],
+        "repeats": _repeat_rows(drawn, config),
+        "votes": [votes.as_row()],
+        "masks": _mask_rows(votes),
         "lesions": lesions.rows(),
         "sides": _side_rows(drawn, lesions),
         "cases": [_case_row(drawn, config)],
@@ -34,20 +43,26 @@ def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[st
 def measure_pairs(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
     """Return only the rows of the table `pairs`."""
     return [
-        {"reader_a": a, "reader_b": b, "is_model": a in drawn.models, **_measure(pair, config)}
-        for (a, b), pair in drawn.pairs.items()
+        {"reader_a": a, "reader_b": b, "is_model": a in drawn.models, **_mean(pairs, config)}
+        for (a, b), pairs in drawn.pairs.items()
     ]
 
 
 class _Lesions:
-    """The lesions of a structure, and who marked them. One voxel of overlap is a mark."""
+    """The components of the readers' union, and who found any reader's lesion in each."""
 
     def __init__(self, drawn: DrawnStructure) -> None:
         self.drawn = drawn
         self.sizes_vox, self.centers_vox = _sizes_and_centers(drawn.lesions)
-        self.is_marked_by: dict[str, BoolArray] = {
-            name: np.bincount(drawn.lesions[mask.mask], minlength=len(self.sizes_vox) + 1)[1:] > 0
+        covered_vox = {
+            name: np.bincount(drawn.lesions[mask.mask], minlength=len(self.sizes_vox) + 1)[1:]
             for name, mask in (drawn.readers | drawn.models).items()
+        }
+        drawn_vox = np.array([covered_vox[name] for name in drawn.readers])
+        smallest_vox = np.where(drawn_vox > 0, drawn_vox, self.sizes_vox).min(axis=0)
+        self.is_marked_by: dict[str, BoolArray] = {
+            name: covered >= MIN_COVERED_SHARE * smallest_vox
+            for name, covered in covered_vox.items()
         }
         self.num_marking = np.sum([self.is_marked_by[name] for name in drawn.readers], axis=0)
 
@@ -71,27 +86,11 @@ class _Lesions:
             )
         return rows
 
-    def counts_of(self, name: str) -> Row:
-        """Return how many of the other readers' lesions a reader or model found, and added."""
-        drawn = self.drawn
-        is_marked = self.is_marked_by[name]
-        if name in drawn.models:
-            num_others = len(drawn.readers)
-            other_votes = self.num_marking
-            parts, num_parts = ndimage.label(drawn.models[name].mask, TOUCHING)
-            num_extra = num_parts - np.count_nonzero(np.unique(parts[drawn.votes > 0]))
-        else:
-            num_others = len(drawn.readers) - 1
-            other_votes = self.num_marking - is_marked
-            num_extra = (other_votes == 0).sum()
-        if not num_others:
-            return {}
-        is_expected = 2 * other_votes >= num_others
-        return {
-            "num_lesions_found": (is_expected & is_marked).sum(),
-            "num_lesions_missed": (is_expected & ~is_marked).sum(),
-            "num_lesions_extra": num_extra,
-        }
+
+def _mean(pairs: Sequence[MaskPair], config: MeasuringConfig) -> Row:
+    """Return the mean measures of all pairs of readings."""
+    rows = [_measure(pair, config) for pair in pairs]
+    return rows[0] if len(rows) == 1 else dict(pd.DataFrame(rows).mean())
 
 
 def _measure(pair: MaskPair, config: MeasuringConfig) -> Row:
@@ -107,39 +106,41 @@ def _measure(pair: MaskPair, config: MeasuringConfig) -> Row:
     }
 
 
-def _left_out_rows(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
-    """Compare each reader, and each model in that reader's place, with the others' majority."""
-    if len(drawn.readers) < 2:
-        return []
-    rows: list[Row] = []
-    for left_out, reader in drawn.readers.items():
-        others = drawn.on_grid(drawn.majority(config.ties, without=left_out))
-        for name, mask in ({left_out: reader} | drawn.models).items():
-            pair = MaskPair(mask, others)
-            rows.append(
-                {
-                    "reader": name,
-                    "is_model": name in drawn.models,
-                    "left_out": left_out,
-                    "dice": MEASURES["dice"].value(pair),
-                    "volume_mm3": mask.volume_mm3,
-                    "volume_error_mm3": MEASURES["volume_error_mm3"].value(pair),
-                }
-            )
+def _repeat_rows(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
+    """Compare each reader's readings with each other."""
+    return [
+        {
+            "reader": name,
+            "num_readings": len(masks),
+            **_mean([MaskPair(*two) for two in combinations(masks, 2)], config),
+        }
+        for name, masks in drawn.readings.items()
+        if len(masks) > 1
+    ]
+
+
+def _mask_rows(votes: Votes) -> list[Row]:
+    """Return a row per reader and model. Lesions are counted against each other reader in turn."""
+    num_readers = len(votes.readers)
+    mean_size = votes.sizes[:num_readers].mean()
+    has_majority = num_readers > 1 and votes.sizes.any()
+    dice = votes.against_others()[0] if has_majority else None
+    rows = []
+    for index, name in enumerate(votes.readers + votes.models):
+        is_model = index >= num_readers
+        size = votes.sizes[index]
+        row: Row = {"reader": name, "is_model": is_model, "volume_mm3": size * votes.voxel_mm3}
+        if others := [other for other in range(num_readers) if other != index]:
+            num_missed = votes.num_missed[index, others].mean()
+            row["num_lesions_found"] = votes.num_lesions[others].mean() - num_missed
+            row["num_lesions_missed"] = num_missed
+            row["num_lesions_extra"] = votes.num_missed[others, index].mean()
+            row["volume_bias"] = size / mean_size - 1 if mean_size else np.nan
+        # What only a model drew doesn't change the readers' results.
+        if dice is not None and (mean_size or (is_model and size)):
+            row["dice_others"] = dice[index].mean() if is_model else dice[index, index]
+        rows.append(row)
     return rows
-
-
-def _mask_row(drawn: DrawnStructure, name: str, lesions: _Lesions) -> Row:
-    mask = (drawn.readers | drawn.models)[name]
-    mean_mm3 = np.mean([reader.volume_mm3 for reader in drawn.readers.values()])
-    has_reference = mean_mm3 > 0 and list(drawn.readers) != [name]
-    return {
-        "reader": name,
-        "is_model": name in drawn.models,
-        "volume_mm3": mask.volume_mm3,
-        "volume_bias": mask.volume_mm3 / mean_mm3 - 1 if has_reference else np.nan,
-        **lesions.counts_of(name),
-    }
 
 
 def _case_row(drawn: DrawnStructure, config: MeasuringConfig) -> Row:
@@ -171,7 +172,7 @@ def _side_rows(drawn: DrawnStructure, lesions: _Lesions) -> list[Row]:
     names = _PATIENT_SIDES if is_anatomical else _IMAGE_SIDES
     sums_mm = np.zeros(len(names))
     counts = np.zeros(len(names))
-    for (a, b), pair in drawn.pairs.items():
+    for (a, b), (pair, *_) in drawn.pairs.items():
         if a in drawn.models or not pair.has_surfaces:
             continue
         is_shared = lesions.is_marked_by[a] & lesions.is_marked_by[b]

@@ -1,7 +1,7 @@
 """Agreement on the classes and ratings in a user's table."""
 
 import functools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -9,14 +9,15 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement import reliability
+from quorum.agreement.scales import Scale, read_scales
+from quorum.agreement.subgroups import list_subgroups
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import Bootstrap
+from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.errors import InputError
 from quorum.core.tables import Row, read_foreign_csv
+from quorum.images.folder.names import natural_order
 
-_KEYS = ["case", "patient", "reader"]
-# A column with more values than this holds measurements or free text.
-_MAX_CATEGORIES = 50
+_KEYS = ["case", "patient", "reader", "repeat"]
 
 
 class Statistic(NamedTuple):
@@ -25,10 +26,17 @@ class Statistic(NamedTuple):
     name: str
     terms: FloatArray
     function: Callable[[FloatArray], FloatArray]
+    resampled: Callable[[FloatArray], FloatArray] | None = None
+
+    def estimate(self, patients: pd.Index, bootstrap: Bootstrap) -> CohortEstimate:
+        """Return its value and interval."""
+        return reliability.estimate(self.terms, patients, self.function, bootstrap, self.resampled)
 
 
 def read_ratings(path: Path) -> pd.DataFrame:
-    """Read a CSV file with the columns `case`, `reader`, perhaps `patient`, and the ratings.
+    """Read a CSV file with the columns `case`, `reader`, the ratings, and perhaps `patient`.
+
+    A column `repeat` tells a reader's readings of one case apart.
 
     All values are text. An empty cell wasn't rated.
 
@@ -40,7 +48,8 @@ def read_ratings(path: Path) -> pd.DataFrame:
         raise InputError(f"{path} has no ratings", "a column per class or rating", "add one")
     table = table.apply(lambda column: column.str.strip())
     table = table.mask(table == "")
-    is_wrong = table.filter(_KEYS).isna().any(axis="columns") | table.duplicated(["case", "reader"])
+    keys = table.filter(_KEYS)
+    is_wrong = keys.isna().any(axis="columns") | keys.duplicated()
     if "patient" in table:
         is_wrong |= table.groupby("case")["patient"].transform("nunique") > 1
     if is_wrong.any():
@@ -48,35 +57,61 @@ def read_ratings(path: Path) -> pd.DataFrame:
         raise InputError(
             f"line {line} of {path} lacks a name, or conflicts with another line",
             "one line per case and reader, and one patient per case",
-            "correct that line",
+            "correct that line, or add a column `repeat`",
         )
     return table
 
 
 def compare_ratings(
-    table: pd.DataFrame, patient_by_case: dict[str, str], bootstrap: Bootstrap
+    table: pd.DataFrame,
+    patient_by_case: Mapping[str, str],
+    bootstrap: Bootstrap,
+    stated_scales: Sequence[str] = (),
+    subgroups: Mapping[str, Collection[str]] | None = None,
 ) -> list[Row]:
     """Return the rows of the table `compared_ratings`.
+
+    Agreement between readers is that of their first readings.
 
     Args:
         table: From `read_ratings`.
         patient_by_case: For a table without patients. Any other case is a patient of its own.
         bootstrap: For the intervals.
+        stated_scales: The setting `scale`.
+        subgroups: The cases of further subgroups, by label.
 
     Raises:
-        InputError: If a column can't be compared.
+        InputError: If a column's scale is unclear, or it can't be compared.
     """
     if "patient" not in table:
         table = table.assign(patient=[patient_by_case.get(case, case) for case in table["case"]])
-    rows = []
-    for rating in table.columns.drop(_KEYS):
-        given = table.pivot(index=["case", "patient"], columns="reader", values=rating)
-        given = given.dropna(thresh=2).dropna(axis="columns", how="all")
-        patients = given.index.get_level_values("patient")
-        for name, terms, function in _statistics(given, f"the column {rating} of the ratings"):
-            estimate = reliability.estimate(terms, patients, function, bootstrap)
-            counts = {"num_cases": len(given), "num_readers": given.shape[1]}
-            rows.append({"rating": rating, "statistic": name, **estimate.as_row(), **counts})
+    if "repeat" in table:
+        table = table.sort_values(
+            "repeat", key=lambda texts: texts.map(natural_order), kind="stable"
+        )
+    table = table.assign(repeat=table.groupby(["case", "reader"]).cumcount())
+    scales, groups = read_scales(table.drop(columns=_KEYS), table["reader"], stated_scales)
+    subgroups = {**(subgroups or {}), **list_subgroups(table.groupby("case")[groups].first())}
+
+    rows: list[Row] = []
+    for rating, scale in scales.items():
+        rated = table[_KEYS].assign(value=scale.values)
+        first = rated[rated["repeat"] == 0]
+        between = first.pivot(index=["case", "patient"], columns="reader", values="value")
+        within = rated.pivot(index=["case", "patient", "reader"], columns="repeat", values="value")
+        parts = {("between", None): between, ("within", None): within} | {
+            ("between", label): between[between.index.isin(cases, level="case")]
+            for label, cases in subgroups.items()
+        }
+        own_rows = [
+            row | {"rating": rating, "readers": readers, "subgroup": subgroup}
+            for (readers, subgroup), given in parts.items()
+            for row in _estimates(given, scale, bootstrap)
+        ]
+        if not own_rows:
+            what = f"the column {rating} of the ratings has no case with two values"
+            raise InputError(what, "two readers", "remove it")
+        rows += own_rows
     return rows
 
 
@@ -87,46 +122,47 @@ def icc_statistics(values: FloatArray) -> Iterator[Statistic]:
     one_way_terms = reliability.icc_terms(list(values))
     yield Statistic("icc_1_1", one_way_terms, reliability.intraclass_correlation)
     if np.isfinite(values).all():
-        yield Statistic("icc_2_1", reliability.two_way_icc_terms(values), reliability.two_way_icc)
-
-
-def _statistics(given: pd.DataFrame, origin: str) -> Iterator[Statistic]:
-    """Yield the statistics that fit a rating, which is given as texts (cases, readers)."""
-    if given.empty:
-        raise InputError(f"{origin} has no case with two values", "two readers", "remove it")
-    texts = given.to_numpy(object)
-    numbers = given.apply(pd.to_numeric, errors="coerce").to_numpy(float)
-    words = texts[pd.notna(texts) & ~np.isfinite(numbers)]
-    is_numeric = bool(np.isfinite(numbers).any())
-    if is_numeric and {word.lower() for word in words} & {"na", "n/a", "nan", "-", "?"}:
-        raise InputError(
-            f"{origin} has {words[0]!r} among numbers", "empty cells for gaps", "clear those cells"
+        terms = reliability.two_way_icc_terms(values)
+        yield Statistic(
+            "icc_2_1", terms, reliability.two_way_icc, reliability.two_way_icc_of_any_readers
         )
 
-    # Classes such as 3, 4A and 4B are text.
-    codes, scale = pd.factorize((texts if len(words) else numbers).ravel(), sort=True)
-    has_categories = len(scale) <= _MAX_CATEGORIES
-    if len(words) and not has_categories:
-        raise InputError(f"{origin} has {len(scale)} texts", "classes or numbers", "remove it")
-    if has_categories and (len(words) or not (scale % 1).any()):
-        # (cases, readers, scale). A missing value has the code -1, and so matches nothing.
-        choices = (codes.reshape(given.shape)[..., None] == np.arange(len(scale))).astype(float)
-        yield from _category_statistics(choices, is_ordered=not len(words))
-    if not len(words):
-        terms = reliability.interval_alpha_terms(numbers)
-        yield Statistic("alpha_interval", terms, reliability.interval_alpha)
-        yield from icc_statistics(numbers)
+
+def _estimates(given: pd.DataFrame, scale: Scale, bootstrap: Bootstrap) -> Iterator[Row]:
+    """Yield a row per statistic of the `Scale.values` (cases, readers or readings)."""
+    given = given.dropna(thresh=2).dropna(axis="columns", how="all")
+    if given.empty:
+        return
+    values = given.to_numpy(float)
+    statistics = list(_class_statistics(values, scale)) if scale.classes else []
+    if scale.is_numeric:
+        terms = reliability.interval_alpha_terms(values)
+        statistics.append(Statistic("alpha_interval", terms, reliability.interval_alpha))
+        statistics += icc_statistics(values)
+    for statistic in statistics:
+        yield {
+            "scale": scale.describe(),
+            "statistic": statistic.name,
+            **statistic.estimate(given.index.get_level_values("patient"), bootstrap).as_row(),
+            "num_cases": given.index.get_level_values("case").nunique(),
+            "num_readers": given.shape[1],
+        }
 
 
-def _category_statistics(choices: FloatArray, *, is_ordered: bool) -> Iterator[Statistic]:
+def _class_statistics(values: FloatArray, scale: Scale) -> Iterator[Statistic]:
+    positions = np.array(list(scale.classes.values()))
+    # (cases, readers, classes). A missing value matches nothing.
+    choices = (values[..., None] == positions).astype(float)
     pairs = reliability.coincidences(choices.sum(axis=1).astype(int))
     yield Statistic("observed_agreement", pairs, reliability.observed_agreement)
-    if choices.shape[1] == 2:
-        confusion = choices[:, 0, :, None] * choices[:, 1, None, :]
-        yield Statistic("cohen_kappa", confusion, reliability.kappa)
-    else:
-        yield Statistic("fleiss_kappa", pairs, reliability.kappa)
+    has_two = choices.shape[1] == 2
+    table = choices[:, 0, :, None] * choices[:, 1, None, :] if has_two else pairs
+    yield Statistic("cohen_kappa" if has_two else "fleiss_kappa", table, reliability.kappa)
+    yield Statistic("gwet_ac1", pairs, reliability.gwet_ac1)
     alpha = reliability.krippendorff_alpha
     yield Statistic("alpha_nominal", pairs, functools.partial(alpha, level="nominal"))
-    if is_ordered:
+    if scale.kind == "ordinal":
+        steps = np.abs(positions[:, None] - positions)
+        for name, distances in (("linear_kappa", steps), ("quadratic_kappa", steps**2)):
+            yield Statistic(name, table, functools.partial(reliability.kappa, distances=distances))
         yield Statistic("alpha_ordinal", pairs, functools.partial(alpha, level="ordinal"))

@@ -5,7 +5,8 @@ Each is a function of sums over cases, so a resample of patients only needs a we
 statistic of their sums. Tests compare them with the libraries krippendorff and pingouin.
 
 Source: Krippendorff 2011, Computing Krippendorff's alpha-reliability; Shrout and Fleiss 1979, doi
-10.1037/0033-2909.86.2.420; Cohen 1960; Fleiss 1971.
+10.1037/0033-2909.86.2.420; Cohen 1960 and 1968; Fleiss 1971; Gwet 2008, doi
+10.1348/000711006X126600.
 """
 
 from collections.abc import Callable, Sequence
@@ -27,12 +28,14 @@ def estimate(
     patients: ArrayLike,
     statistic: Callable[[FloatArray], FloatArray],
     bootstrap: Bootstrap,
+    resampled: Callable[[FloatArray], FloatArray] | None = None,
 ) -> CohortEstimate:
     """Return a statistic of the cases' summed terms, with its interval.
 
-    The arguments are those of `Bootstrap.interval`: `terms` is (cases, ...).
+    The arguments are those of `Bootstrap.interval`: `terms` is (cases, ...). `resampled` replaces
+    the statistic in the resamples, if it has more to vary than patients.
     """
-    low, high = bootstrap.interval(terms, patients, statistic)
+    low, high = bootstrap.interval(terms, patients, resampled or statistic)
     value = float(statistic(terms.sum(axis=0)))
     return CohortEstimate(value, low, high, len(terms), len(np.unique(np.asarray(patients))))
 
@@ -138,8 +141,11 @@ def two_way_icc_terms(values: FloatArray) -> FloatArray:
 
 
 @np.errstate(invalid="ignore", divide="ignore")
-def two_way_icc(sums: FloatArray) -> FloatArray:
-    """Return ICC(2,1) of summed `two_way_icc_terms`: absolute agreement of the same readers."""
+def two_way_icc(sums: FloatArray, readers_factor: FloatArray | float = 1.0) -> FloatArray:
+    """Return ICC(2,1) of summed `two_way_icc_terms`: absolute agreement of the same readers.
+
+    The readers' mean square is multiplied by `readers_factor`.
+    """
     num_cases, squares, squared_case_sums = np.moveaxis(sums[..., :3], -1, 0)
     reader_sums = sums[..., 3:]
     num_readers = reader_sums.shape[-1]
@@ -149,11 +155,26 @@ def two_way_icc(sums: FloatArray) -> FloatArray:
     squares_left = squares - correction - squares_of_cases - squares_of_readers
     # The mean squares.
     cases = squares_of_cases / (num_cases - 1)
-    readers = squares_of_readers / (num_readers - 1)
+    readers = readers_factor * squares_of_readers / (num_readers - 1)
     error = squares_left / ((num_cases - 1) * (num_readers - 1))
     bias = num_readers * (readers - error) / num_cases
     icc: FloatArray = (cases - error) / (cases + (num_readers - 1) * error + bias)
     return icc
+
+
+def two_way_icc_of_any_readers(sums: FloatArray) -> FloatArray:
+    """Return `two_way_icc` for resamples of patients (resamples, terms), with readers varying too.
+
+    ICC(2,1) speaks of all readers like these, of whose biases a few readers tell little. So their
+    mean square gets the chi-squared pivot of a generalised confidence interval (Tian and Cappelleri
+    2004, doi 10.1002/sim.1782).
+    """
+    from scipy.special import chdtri
+
+    degrees_of_freedom = sums[0, 3:].size - 1
+    # Resamples come in random order, so the quantiles needn't.
+    chi_squared = chdtri(degrees_of_freedom, (np.arange(len(sums)) + 0.5) / len(sums))
+    return two_way_icc(sums, degrees_of_freedom / chi_squared)
 
 
 def interval_alpha_terms(values: FloatArray) -> FloatArray:
@@ -185,13 +206,26 @@ def observed_agreement(matrix: FloatArray) -> FloatArray:
 
 
 @np.errstate(invalid="ignore", divide="ignore")
-def kappa(matrix: FloatArray) -> FloatArray:
+def kappa(matrix: FloatArray, distances: FloatArray | None = None) -> FloatArray:
     """Return kappa of a table of paired ratings, (..., scale, scale).
 
     For two readers' confusion matrix it is Cohen's, and for summed `coincidences` it is Fleiss'.
+    It is weighted if `distances` (scale, scale) say how much each disagreement counts.
     """
+    if distances is None:
+        distances = 1 - np.eye(matrix.shape[-1])
     shares = matrix / matrix.sum(axis=(-2, -1), keepdims=True)
-    chance = (shares.sum(axis=-1) * shares.sum(axis=-2)).sum(axis=-1)
+    by_chance = shares.sum(axis=-1)[..., :, None] * shares.sum(axis=-2)[..., None, :]
+    observed = (shares * distances).sum(axis=(-2, -1))
+    value: FloatArray = 1 - observed / (by_chance * distances).sum(axis=(-2, -1))
+    return value
+
+
+@np.errstate(invalid="ignore", divide="ignore")
+def gwet_ac1(matrix: FloatArray) -> FloatArray:
+    """Return Gwet's AC1 of summed `coincidences`. Unlike kappa, it stays high for a rare class."""
+    shares = matrix.sum(axis=-1) / matrix.sum(axis=(-2, -1))[..., None]
+    chance = (shares * (1 - shares)).sum(axis=-1) / (matrix.shape[-1] - 1)
     value: FloatArray = (observed_agreement(matrix) - chance) / (1 - chance)
     return value
 

@@ -9,16 +9,17 @@ from quorum.images.folder.settings import FolderSettings
 
 Ties: TypeAlias = Literal["inside", "outside"]
 ReaderNames: TypeAlias = Literal["kept", "letters"]
-EndpointName: TypeAlias = Literal["others", "readers", "volume"]
+EndpointName: TypeAlias = Literal["others", "readers", "volume", "missed", "invented"]
 
 
 class MeasuringConfig(Settings):
     """How the masks of a case are compared."""
 
     ties: Ties = "inside"
-    """Where the majority puts a voxel that exactly half of the readers drew.
+    """Where the written majority puts a voxel that exactly half of the readers drew.
 
     The majority of two readers is their union with `inside`, and their intersection with `outside`.
+    The fifth-reader test always takes the mean of both rules.
     """
     tolerance_mm: NonNegativeFloat = 1.0
     """Tolerance of the surface Dice and the added path length [mm; pixels without a spacing]."""
@@ -36,6 +37,23 @@ class ComparisonConfig(MeasuringConfig):
     """How far a model's relative volume error may be above a reader's.
 
     Source: as for `margin_dice`.
+    """
+    margin_lesions: float = Field(default=0.05, gt=0, lt=1)
+    """How many more lesions a model may miss, and invent, as a share of those that a reader marks.
+
+    Source: the margin for sensitivity in McKinney 2020, doi 10.1038/s41586-019-1799-6.
+    """
+    lesions: tuple[str, ...] = ("auto",)
+    """The structures in which missed and invented lesions are tested: names, `all`, `none`, `auto`.
+
+    `auto` leaves out vessels, and a structure that every mask has in one piece. Choose `none` for
+    organs, and if the model was told where to look.
+    """
+    scale: tuple[str, ...] = ()
+    """The scales of the ratings, each as `COLUMN=SCALE`; by default they follow from the values.
+
+    A scale is `nominal`, `ordinal`, `interval`, the classes in their order (`low,medium,high`), or
+    `group` for a column that isn't a rating but divides the cases into subgroups.
     """
     reader_names: ReaderNames = "kept"
     """Whether readers keep their names in all outputs, or get letters."""
@@ -56,6 +74,8 @@ class MaskListConfig(Settings):
     """By a model's name, the folder of its masks."""
     ratings: str | None = None
     """A CSV file with the columns `case`, `reader`, and one per class or rating."""
+    subgroups: str | None = None
+    """A CSV file with the column `case`, whose other columns define subgroups."""
     num_shards: PositiveInt = 4
     """Number of jobs among which the cases are divided."""
 

@@ -27,15 +27,20 @@ def estimate_staple(masks: Sequence[BoolArray]) -> NDArray[np.float64]:
 
     The arrays are STAPLE's box. The prior is the mean of all masks.
     """
-    patterns = np.zeros(masks[0].size, np.int64)
+    votes, numbers = find_patterns(masks)
+    return staple_of_patterns(votes, np.bincount(numbers))[numbers].reshape(masks[0].shape)
+
+
+def find_patterns(masks: Sequence[BoolArray]) -> tuple[BoolArray, IntArray]:
+    """Return the distinct patterns of votes (patterns, masks), and each voxel's index in them."""
+    numbers = np.zeros(masks[0].size, np.int64)
     for mask in masks:
-        # Renumbering after each reader keeps the numbers small, however many readers there are.
-        patterns, _ = pd.factorize(2 * patterns + mask.ravel())
-    counts = np.bincount(patterns)
-    votes = np.zeros((len(counts), len(masks)), bool)
-    for reader, mask in enumerate(masks):
-        votes[patterns[np.flatnonzero(mask)], reader] = True
-    return staple_of_patterns(votes, counts)[patterns].reshape(masks[0].shape)
+        # Renumbering after each mask keeps the numbers small, however many masks there are.
+        numbers, _ = pd.factorize(2 * numbers + mask.ravel())
+    votes = np.zeros((numbers.max(initial=-1) + 1, len(masks)), bool)
+    for column, mask in enumerate(masks):
+        votes[numbers[np.flatnonzero(mask)], column] = True
+    return votes, numbers
 
 
 @np.errstate(invalid="ignore", divide="ignore")

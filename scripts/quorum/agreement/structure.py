@@ -1,22 +1,20 @@
 """All masks of one structure in one case, and their consensus."""
 
 import functools
-from collections.abc import Mapping
-from itertools import combinations, product
+from collections.abc import Mapping, Sequence
+from itertools import chain, combinations, product
 
 import numpy as np
 from scipy import ndimage
 
 from quorum.agreement.consensus import majority_of_votes
+from quorum.agreement.lesions import TOUCHING
 from quorum.agreement.measures import GridMask, MaskPair
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.mask import Mask
-
-TOUCHING = np.ones((3, 3, 3), bool)
-"""Voxels of one lesion share a face, an edge or a corner."""
 
 
 class DrawnStructure:
@@ -28,10 +26,12 @@ class DrawnStructure:
         geometry: The grid of all masks. One with a single slice is 2D.
         has_spacing: False if that grid is in pixels.
         coverage: The voxels that count, if some are to be ignored.
+        repeats: By a reader's name, the masks of that reader's later readings.
 
     Attributes:
         readers: The readers' cropped masks.
         models: Those of the models.
+        readings: By name, all masks of each reader or model, from the first on.
         start: The index of the box's first voxel on the grid.
         votes: How many readers drew each voxel of the box.
     """
@@ -44,11 +44,15 @@ class DrawnStructure:
         *,
         has_spacing: bool = True,
         coverage: BoolArray | None = None,
+        repeats: Mapping[str, Sequence[Mask]] | None = None,
     ) -> None:
+        repeats = repeats or {}
         self.geometry = geometry
         self.has_spacing = has_spacing
         self.is_2d = geometry.shape[0] == 1
-        union = Mask.merge(geometry.shape, [*readers.values(), *models.values()])
+        union = Mask.merge(
+            geometry.shape, chain(readers.values(), models.values(), *repeats.values())
+        )
         box = tuple(
             slice(max(side.start - PADDING_VOX, 0), min(side.stop + PADDING_VOX, length))
             for side, length in zip(union.box, geometry.shape, strict=True)
@@ -57,6 +61,10 @@ class DrawnStructure:
         self._coverage = None if coverage is None else coverage[box]
         self.readers = {name: self.on_grid(mask.within(box)) for name, mask in readers.items()}
         self.models = {name: self.on_grid(mask.within(box)) for name, mask in models.items()}
+        self.readings = {
+            name: [first, *(self.on_grid(mask.within(box)) for mask in repeats.get(name, ()))]
+            for name, first in (self.readers | self.models).items()
+        }
         self.votes = np.zeros([side.stop - side.start for side in box], np.int16)
         for reader in self.readers.values():
             self.votes += reader.mask
@@ -71,12 +79,9 @@ class DrawnStructure:
         """Return a mask of the box, ready to be measured."""
         return GridMask(mask, self.spacing_mm, coverage=self._coverage, is_2d=self.is_2d)
 
-    def majority(self, ties: Ties, without: str | None = None) -> BoolArray:
-        """Return the majority's mask: of all readers, or of all but one."""
-        if without is None:
-            return majority_of_votes(self.votes, len(self.readers), ties)
-        votes = self.votes - self.readers[without].mask
-        return majority_of_votes(votes, len(self.readers) - 1, ties)
+    def majority(self, ties: Ties) -> BoolArray:
+        """Return the mask of the readers' majority."""
+        return majority_of_votes(self.votes, len(self.readers), ties)
 
     @property
     def soft(self) -> FloatArray:
@@ -104,8 +109,13 @@ class DrawnStructure:
         return labels
 
     @functools.cached_property
-    def pairs(self) -> dict[tuple[str, str], MaskPair]:
-        """By their names, each two readers, and each model with each reader."""
-        masks = self.readers | self.models
+    def pairs(self) -> dict[tuple[str, str], list[MaskPair]]:
+        """By their names, each two readers, and each model with each reader.
+
+        There is a pair for every combination of their readings. That of the first ones is first.
+        """
         names = [*combinations(self.readers, 2), *product(self.models, self.readers)]
-        return {(a, b): MaskPair(masks[a], masks[b]) for a, b in names}
+        return {
+            (a, b): [MaskPair(*masks) for masks in product(self.readings[a], self.readings[b])]
+            for a, b in names
+        }

@@ -3,34 +3,46 @@
 Means are taken within a case first, so that every case counts once, however many readers it has.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 import pandas as pd
 
 from quorum.agreement import reliability
-from quorum.agreement.fifth_reader import (
-    ENDPOINTS,
-    estimate_endpoint,
-    judge_endpoints,
-    pair_endpoint,
-)
+from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, readers_only
+from quorum.agreement.fifth_reader.judging import judge
+from quorum.agreement.fifth_reader.power import chance_of_passing
+from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.measuring import PAIR_MEASURES
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
-from quorum.core.bootstrap import MIN_PATIENTS, Bootstrap, Estimate
-from quorum.core.errors import InputError
+from quorum.agreement.subgroups import list_subgroups
+from quorum.agreement.votes import Votes
+from quorum.core.bootstrap import Bootstrap, CohortEstimate, Estimate
+from quorum.core.errors import InputError, check_name
+from quorum.core.logs import LOG
 from quorum.core.tables import Row, make_table, write_table
 from quorum.images.folder.names import natural_order
+from quorum.pages.formatting import python_rows
 
-CASE_TABLES = ("pairs", "left_out", "masks", "lesions", "sides", "cases", "skipped")
+CASE_TABLES = ("pairs", "repeats", "votes", "masks", "lesions", "sides", "cases", "skipped")
 """The tables whose rows come from single cases."""
 
-BOOTSTRAP = Bootstrap()
+BOOTSTRAP = Bootstrap(is_studentised=True)
 
-# As `min_patients` of config/analysis_plan.yaml.
-_FEW_PATIENTS = 20
+COVARIATE_PREFIX = "covariate_"
+"""In the table `cases`, it precedes the names of what else is known of a case."""
+
+_SUMMARY_TABLES = (
+    "structures",
+    "readers",
+    "subgroups",
+    "fifth_reader",
+    "sensitivity",
+    "power",
+    "ratings",
+)
 _DECIMALS = 6
 _CASE = ["case", "patient_id"]
 _LESION_COUNTS = ["num_lesions_found", "num_lesions_missed", "num_lesions_extra"]
@@ -42,7 +54,7 @@ class Comparison:
 
     Attributes:
         pairs: Overlap and distances, per case, structure and pair of readers.
-        left_out: Each reader and model against the majority of the other readers.
+        repeats: The same between the readings of a reader who drew a case several times.
         masks: Each mask's volume, and the lesions that it found and missed.
         lesions: Who marked each lesion, and who missed it.
         sides: The distance between readers on each side of a case's structure.
@@ -50,12 +62,15 @@ class Comparison:
         skipped: What couldn't be compared, and why.
         readers: Means per structure and reader or model, with intervals over patients.
         structures: Means per structure, and the ICC of volumes, likewise.
+        subgroups: The readers' Dice in each subgroup of the cases.
         fifth_reader: Each model's test and its verdict.
-        ratings: Kappa, alpha and the ICC of classes and ratings.
+        sensitivity: That test without each reader, without suspicious cases, and in subgroups.
+        power: The chance that a model as good as a reader passes, by the number of patients.
+        ratings: Kappa, AC1, alpha and the ICC of classes and ratings.
     """
 
     pairs: pd.DataFrame
-    left_out: pd.DataFrame
+    repeats: pd.DataFrame
     masks: pd.DataFrame
     lesions: pd.DataFrame
     sides: pd.DataFrame
@@ -63,7 +78,10 @@ class Comparison:
     skipped: pd.DataFrame
     readers: pd.DataFrame
     structures: pd.DataFrame
+    subgroups: pd.DataFrame
     fifth_reader: pd.DataFrame
+    sensitivity: pd.DataFrame
+    power: pd.DataFrame
     ratings: pd.DataFrame
 
     def filled_tables(self) -> dict[str, pd.DataFrame]:
@@ -82,12 +100,20 @@ def as_tables(rows: Mapping[str, Sequence[Row]]) -> dict[str, pd.DataFrame]:
 
 
 def summarize(
-    tables: Mapping[str, pd.DataFrame], ratings: pd.DataFrame | None, config: ComparisonConfig
+    tables: Mapping[str, pd.DataFrame],
+    models: Sequence[str],
+    ratings: pd.DataFrame | None,
+    case_columns: pd.DataFrame | None,
+    config: ComparisonConfig,
 ) -> Comparison:
     """Add the summaries to the `CASE_TABLES`, and the agreement on the table of `read_ratings`.
 
+    Each of the `models` is tested on each structure, even if it has no mask of it. Subgroups come
+    from the folder's columns, and from those of `read_case_columns`.
+
     Raises:
-        InputError: If all cases were skipped, 2D and 3D are mixed, or a rating is unusable.
+        InputError: If all cases were skipped, 2D and 3D are mixed, a rating is unusable, or
+            `case_columns` are of other cases.
     """
     skipped = tables["skipped"]
     if tables["cases"].empty and len(skipped):
@@ -95,27 +121,40 @@ def summarize(
         raise InputError(
             f"all cases were skipped, such as {example}", "usable masks", "correct them"
         )
-    rows: dict[str, list[Row]] = {
-        "structures": [],
-        "readers": [],
-        "fifth_reader": [],
-        "ratings": [],
-    }
-    for name in tables["cases"]["structure"].unique():
+    cases = tables["cases"].drop_duplicates("case").set_index("case")
+    covariates = cases.filter(like=COVARIATE_PREFIX)
+    subgroups = list_subgroups(
+        covariates.rename(columns=lambda name: name[len(COVARIATE_PREFIX) :])
+    )
+    if case_columns is not None:
+        names = {*cases.index, *(() if ratings is None else ratings["case"])}
+        if names.isdisjoint(case_columns.index):
+            expected = f"names such as {min(names, default='those of the masks')}"
+            raise InputError("the table of subgroups names no case", expected, "correct its names")
+        if unlisted := names.difference(case_columns.index):
+            LOG.warning("warning: the table of subgroups lacks %d of the cases", len(unlisted))
+        subgroups |= list_subgroups(case_columns[case_columns.index.isin(names)])
+    structures = list(tables["cases"]["structure"].unique())
+    for name in config.lesions:
+        check_name(name, ["auto", "all", "none", *structures], "structure", "correct --lesions")
+
+    rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
+    for name in structures:
         structure = _StructureTables(name, tables)
         rows["structures"].append(structure.summary())
-        for reader in structure.names(are_models=False):
-            rows["readers"].append(structure.reader_summary(reader))
-        for model in structure.names(are_models=True):
-            rows["readers"].append(structure.reader_summary(model))
-            rows["fifth_reader"] += structure.fifth_reader_test(model, config)
+        rows["readers"] += map(structure.reader_summary, structure.names())
+        rows["subgroups"] += structure.subgroup_summaries(subgroups)
+        for table, row in structure.fifth_reader_test(models, config, subgroups):
+            rows[table].append(row | structure.key)
     if ratings is not None:
-        patient_by_case = dict(tables["cases"][_CASE].to_numpy())
-        rows["ratings"] = compare_ratings(ratings, patient_by_case, BOOTSTRAP)
-    return Comparison(**tables, **as_tables(rows))
+        patients = cases["patient_id"].to_dict()
+        rows["ratings"] = compare_ratings(ratings, patients, BOOTSTRAP, config.scale, subgroups)
+    # The votes only serve the test.
+    shown = {name: table for name, table in tables.items() if name != "votes"}
+    return Comparison(**shown, **as_tables(rows))
 
 
-def mean_over_cases(rows: pd.DataFrame, column: str) -> Estimate:
+def mean_over_cases(rows: pd.DataFrame, column: str) -> CohortEstimate:
     """Return the mean of the cases' means, with its interval over patients."""
     cases = rows.groupby(_CASE, as_index=False)[column].mean()
     return BOOTSTRAP.mean(cases[column], cases["patient_id"])
@@ -148,7 +187,11 @@ class _StructureTables:
             return tables[name][tables[name]["structure"] == structure]
 
         self.pairs = both_ways(rows_of("pairs"))
-        self.left_out = rows_of("left_out")
+        self.repeats = rows_of("repeats")
+        self.votes = [
+            CaseVotes(row["case"], row["patient_id"], structure, Votes.from_row(row))
+            for row in python_rows(rows_of("votes"))
+        ]
         self.masks = rows_of("masks")
         self.lesions = rows_of("lesions")
         self.cases = rows_of("cases")
@@ -161,11 +204,10 @@ class _StructureTables:
             )
         self.key: Row = {"structure": structure, "unit": kinds["unit"].iloc[0]}
 
-    def names(self, *, are_models: bool) -> list[str]:
-        """Return the names of the readers, or those of the models."""
-        return sorted(
-            set(self.masks.loc[self.masks["is_model"] == are_models, "reader"]), key=natural_order
-        )
+    def names(self) -> list[str]:
+        """Return the names of the readers, and then those of the models."""
+        is_model = dict(zip(self.masks["reader"], self.masks["is_model"], strict=True))
+        return sorted(is_model, key=lambda name: (is_model[name], natural_order(name)))
 
     def summary(self) -> Row:
         """Return the row of the table `structures`. Models have no part in it."""
@@ -179,13 +221,13 @@ class _StructureTables:
             "num_cases": len(volumes),
             "num_patients": patients.nunique(),
             "num_empty_masks": (masks["volume_mm3"] == 0).sum(),
-            **mean_columns(_of_readers(self.pairs), PAIR_MEASURES),
+            **_pair_means(_of_readers(self.pairs)),
             **mean_columns(self.cases, ["conformity_index"]),
-            **_columns("dice_others", mean_over_cases(_of_readers(self.left_out), "dice")),
+            **mean_columns(masks, ["dice_others"]),
+            **_columns("dice_within", mean_over_cases(self.repeats, "dice")),
         }
-        for name, terms, function in icc_statistics(volumes.to_numpy(float)):
-            icc = reliability.estimate(terms, patients, function, BOOTSTRAP)
-            row |= _columns(f"volume_{name}", icc)
+        for statistic in icc_statistics(volumes.to_numpy(float)):
+            row |= _columns(f"volume_{statistic.name}", statistic.estimate(patients, BOOTSTRAP))
 
         lesions = self.lesions[self.lesions["num_readers"] > 1]
         terms = reliability.marking_pairs(lesions["num_marking"], lesions["num_readers"])
@@ -196,7 +238,7 @@ class _StructureTables:
     def reader_summary(self, name: str) -> Row:
         """Return a reader's or model's row of the table `readers`."""
         masks = self.masks[self.masks["reader"] == name]
-        left_out = self.left_out[self.left_out["reader"] == name]
+        repeats = self.repeats[self.repeats["reader"] == name]
         return {
             **self.key,
             "reader": name,
@@ -205,44 +247,47 @@ class _StructureTables:
             "num_patients": masks["patient_id"].nunique(),
             "num_empty_masks": (masks["volume_mm3"] == 0).sum(),
             **masks[_LESION_COUNTS].sum(min_count=1),
-            **mean_columns(self.pairs[self.pairs["reader_a"] == name], PAIR_MEASURES),
-            **_columns("dice_others", mean_over_cases(left_out, "dice")),
-            **mean_columns(masks, ["volume_mm3", "volume_bias"]),
+            **_pair_means(self.pairs[self.pairs["reader_a"] == name]),
+            **_columns("dice_within", mean_over_cases(repeats, "dice")),
+            **mean_columns(masks, ["dice_others", "volume_mm3", "volume_bias"]),
         }
 
-    def fifth_reader_test(self, model: str, config: ComparisonConfig) -> list[Row]:
-        """Return a model's row for each endpoint; none unless a case has it and two readers."""
-        against_readers = self.pairs.rename(columns={"reader_a": "reader"})
-        results = []
-        for endpoint in ENDPOINTS:
-            scores = against_readers if endpoint == "readers" else self.left_out
-            scores = scores[~scores["is_model"] | (scores["reader"] == model)]
-            cases = pair_endpoint(endpoint, scores, _CASE)
-            if cases.empty:
-                return []
-            margin = config.margin_volume if endpoint == "volume" else config.margin_dice
-            results.append(estimate_endpoint(endpoint, cases, margin, BOOTSTRAP))
+    def subgroup_summaries(self, subgroups: Mapping[str, list[str]]) -> Iterator[Row]:
+        """Yield its rows of the table `subgroups`."""
+        pairs = _of_readers(self.pairs)
+        for label, cases in subgroups.items():
+            dice = mean_over_cases(pairs[pairs["case"].isin(cases)], "dice")
+            if dice.num_nodules:
+                counts = {"num_cases": dice.num_nodules, "num_patients": dice.num_patients}
+                yield {**self.key, "subgroup": label, **_columns("dice", dice), **counts}
 
-        num_patients = min(result.advantage.num_patients for result in results)
-        too_few = f"too few patients: {num_patients}, and an interval needs {MIN_PATIENTS}"
-        shared = {
-            **self.key,
-            "name": model,
-            **judge_endpoints(results, [too_few] if num_patients < MIN_PATIENTS else []),
-            "warning": self._warning(model, num_patients),
-        }
-        return [
-            result.as_row() | shared | {"num_cases": result.advantage.num_nodules}
-            for result in results
-        ]
+    def fifth_reader_test(
+        self, models: Sequence[str], config: ComparisonConfig, subgroups: Mapping[str, list[str]]
+    ) -> Iterator[tuple[str, Row]]:
+        """Yield rows with their tables' names; none unless a case has two readers."""
+        if all(len(case.votes.readers) < 2 for case in self.votes):
+            return
+        margins = (config.margin_dice, config.margin_volume, config.margin_lesions)
+        criteria = Criteria(*margins, BOOTSTRAP)
+        pilot = readers_only(self.votes)
+        power = chance_of_passing(pilot, for_structure(criteria, pilot, config.lesions))
+        yield from (("power", row) for row in power)
+        for model in models:
+            cases = [case.select(case.votes.readers, [model]) for case in self.votes]
+            if not any(case.votes.sizes.any() for case in cases):
+                continue  # such as a label that only another model uses
+            judgement = judge(cases, for_structure(criteria, cases, config.lesions), subgroups)
+            yield from (("fifth_reader", row | {"name": model}) for row in judgement.rows())
+            yield from (("sensitivity", row | {"name": model}) for row in judgement.analysis_rows())
 
-    def _warning(self, model: str, num_patients: int) -> str | None:
-        warnings = []
-        if MIN_PATIENTS <= num_patients < _FEW_PATIENTS:
-            warnings.append(f"with only {num_patients} patients, the intervals may be too narrow")
-        if num_missing := len(self.cases) - (self.masks["reader"] == model).sum():
-            warnings.append(f"it has no mask for {num_missing} of {len(self.cases)} cases")
-        return "; ".join(warnings) or None
+
+def _pair_means(pairs: pd.DataFrame) -> Row:
+    """Return the means of `PAIR_MEASURES`, and how many cases those of distances leave out."""
+    lacks_distance = pairs["dice"].notna() & pairs["hd95_mm"].isna()
+    return {
+        **mean_columns(pairs, PAIR_MEASURES),
+        "num_cases_without_distance": pairs.loc[lacks_distance, "case"].nunique(),
+    }
 
 
 def _of_readers(rows: pd.DataFrame) -> pd.DataFrame:

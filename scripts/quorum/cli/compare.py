@@ -1,11 +1,18 @@
 """The command `quorum compare`."""
 
+import sys
 from pathlib import Path
 
 import tyro
 
 from quorum.agreement.comparing import compare
-from quorum.agreement.page.sections import ratings_table, structure_sections
+from quorum.agreement.page.sections import (
+    ALL_CASES,
+    overall_verdicts,
+    rating_scales,
+    ratings_table,
+    structure_sections,
+)
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import Comparison
 from quorum.core.errors import InputError
@@ -22,6 +29,7 @@ def compare_folder(
     images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     ratings: Path | None = None,
+    subgroups: Path | None = None,
     patient: str | None = None,
     description: Path | None = None,
     config: ComparisonConfig,
@@ -40,9 +48,11 @@ def compare_folder(
             more patterns.
         masks: A pattern of the readers' masks' paths, such as `{reader}/{case}.png`; likewise.
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
+        subgroups: A CSV file with the column `case`. Each other column, such as the site, divides
+            the cases into subgroups.
         patient: Regular expression that finds the patient in a case's name.
         description: A file like the folder's quorum.yaml, which overrides that.
-        config: Ties, tolerance and margins.
+        config: Ties, tolerance, margins, and the ratings' scales.
 
     Raises:
         InputError: If there is nothing to compare, or the files are unusable.
@@ -55,13 +65,14 @@ def compare_folder(
         out_folder,
         models=_parse_models(model),
         ratings=ratings,
+        subgroups=subgroups,
         description=overrides.to_dict(),
         **config.to_dict(),
     )
     _print_results(comparison)
     if (comparison.cases["num_readers"] == 2).any():
         kind = "union" if config.ties == "inside" else "intersection"
-        print(f"With --ties {config.ties}, the majority of two readers is their {kind}.")
+        print(f"With --ties {config.ties}, the written majority of two readers is their {kind}.")
     print(f"\nOpen {out_folder / 'index.html'}")
 
 
@@ -75,13 +86,28 @@ def _parse_models(values: tuple[str, ...]) -> dict[str, Path]:
     return models
 
 
+def _emphasize(text: str) -> str:
+    """Return text in bold for a terminal."""
+    return f"\033[1m{text}\033[0m" if sys.stdout.isatty() else text
+
+
 def _print_results(comparison: Comparison) -> None:
-    print()
-    for section in structure_sections(comparison):
-        print(f"{section.name}: {section.headline()}")
-        for verdict in section.verdicts():
-            print(f"  {verdict}")
-    for row in ratings_table(comparison).rows:
-        print(f"{row['Rating']}: {row['Statistic']} {row['Value']}")
+    for sentence in overall_verdicts(comparison):
+        print(f"\n{_emphasize(sentence)}")
+    sections = structure_sections(comparison)
+    for section in sections:
+        prefix = f"{section.name}: " if len(sections) > 1 else ""
+        for statement in section.statements.values():
+            headline, *details = statement.lines()
+            print(f"\n{_emphasize(prefix + headline)}", *details, sep="\n")
+            if statement.lacks_patients and section.power:
+                print(f"  {section.sample_size_advice()} The page plots this chance.")
+        print(f"\n{prefix}{section.headline()}", *section.model_scores(), sep="\n")
+    ratings = ratings_table(comparison).rows
+    for rating, scale in rating_scales(comparison).items():
+        print(f"\n{rating} ({scale})")
+        for row in ratings:
+            if (row["Rating"], row["Subgroup"]) == (rating, ALL_CASES):
+                print(f"  {row['Statistic']} {row['Agreement']}: {row['Value']}")
     for reason, count in comparison.skipped["reason"].value_counts().items():
         print(f"Skipped ({reason}): {count}")

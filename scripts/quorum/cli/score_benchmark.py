@@ -82,8 +82,9 @@ def score_benchmark(
     def mask_of(index: int) -> BoolArray:
         return _read_entry(_mask_file(masks, samples, index), samples.geometry(index))
 
-    scores = score_masks(masks.resolve().name, samples, indices, mask_of)
-    Entry(frozen.name, scores, num_seen_test_patients, num_absent).write(out_folder, frozen.plan)
+    scores, votes = score_masks(masks.resolve().name, samples, indices, mask_of)
+    entry = Entry(frozen.name, scores, votes, num_seen_test_patients, num_absent)
+    entry.write(out_folder, frozen.plan)
 
 
 def _mask_file(folder: Path, samples: SampleSet, index: int) -> Path:

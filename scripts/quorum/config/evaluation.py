@@ -68,6 +68,11 @@ class FifthReaderConfig(Settings):
     The ensembles are scored there, and the analysis plan's criteria are applied to the network that
     it names. Runs of other tasks are scored there instead of on their held-out folds.
     """
+    without_verdict: bool = False
+    """Whether to open the test set even if it can give no verdict, such as with too few seeds.
+
+    Only the first use of the test set counts, so by default the run stops before it.
+    """
 
 
 class ReportConfig(Settings):

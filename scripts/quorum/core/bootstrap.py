@@ -1,6 +1,7 @@
-"""Confidence intervals and p values by the percentile bootstrap (Efron and Tibshirani 1993).
+"""Confidence intervals and p values by the bootstrap (Efron and Tibshirani 1993).
 
-Whole patients are resampled, because the samples of one patient are not independent.
+Whole patients are resampled, because the samples of one patient are not independent. Intervals are
+percentile intervals; those of means can also be studentised.
 
 A resample is a row of weights: how often each sample counts. So any statistic that can be weighted
 gets an interval in two steps:
@@ -31,6 +32,9 @@ SIGNIFICANCE_LEVEL = 0.05
 # ASSUME: below 10 patients there is no interval, because the bootstrap would understate the spread
 # (Davison and Hinkley 1997, section 2.5: a bootstrap only knows the values it was given).
 MIN_PATIENTS = 10
+
+# Keeps a resample of equal values from dividing by 0.
+_MIN_VARIANCE = 1e-24
 
 
 @dataclass(frozen=True)
@@ -90,10 +94,18 @@ class Bootstrap:
     """A way to resample patients. The same patients always get the same resamples.
 
     For that, pseudonyms must also come in the same order; see `number_patients`.
+
+    Attributes:
+        resamples: How many there are.
+        seed: That of their random draw.
+        is_studentised: Whether means get the bootstrap-t interval (Efron and Tibshirani 1993,
+            chapter 12), widened to at least Student's with half the degrees of freedom. With few
+            patients or skewed values, the percentile interval is too narrow.
     """
 
     resamples: int = 2000
     seed: int = 0
+    is_studentised: bool = False
 
     def patient_weights(self, num_patients: int) -> IntArray:
         """Return how often each patient is drawn: (resamples, patients), read-only."""
@@ -129,14 +141,10 @@ class Bootstrap:
         Returns:
             The lower and upper end; nan below `MIN_PATIENTS`, or if most resamples have no value.
         """
-        names, patient_numbers = number_patients(np.asarray(patients, str))
-        if len(names) < MIN_PATIENTS:
+        patient_sums = sum_by_patient(terms, patients)
+        if len(patient_sums) < MIN_PATIENTS:
             return np.nan, np.nan
-        flat_terms = terms.reshape(len(terms), -1)
-        patient_sums = np.zeros((len(names), flat_terms.shape[1]))
-        np.add.at(patient_sums, patient_numbers, flat_terms)
-        sums = self.patient_weights(len(names)) @ patient_sums
-        values = statistic(sums.reshape(self.resamples, *terms.shape[1:]))
+        values = statistic(np.tensordot(self.patient_weights(len(patient_sums)), patient_sums, 1))
         values = values[np.isfinite(values)]
         if 2 * len(values) < self.resamples:
             return np.nan, np.nan
@@ -148,16 +156,50 @@ class Bootstrap:
         is_known = np.isfinite(np.asarray(values, float))
         known_values = np.asarray(values, float)[is_known]
         known_patients = np.asarray(patients)[is_known]
-        # A mean is the sum of the values over the sum of ones.
         terms = np.stack([known_values, np.ones_like(known_values)], axis=1)
-        low, high = self.interval(terms, known_patients, lambda sums: sums[:, 0] / sums[:, 1])
+        sums, counts = sum_by_patient(terms, known_patients).T
+        low = high = np.nan
+        if len(sums) >= MIN_PATIENTS:
+            low, high = np.percentile(self.plausible_means(sums, counts), INTERVAL)
         return CohortEstimate(
             value=float(known_values.mean()) if len(known_values) else np.nan,
-            low=low,
-            high=high,
+            low=float(low),
+            high=float(high),
             num_nodules=len(known_values),
-            num_patients=len(np.unique(known_patients)),
+            num_patients=len(sums),
         )
+
+    def plausible_means(self, sums: FloatArray, counts: FloatArray) -> FloatArray:
+        """Return a value of the true mean per resample. Their percentiles are its interval.
+
+        Args:
+            sums: Each patient's sum of values, (patients,); or (patients, means) for many at once.
+            counts: How many values each sum has, at least one; of the same shape.
+
+        Returns:
+            (resamples,) or (resamples, means).
+        """
+        weights = self.patient_weights(len(sums)).astype(float)
+        mean = sums.sum(axis=0) / counts.sum(axis=0)
+        residuals = sums - mean * counts
+        resampled_counts = weights @ counts
+        shifts: FloatArray = weights @ residuals / resampled_counts
+        if not self.is_studentised:
+            means: FloatArray = mean + shifts
+            return means
+
+        # The patients' squared residuals around each resample's own mean, multiplied out.
+        squares = weights @ residuals**2
+        squares -= 2 * shifts * (weights @ (residuals * counts))
+        squares += shifts**2 * (weights @ counts**2)
+        t_values = shifts * resampled_counts / np.sqrt(np.maximum(squares, _MIN_VARIANCE))
+        t_values = _at_least_student(t_values, len(sums))
+        standard_error = np.sqrt((residuals**2).sum(axis=0)) / counts.sum(axis=0)
+        # If most values are equal, t can be huge. No interval extends beyond the values seen.
+        patient_means = sums / counts
+        lowest, highest = patient_means.min(axis=0), patient_means.max(axis=0)
+        clipped: FloatArray = np.clip(mean - t_values * standard_error, lowest, highest)
+        return clipped
 
     def mean_difference(self, differences: ArrayLike, patients: ArrayLike) -> Difference:
         """Return the mean of paired differences, one per sample, with its interval and p value."""
@@ -175,6 +217,22 @@ def number_patients(patients: ArrayLike) -> tuple[Array, IntArray]:
     if any(key_id(str(name)) for name in names):
         numbers, names = pd.factorize(ids)
     return names, numbers
+
+
+def sum_by_patient(terms: Array, patients: ArrayLike) -> FloatArray:
+    """Sum (samples, ...) to (patients, ...), in the order of `number_patients`."""
+    names, numbers = number_patients(np.asarray(patients, str))
+    sums: FloatArray = np.zeros((len(names), *terms.shape[1:]))
+    np.add.at(sums, numbers, terms)
+    return sums
+
+
+def student_quantiles(degrees_of_freedom: float, num_values: int) -> FloatArray:
+    """Return ascending quantiles of Student's t distribution, at evenly spaced probabilities."""
+    from scipy.special import stdtrit
+
+    quantiles: FloatArray = stdtrit(degrees_of_freedom, (np.arange(num_values) + 0.5) / num_values)
+    return quantiles
 
 
 def two_sided_p(differences: FloatArray) -> float:
@@ -268,6 +326,18 @@ def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:
     is_repeated = scores.groupby("sample_id")["fold"].nunique().gt(1).any()
     keys = ["seed", "fold"] if is_repeated else ["seed"]
     return [part for _, part in scores.groupby(keys)]
+
+
+def _at_least_student(t_values: FloatArray, num_patients: int) -> FloatArray:
+    """Return resampled t values (resamples, ...) in order, with tails no shorter than Student's."""
+    # ASSUME: a small sample often lacks the rare large errors, and no resample can show them. Half
+    # the degrees of freedom is what a variance has at an excess kurtosis of 2 (chosen among four
+    # rules by simulation on LIDC-IDRI's contours; tests/bench/bench_fifth_reader.py).
+    student = student_quantiles((num_patients - 1) / 2, len(t_values))
+    # These t values divide by a variance without Bessel's correction.
+    student *= math.sqrt(num_patients / (num_patients - 1))
+    ordered = np.sort(t_values.T)
+    return np.where(student < 0, np.minimum(ordered, student), np.maximum(ordered, student)).T
 
 
 # Cached, because all rows of a table use the same draw.

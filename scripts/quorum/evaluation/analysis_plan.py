@@ -15,13 +15,18 @@ import numpy as np
 import pandas as pd
 from pydantic import AfterValidator, Field, NonNegativeInt
 
-from quorum.agreement.settings import EndpointName
+from quorum.agreement.fifth_reader.endpoints import Criteria
+from quorum.agreement.votes import BOTH_TIES
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_text
+from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
+
+FIRST_PLAN = CONFIG / "benchmarks" / "lidc_v1_plan.yaml"
+"""Version 1 of the plan that Quorum ships."""
 
 # Whole numbers stay whole, so that the digest is that of the file's content.
 _Edges: TypeAlias = Annotated[tuple[int | float, ...], Field(min_length=1), AfterValidator(unique)]
@@ -32,7 +37,7 @@ _Explanation: TypeAlias = Annotated[str, Field(min_length=40)]
 class Endpoint(Settings):
     """One way in which the model must be as good as a reader."""
 
-    name: EndpointName
+    name: Literal["others", "readers", "volume"]
     """Which endpoint: others, readers or volume."""
     meaning: _Sentence
     """Description of the endpoint."""
@@ -65,8 +70,13 @@ class GroupEdges(Settings):
 
 
 class AnalysisPlan(Settings):
-    """The content of config/analysis_plan.yaml. Nothing has a default: a plan states it all."""
+    """The content of config/analysis_plan.yaml. Only what version 1 lacked has a default."""
 
+    version: Literal[1, 2] = 1
+    """The method. Version 1 has percentile intervals, puts ties inside, and averages structures.
+
+    Its sensitivity analyses only warn, and can't prevent a pass.
+    """
     question: _Sentence
     """The research question."""
     part: Literal["test"]
@@ -84,6 +94,12 @@ class AnalysisPlan(Settings):
     margin_volume: float = Field(gt=0, le=0.2)
     """Non-inferiority margin for the relative error of the volume, above 0 and at most 0.2."""
     margin_volume_reason: _Explanation
+    """Reason for that margin."""
+    lesions: tuple[str, ...] = ("auto",)
+    """The structures in which lesions are tested, as for `quorum compare`."""
+    margin_lesions: float | None = Field(default=None, gt=0, le=0.2)
+    """Non-inferiority margin for the shares of missed and invented lesions; without it, no test."""
+    margin_lesions_reason: _Explanation | None = None
     """Reason for that margin."""
     averaging: _Explanation
     """What a network gains by averaging readers alone."""
@@ -110,13 +126,51 @@ class AnalysisPlan(Settings):
 
     @property
     def sha256(self) -> str:
-        """The digest of its content. The file's comments don't count."""
-        return sha256_text(json.dumps(self.to_dict(), sort_keys=True))
+        """The digest of its content. The file's comments and defaults don't count."""
+        return sha256_text(json.dumps(self.non_defaults(), sort_keys=True))
 
     @property
     def bootstrap(self) -> Bootstrap:
         """The resampling that it prescribes."""
-        return Bootstrap(self.resamples, self.seed)
+        return Bootstrap(self.resamples, self.seed, is_studentised=self.version > 1)
+
+    @property
+    def criteria(self) -> Criteria:
+        """The test that it prescribes, for a structure to which all questions apply."""
+        return Criteria(
+            margin_dice=self.margin_dice,
+            margin_volume=self.margin_volume,
+            margin_lesions=self.margin_lesions,
+            bootstrap=self.bootstrap,
+            ties=BOTH_TIES if self.version > 1 else ("inside",),
+            min_patients=self.min_patients,
+            needs_robustness=self.version > 1,
+        )
+
+    def require_possible_verdict(
+        self, experiment: str, num_seeds: int, num_patients: int | None = None
+    ) -> None:
+        """Check that the first use of the test set can give a verdict, before it is opened.
+
+        Raises:
+            InputError: If it can't. The message says how to open it all the same.
+        """
+        if experiment != self.network:
+            problem = f"the plan gives it to {self.network}, not to {experiment}"
+            fix = f"name {experiment} as `network` in config/analysis_plan.yaml"
+        elif num_seeds < self.min_seeds:
+            problem = f"the plan requires {self.min_seeds} seeds, and {experiment} has {num_seeds}"
+            fix = f"set seeds to {list(range(self.min_seeds))}"
+        elif num_patients is not None and num_patients < self.min_patients:
+            problem = f"the plan requires {self.min_patients} patients, and it has {num_patients}"
+            fix = "raise split_patients.test_fraction"
+        else:
+            return
+        raise InputError(
+            f"the test set stays locked, because it would give no verdict: {problem}",
+            "a verdict from its first use, which is the only one that counts",
+            f"{fix}; or, to open it all the same, set compare_with_readers.without_verdict to true",
+        )
 
 
 class FrozenPlan(Settings):

@@ -17,7 +17,7 @@ from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings
 from quorum.core.tables import read_foreign_csv, read_table
 from quorum.datasets.lidc import pylidc_database
-from quorum.evaluation.analysis_plan import AnalysisPlan
+from quorum.evaluation.analysis_plan import FIRST_PLAN, AnalysisPlan
 from quorum.samples.shards import SampleSet, open_shards
 
 LIDC_BENCHMARK = CONFIG / "benchmarks" / "lidc_v1.yaml"
@@ -28,7 +28,7 @@ _BARE_NUMBER = re.compile(r"\d{1,4}")
 
 
 class BenchmarkTest(Settings):
-    """The settings of config/analysis_plan.yaml that decide the verdict. A benchmark fixes them."""
+    """The settings of the analysis plan that decide the verdict. A benchmark fixes them."""
 
     margin_dice: PositiveFloat
     """Non-inferiority margin for Dice."""
@@ -80,8 +80,8 @@ class Benchmark:
 
     @property
     def plan(self) -> AnalysisPlan:
-        """Quorum's analysis plan, with this benchmark's margins and resamples."""
-        plan = AnalysisPlan.read(CONFIG / "analysis_plan.yaml")
+        """Version 1 of the analysis plan, with this benchmark's margins and resamples."""
+        plan = AnalysisPlan.read(FIRST_PLAN)
         return plan.replace(**self.settings.test.to_dict())
 
     def open_samples(self, shards: Sequence[Path]) -> SampleSet:

@@ -11,17 +11,18 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.fifth_reader import judge_endpoints
+from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.measures import MEASURES
 from quorum.core.arrays import BoolArray
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.files import atomic_folder
 from quorum.core.logs import LOG, progress
-from quorum.core.tables import Row, write_table
+from quorum.core.tables import Row, make_table, write_table
 from quorum.evaluation.analysis_plan import AnalysisPlan
 from quorum.evaluation.comparison import NO_CLAIM, pair_with_readers, untruncated
-from quorum.evaluation.fifth_reader import ExperimentEndpoint, measure_endpoints
+from quorum.evaluation.fifth_reader import StructureTest, count_votes
 from quorum.evaluation.scores import reference_masks, score_structure
+from quorum.pages.formatting import python_rows
 from quorum.prediction.prediction_files import ENSEMBLE
 from quorum.samples.shards import SampleSet
 from quorum.splits.split import TEST_PART
@@ -35,45 +36,37 @@ class Entry:
 
     Attributes:
         test_set: The name of the benchmark, or of the external data set.
-        scores: The result of `score_masks`.
+        scores: The first result of `score_masks`.
+        votes: Its second.
         num_seen_patients: How many of the test patients the model learned from; None if unknown.
         num_absent_nodules: How many of the test set's nodules the shards lack.
     """
 
     test_set: str
     scores: pd.DataFrame
+    votes: pd.DataFrame
     num_seen_patients: int | None
     num_absent_nodules: int = 0
 
     def write(self, folder: Path, plan: AnalysisPlan) -> None:
         """Write `scores`, `benchmark_summary` and `benchmark_verdict`, and log the verdict."""
-        results = measure_endpoints(self.scores, plan)
-        reasons = self._reasons_against_a_verdict(results, plan)
         names = self.scores[["experiment", "data_kind"]].iloc[0].to_dict()
-        verdict = judge_endpoints(results, reasons) | {
-            "benchmark": self.test_set,
-            "num_seen_patients": self.num_seen_patients,
-        }
+        shared = names | {"benchmark": self.test_set, "num_seen_patients": self.num_seen_patients}
+        obstacle = "; ".join(self._obstacles()) or None
+        tests = StructureTest.all_of(self.votes, plan)
+        rows = [row | shared for test in tests for row in test.judge(obstacle)[0]]
+        verdict = make_table(rows, "benchmark_verdict")
         summary_rows = [row | names for row in summarize_scores(self.scores, plan.bootstrap)]
-        verdict_rows = [_endpoint_row(result) | verdict | names for result in results]
         with atomic_folder(folder) as temporary:
             write_table(self.scores, temporary / "scores.csv", "scores")
             write_table(summary_rows, temporary / "summary.csv", "benchmark_summary")
-            write_table(verdict_rows, temporary / _VERDICT_FILE, "benchmark_verdict")
+            write_table(verdict, temporary / _VERDICT_FILE, "benchmark_verdict")
+        if rows:
+            LOG.info("\n".join(Statement.of(names["experiment"], python_rows(verdict)).lines()))
+        else:
+            LOG.info("no verdict: no nodule has two readers")
 
-        for row in verdict_rows:
-            LOG.info(
-                "%(endpoint)s: model %(model).3f, readers %(reader).3f, "
-                "advantage %(difference).3f (%(low).3f to %(high).3f)",
-                row,
-            )
-        LOG.info("verdict: %s", verdict["verdict"])
-        for reason in reasons:
-            LOG.info("because %s", reason)
-
-    def _reasons_against_a_verdict(
-        self, results: Sequence[ExperimentEndpoint], plan: AnalysisPlan
-    ) -> list[str]:
+    def _obstacles(self) -> list[str]:
         reasons = []
         if self.num_seen_patients is None:
             reasons.append("it isn't known which patients the model learned from")
@@ -84,16 +77,13 @@ class Entry:
             reasons.append(NO_CLAIM[data_kind])
         if self.num_absent_nodules:
             reasons.append(f"the shards lack {self.num_absent_nodules} of the test nodules")
-        num_patients = min((result.advantage.num_patients for result in results), default=0)
-        if num_patients < plan.min_patients:
-            reasons.append(f"{num_patients} patients, the plan requires {plan.min_patients}")
         return reasons
 
 
 def score_masks(
     name: str, samples: SampleSet, indices: Sequence[int], mask_of: Callable[[int], BoolArray]
-) -> pd.DataFrame:
-    """Return the table `scores` of a model's masks, and of the readers, on some nodules.
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the tables `scores` and `votes` of a model's masks and the readers', on some nodules.
 
     Args:
         name: What the column `experiment` calls the model.
@@ -102,9 +92,12 @@ def score_masks(
         mask_of: Given a nodule's index, returns the model's mask (z, y, x) on the cube's grid.
     """
     rows = []
+    votes = []
     for index in progress(indices, "masks"):
-        rows += _score_nodule(mask_of(index), samples, index)
-    return pd.DataFrame(rows).assign(
+        own_rows, own_votes = _score_nodule(mask_of(index), samples, index)
+        rows += own_rows
+        votes.append(own_votes)
+    scores = pd.DataFrame(rows).assign(
         experiment=name,
         fold=ENSEMBLE,
         seed=ENSEMBLE,
@@ -113,6 +106,7 @@ def score_masks(
         readers_distance_mm=np.nan,
         baseline_dice=np.nan,
     )
+    return scores, pd.DataFrame(votes).assign(seed=ENSEMBLE)
 
 
 def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
@@ -126,14 +120,15 @@ def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     return rows
 
 
-def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> list[Row]:
-    """Return the rows of `scores` for a mask (z, y, x) on the cube of the sample `index`."""
+def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> tuple[list[Row], Row]:
+    """Return the rows of `scores` and `votes` for a mask (z, y, x) on a sample's cube."""
+    coverage = samples.coverage(index) > 0
     references = reference_masks(samples.readers(index)[0], int(samples.num_readers[index]))
     # Predictions are keyed by the click's offset from the centre [mm]; here there is only 0.
     rows = score_structure(
         {0.0: mask},
         references,
-        coverage=samples.coverage(index) > 0,
+        coverage=coverage,
         spacing_mm=samples.spacing_zyx_mm,
     )
     description = {
@@ -143,12 +138,5 @@ def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> list[Row]:
         "is_truncated": samples.columns["is_truncated"][index],
         "diameter_mm": samples.columns["diameter_mm"][index],
     }
-    return [row | description for row in rows]
-
-
-def _endpoint_row(result: ExperimentEndpoint) -> Row:
-    """Return an endpoint's columns of the table `benchmark_verdict`."""
-    row = result.as_row()
-    # An entry is one set of masks, so it has no range over training seeds.
-    del row["seed_smallest"], row["seed_largest"]
-    return row
+    votes = count_votes(mask, references, coverage, samples)
+    return [row | description for row in rows], votes | description

@@ -3,53 +3,108 @@
 The test itself is `quorum.agreement.fifth_reader`.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import compress
 
+import numpy as np
 import pandas as pd
 
-from quorum.agreement.fifth_reader import (
-    ENDPOINTS,
-    EndpointResult,
-    estimate_endpoint,
-    judge_endpoints,
-    pair_endpoint,
-)
+from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases, readers_only
+from quorum.agreement.fifth_reader.judging import judge
+from quorum.agreement.fifth_reader.power import chance_of_passing
+from quorum.agreement.fifth_reader.safeguards import for_structure
+from quorum.agreement.votes import Votes
+from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.evaluation.analysis_plan import AnalysisPlan, FrozenPlan
-from quorum.evaluation.comparison import (
-    NO_CLAIM,
-    against_others,
-    against_single_readers,
-    average_seeds,
-    central_clicks,
-    untruncated,
-)
+from quorum.evaluation.comparison import NO_CLAIM, untruncated
 from quorum.evaluation.scores import MODEL
-from quorum.pages.formatting import format_count
+from quorum.images.geometry import tight_box
+from quorum.pages.formatting import format_count, python_rows
 from quorum.prediction.prediction_files import ENSEMBLE
+from quorum.samples.shards import SampleSet
 from quorum.splits.split import TEST_PART
-
-_RUN_AND_SAMPLE = ["fold", "seed", "sample_id", "patient_id", "is_truncated"]
-_SIDES = ["model", "reader", "advantage"]
 
 
 @dataclass(frozen=True)
-class ExperimentEndpoint(EndpointResult):
-    """An experiment's result by one endpoint, on the untruncated samples with enough readers."""
+class StructureTest:
+    """One experiment's test on a structure.
 
-    advantage_by_seed: pd.Series
-    num_truncated: int
-    num_too_few_readers: int
+    Attributes:
+        structure: Its name; None if the plan averages several.
+        votes: The rows of the table `votes` that the plan includes.
+        plan: The analysis plan.
+        left_out: The columns that count the other samples.
+    """
 
-    def as_row(self) -> Row:
-        """Return its columns of the table `fifth_reader`."""
-        return super().as_row() | {
-            "seed_smallest": self.advantage_by_seed.min(),
-            "seed_largest": self.advantage_by_seed.max(),
-            "num_truncated": self.num_truncated,
-            "num_too_few_readers": self.num_too_few_readers,
-        }
+    structure: str | None
+    votes: pd.DataFrame
+    plan: AnalysisPlan
+    left_out: Row
+
+    @staticmethod
+    def all_of(votes: pd.DataFrame, plan: AnalysisPlan) -> Iterator["StructureTest"]:
+        """Yield the tests of one experiment's and part's `votes`, wherever two readers drew."""
+        is_averaged = plan.version == 1 and votes["structure"].nunique() > 1
+        groups = [(None, votes)] if is_averaged else votes.groupby("structure", sort=False)
+        for structure, rows in groups:
+            whole = untruncated(rows)
+            num_readers = whole["readers"].map(len)
+            if not (num_readers > 1).any():
+                continue
+            included = whole
+            if rows["is_located"].all() or plan.version == 1:
+                # If no sample has as many readers as planned, those with the most count.
+                included = whole[num_readers >= min(plan.nodules.num_readers, num_readers.max())]
+            num_all, num_whole, num_included = (
+                table["sample_id"].nunique() for table in (rows, whole, included)
+            )
+            left_out: Row = {
+                "num_truncated": num_all - num_whole,
+                "num_too_few_readers": num_whole - num_included,
+            }
+            yield StructureTest(structure, included, plan, left_out)
+
+    def judge(
+        self, obstacle: str | None, subgroups: Mapping[str, Collection[str]] | None = None
+    ) -> tuple[list[Row], list[Row]]:
+        """Return its rows of the tables `fifth_reader` and `fifth_reader_sensitivity`.
+
+        The arguments are those of `quorum.agreement.fifth_reader.judging.judge`.
+        """
+        cases = _read_cases(self.votes)
+        criteria = self._criteria(cases)
+        judgement = judge(cases, criteria, subgroups, obstacle)
+        # An ensemble's rows have `ENSEMBLE` in place of a training seed.
+        seeds = self.votes["seed"].to_numpy()
+        by_seed = pd.DataFrame(
+            ScoredCases.of(compress(cases, seeds == seed), criteria.ties).mean_advantages()
+            for seed in set(seeds) - {ENSEMBLE}
+        )
+        key: Row = {"structure": self.structure}
+        rows = [
+            row
+            | key
+            | self.left_out
+            | {
+                "num_nodules": row["num_cases"],
+                "seed_smallest": by_seed.min().get(index),
+                "seed_largest": by_seed.max().get(index),
+            }
+            for index, row in enumerate(judgement.rows())
+        ]
+        return rows, [row | key for row in judgement.analysis_rows()]
+
+    def power_rows(self) -> list[Row]:
+        """Return its rows of the table `fifth_reader_power`."""
+        pilot = readers_only(_read_cases(self.votes))
+        rows = chance_of_passing(pilot, self._criteria(pilot))
+        return [row | {"structure": self.structure} for row in rows]
+
+    def _criteria(self, cases: list[CaseVotes]) -> Criteria:
+        lesions = () if self.votes["is_located"].all() else self.plan.lesions
+        return for_structure(self.plan.criteria, cases, lesions)
 
 
 @dataclass(frozen=True)
@@ -65,8 +120,8 @@ class Trial:
     """The experiment's rows of the table `test_set_accesses`."""
     frozen: FrozenPlan
 
-    def no_verdict_reason(self, num_patients: int) -> str | None:
-        """Return why an endpoint with this many patients gets no verdict; None if it gets one."""
+    def obstacle(self) -> str | None:
+        """Return why it gets no verdict, whatever its results; None if it can get one."""
         plan = self.frozen.plan
         if self.data_kind in NO_CLAIM:
             return NO_CLAIM[self.data_kind]
@@ -77,17 +132,16 @@ class Trial:
         if self.num_seeds < plan.min_seeds:
             seeds = format_count(self.num_seeds, "seed")
             return f"trained with {seeds}, the plan requires {plan.min_seeds}"
-        if num_patients < plan.min_patients:
-            return f"{num_patients} patients, the plan requires {plan.min_patients}"
         return None
 
-    def judge(self, results: Sequence[EndpointResult]) -> Row:
-        """Return the verdict on all endpoints together, as columns of the table `fifth_reader`."""
-        reasons = [self.no_verdict_reason(result.advantage.num_patients) for result in results]
+    def as_row(self) -> Row:
+        """Return its columns of the table `fifth_reader`."""
         has_access = self.part == TEST_PART and len(self.accesses) > 0
-        return judge_endpoints(results, reasons) | {
+        return {
             "access": int(self.accesses["access"].iloc[-1]) if has_access else None,
             "plan_sha256": self.frozen.plan_sha256,
+            "num_seeds": self.num_seeds,
+            "num_resamples": self.frozen.plan.resamples,
         }
 
     def _improper_access(self) -> str | None:
@@ -120,36 +174,28 @@ class AveragingGain:
         return self.majority - self.pair
 
 
-def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[ExperimentEndpoint]:
-    """Compare the model with the readers by each endpoint of the plan, for non-inferiority.
+def count_votes(
+    mask: BoolArray, references: Mapping[str, BoolArray], coverage: BoolArray, samples: SampleSet
+) -> Row:
+    """Return a structure's row of the table `votes`, without the names of the run and the sample.
 
-    `scores` is one experiment's table `scores`. An endpoint is left out if no untruncated sample
-    has enough readers for it.
+    Args:
+        mask: The model's, (z, y, x).
+        references: From `reference_masks`. Of a reader with several readings, the first counts.
+        coverage: The voxels that count, (z, y, x).
+        samples: For the spacing, and the readers' names.
     """
-    num_whole = untruncated(scores)["sample_id"].nunique()
-    num_truncated = scores["sample_id"].nunique() - num_whole
-    rows = untruncated(_with_enough_readers(central_clicks(scores), plan.nodules.num_readers))
-    rows = rows.assign(is_model=rows["subject"] == MODEL)
-    results = []
-    for endpoint in ENDPOINTS:
-        compared = against_single_readers(rows) if endpoint == "readers" else against_others(rows)
-        structures = pair_endpoint(endpoint, compared, [*_RUN_AND_SAMPLE, "structure"])
-        if structures.empty:
-            continue
-        runs = structures.groupby(_RUN_AND_SAMPLE, as_index=False, sort=False)[_SIDES].mean()
-        margin = plan.margin_volume if endpoint == "volume" else plan.margin_dice
-        result = estimate_endpoint(endpoint, average_seeds(runs, _SIDES), margin, plan.bootstrap)
-        # An ensemble's rows have `ENSEMBLE` in place of a training seed.
-        single_runs = runs[runs["seed"] != ENSEMBLE]
-        results.append(
-            ExperimentEndpoint(
-                **vars(result),
-                advantage_by_seed=single_runs.groupby("seed")["advantage"].mean(),
-                num_truncated=num_truncated,
-                num_too_few_readers=num_whole - result.advantage.num_nodules,
-            )
-        )
-    return results
+    legend = samples.legend
+    readers: dict[str, BoolArray] = {}
+    box = tight_box(mask, *references.values())
+    for reference, drawn in references.items():
+        if reference.startswith("reader"):
+            name = legend.reader_name(int(reference.removeprefix("reader")) - 1)
+            reader = legend.repeats[name][0] if name in legend.repeats else name
+            readers.setdefault(reader, drawn[box] & coverage[box])
+    model = {MODEL: mask[box] & coverage[box]}
+    votes = Votes.count(readers, model, np.array(samples.spacing_zyx_mm))
+    return votes.as_row() | {"is_located": not samples.is_whole}
 
 
 def averaging_gain(rows: Iterable[Mapping[str, object]]) -> AveragingGain | None:
@@ -169,10 +215,8 @@ def averaging_gain(rows: Iterable[Mapping[str, object]]) -> AveragingGain | None
     return AveragingGain(majority, pair)
 
 
-def _with_enough_readers(scores: pd.DataFrame, min_readers: int) -> pd.DataFrame:
-    """Return the scores of samples with `min_readers`, or else of those with the most."""
-    # The model is scored against each reader, so its references tell the number of readers.
-    model_rows = against_single_readers(scores[scores["subject"] == MODEL])
-    num_readers = model_rows.groupby("sample_id")["reference"].nunique()
-    required = min(min_readers, max(num_readers, default=0))
-    return scores[scores["sample_id"].isin(num_readers.index[num_readers >= required])]
+def _read_cases(votes: pd.DataFrame) -> list[CaseVotes]:
+    return [
+        CaseVotes(row["sample_id"], row["patient_id"], row["structure"], Votes.from_row(row))
+        for row in python_rows(votes)
+    ]

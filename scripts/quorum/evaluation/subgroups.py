@@ -4,11 +4,10 @@ Subgroups come from the table `samples`: its columns `class`, `site` and `covari
 what the data set knows, such as a nodule's diameter or any column of a user's table.
 """
 
-from collections.abc import Sequence
-
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.subgroups import divide, is_number
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.tables import Row
 from quorum.evaluation.analysis_plan import GroupEdges
@@ -24,9 +23,6 @@ from quorum.evaluation.comparison import (
 )
 from quorum.evaluation.scores import MODEL
 
-# ASSUME: numbers are divided into thirds, and texts with more than twelve values are names
-# (choice).
-_MAX_TEXT_LEVELS = 12
 _COVARIATE_PREFIX = "covariate_"
 # The readers' ratings are medians.
 _MEDIAN_SUFFIX = "_median"
@@ -56,7 +52,7 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
     - Numbers, if the plan names any of the covariates: at the plan's edges. Columns that it
       doesn't name are skipped.
     - Numbers, if it names none: into thirds.
-    - Texts and booleans: a level per value. With more than `_MAX_TEXT_LEVELS`, it is skipped.
+    - Texts and booleans: a level per value. With too many, it is skipped.
 
     Args:
         samples: The table `samples`.
@@ -75,34 +71,14 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
 
     tables = []
     for group, column in covariates.items():
-        values = column.dropna()
-        if values.empty:
+        if is_number(column) and planned_edges and group not in planned_edges:
             continue
-        is_number = pd.api.types.is_numeric_dtype(values) and values.dtype != bool
-        if is_number and group in planned_edges:
-            levels = _number_levels(values, planned_edges[group])
-        elif is_number and not planned_edges:
-            levels = _number_levels(values, _thirds(values))
-        elif not is_number and values.astype(str).nunique() <= _MAX_TEXT_LEVELS:
-            levels = _text_levels(values)
-        else:
-            continue
-        tables.append(levels.assign(sample_id=samples["sample_id"], group=group))
+        levels = divide(column, planned_edges.get(group))
+        if levels is not None:
+            tables.append(levels.assign(sample_id=samples["sample_id"], group=group))
     if not tables:
         return pd.DataFrame(columns=["sample_id", *_LEVEL])
     return pd.concat(tables, ignore_index=True)
-
-
-def level_label(edges: Sequence[float], order: int) -> str:
-    """Return the name of a bin between edges, such as `below 6`, `6 to 8` or `30 or more`.
-
-    `order` is the bin's number from 0, which is how many of the edges it has passed.
-    """
-    if order == 0:
-        return f"below {edges[0]:g}"
-    if order == len(edges):
-        return f"{edges[-1]:g} or more"
-    return f"{edges[order - 1]:g} to {edges[order]:g}"
 
 
 def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
@@ -173,32 +149,6 @@ def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
     # This is the fifth-reader test, not the test set.
     results["is_in_test"] = ~results["is_truncated"].astype(bool) & results["difference"].notna()
     return results
-
-
-def _text_levels(values: pd.Series) -> pd.DataFrame:
-    """Return each value as the text `level`, with its alphabetical rank as `level_order`."""
-    order, texts = pd.factorize(values.astype(str), sort=True)
-    return pd.DataFrame({"level_order": order, "level": texts[order]}, values.index)
-
-
-def _number_levels(values: pd.Series, edges: Sequence[float]) -> pd.DataFrame:
-    """Return each value's bin between the edges, as `level_order` and the label `level`."""
-    order = np.digitize(values.astype(float), edges)
-    labels = [level_label(edges, position) for position in order]
-    return pd.DataFrame({"level_order": order, "level": labels}, values.index)
-
-
-def _thirds(values: pd.Series) -> list[float]:
-    """Return the edges that divide values into thirds, rounded to three significant digits.
-
-    If many values are equal, there may be only one edge. If neither tertile is above the smallest
-    value, that edge is the largest value.
-    """
-    tertiles = np.quantile(values.astype(float), [1 / 3, 2 / 3])
-    rounded = {float(f"{edge:.3g}") for edge in tertiles}
-    # A value on an edge belongs to the group above, so an edge at the minimum divides nothing.
-    edges = sorted(edge for edge in rounded if edge > values.min())
-    return edges or [float(values.max())]
 
 
 def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:

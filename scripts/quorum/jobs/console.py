@@ -24,10 +24,6 @@ from quorum.report import ASSETS, RESULT_LINES
 # Without a terminal, a long step is announced again after this time [s].
 _REMIND_EVERY_S = 600.0
 _MAX_NAMED_JOBS = 5
-_VERDICTS = {
-    "not_inferior": "agrees with the readers as well as they agree with each other (not inferior)",
-    "not_shown": "was not shown to agree with the readers as well as they agree with each other",
-}
 _MAX_WARNINGS_PER_RULE = 3
 # With less, a failure is put down to the disk.
 _MIN_FREE_BYTES = 1 << 20
@@ -134,7 +130,7 @@ def description_lines(results: Path) -> list[str]:
 def outcome_lines(results: Path) -> list[str]:
     """Return the lines that end a successful run: the cases used, the report, the main figures.
 
-    If the study can get a verdict on the test set, the last line gives it, or says how to get it.
+    If the study can get a verdict on the test set, the last lines give it, or say how to get it.
     """
     lines = _data_lines(results) + _cohort_lines(results)
     report = results / "write_report" / "index.html"
@@ -307,7 +303,7 @@ def _next_study_lines(results: Path) -> list[str]:
 
 
 def _verdict_lines(results: Path) -> list[str]:
-    """Return a line with the test set's verdict, why there is none, or how to get one.
+    """Return the test set's verdict, why there is none, or how to get one.
 
     Only the network that the analysis plan names can get a verdict, and only on real, whole scans.
     For a study that can't get one, the list is empty.
@@ -324,10 +320,8 @@ def _verdict_lines(results: Path) -> list[str]:
         for row in _read_rows(table)
         if row["experiment"] == network and row["data_kind"] == "scan"
     }
-    if test_row := row_by_part.get("test"):
-        if test_row["verdict"] in _VERDICTS:
-            return [f"verdict on the test set: {network} {_VERDICTS[test_row['verdict']]}"]
-        return [f"no verdict on the test set: {test_row['no_verdict_reason']}"]
+    if "test" in row_by_part:
+        return _test_set_lines(table, network)
 
     folds_row = row_by_part.get("cross_validation")
     # With too few seeds, opening the test set would use it up without a verdict.
@@ -338,6 +332,20 @@ def _verdict_lines(results: Path) -> list[str]:
         f"{network} is final, run again with: "
         + advice.flags("--config 'compare_with_readers={opens_test_set: true}'")
     ]
+
+
+def _test_set_lines(table: Path, network: str) -> list[str]:
+    """Return the verdict on the test set with its evidence; for several structures, one line."""
+    # These import pandas, which the Snakefile otherwise doesn't need.
+    from quorum.agreement.fifth_reader.wording import Statement, summarize_verdicts
+    from quorum.core.tables import read_table
+    from quorum.pages.formatting import python_rows
+
+    rows = python_rows(read_table(table, "fifth_reader"))
+    rows = [row for row in rows if (row["experiment"], row["part"]) == (network, "test")]
+    first, *others = Statement.by_structure(network, rows).values()
+    details = [] if others else first.lines()[1:]
+    return [f"test set: {summarize_verdicts(network, rows)}", *details]
 
 
 def _read_rows(path: Path) -> list[dict[str, str]]:

@@ -218,7 +218,7 @@ class Study:
             )
 
     def _check_planned_network(self) -> None:
-        """Check that a study which opens the nodules' test set runs the analysis plan's network."""
+        """Check that a study which opens the nodules' test set can get the plan's verdict."""
         if not (
             self.config.compare_with_readers.opens_test_set and self.config.source.is_lidc_nodules
         ):
@@ -231,6 +231,13 @@ class Study:
                 f"one of the experiments {', '.join(names)}",
                 f"name it as `network` in {ANALYSIS_PLAN}, before the test set is used",
             )
+        is_simulated = self.config.source.series_rule == "simulate_images"
+        if names and not is_simulated and not self.config.compare_with_readers.without_verdict:
+            # This imports pandas, which most runs of the Snakefile don't need.
+            from quorum.evaluation.analysis_plan import AnalysisPlan
+
+            plan = AnalysisPlan.read(find_config_file(ANALYSIS_PLAN))
+            plan.require_possible_verdict(plan.network, len(self.config.seeds_of(plan.network)))
 
 
 def find_config_file(path: str) -> Path:

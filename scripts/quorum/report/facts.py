@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.agreement.fifth_reader.wording import Statement
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import (
     DataLabel,
@@ -15,7 +16,7 @@ from quorum.core.data_kinds import (
 from quorum.core.errors import InputError
 from quorum.datasets.folder import FolderSource
 from quorum.evaluation.fifth_reader import averaging_gain
-from quorum.pages.formatting import Record, format_interval, format_number, python_rows
+from quorum.pages.formatting import Record, format_number, python_rows
 from quorum.report.inputs import LIDC_COLLECTION, ReportInputs
 from quorum.report.labels import LIDC_TERMS
 from quorum.report.sections.answer import Answer, MainResults
@@ -335,21 +336,12 @@ class StudyFacts:
         rows = [row for row in rows if row["part"] == TEST_PART] or rows
         if not rows:
             return ""
-        # There is one row per endpoint. Part, counts and verdict are quoted from the first.
-        first = rows[0]
         terms = self.inputs.terms
-        label = terms.code_label
-        advantages = ", ".join(
-            f"{format_interval(row['difference'], row['low'], row['high'])} in the "
-            f"{label('endpoint', row['endpoint'])} (margin {row['margin']})"
-            for row in rows
-        )
-        reason = f" ({first['no_verdict_reason']})" if first["no_verdict_reason"] else ""
-        counts = terms.count(self.data_kind, first["num_nodules"], first["num_patients"])
-        text = (
-            f"Fifth-reader test ({label('part', first['part'])}, {counts}): the advantage of "
-            f"{self.main_name} over a {terms.reader} is {advantages}: "
-            f"{label('verdict', first['verdict'])}{reason}."
+        part = terms.code_label("part", rows[0]["part"])
+        statements = Statement.by_structure(rows[0]["experiment"], rows)
+        text = " ".join(
+            f"Fifth-reader test ({', '.join(filter(None, [structure, part]))}): {each.paragraph()}"
+            for structure, each in statements.items()
         )
         if self.max_readers > 2 and (averaging := averaging_gain(rows)):
             text += (

@@ -4,19 +4,21 @@ from pathlib import Path
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader.wording import Statement
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.tables import Row, read_table, write_table
-from quorum.evaluation.analysis_plan import FrozenPlan, read_frozen_plan, read_test_set_accesses
+from quorum.core.tables import Row, make_table, read_table, read_tables, write_table
+from quorum.evaluation.analysis_plan import GroupEdges, read_frozen_plan, read_test_set_accesses
 from quorum.evaluation.comparison import (
     CROSS_VALIDATION,
     read_runs,
     require_same_cohort,
     set_absent_apart,
 )
-from quorum.evaluation.fifth_reader import Trial, measure_endpoints
+from quorum.evaluation.fifth_reader import StructureTest, Trial
 from quorum.evaluation.subgroups import group_rows, sample_groups, sample_results
+from quorum.pages.formatting import python_rows
 from quorum.splits.split import TEST_PART
 
 
@@ -25,23 +27,24 @@ def compare_with_readers(
     *,
     scores: list[Path],
     test_scores: list[Path] | None = None,
+    votes: list[Path],
     samples: Path,
     splits: Path | None = None,
     frozen_plan: Path,
     access_log: Path,
     out_fifth_reader: Path,
+    out_sensitivity: Path,
+    out_power: Path,
     out_by_group: Path,
     out_results: Path,
     out_test_set_accesses: Path,
 ) -> None:
     """Compare models with readers: the worst results, subgroups, and the fifth-reader test.
 
-    The test asks whether the model is as good as a reader, by a frozen analysis plan. For each
-    nodule and left-out reader, model and reader are compared with the majority of the other three,
-    by Dice and by the error of their volumes. The third endpoint is the model's Dice with single
-    readers minus the Dice between pairs of readers. Means are over readers, seeds, then nodules,
-    with 95 % bootstrap intervals over patients. The model is non-inferior if all lower limits lie
-    above minus the margin. Truncated nodules are left out.
+    The test asks whether the model is as good as these readers, by a frozen analysis plan. It is
+    that of `quorum compare`, for each structure: overlap, size and, unless the model was told the
+    place, lesions missed and invented. Means are over readers, seeds, then samples, with 95 %
+    bootstrap intervals over patients. Truncated nodules are left out.
 
     Only the first access to the test set, by the network that the plan names, gets a verdict.
     Simulated or cut-out images, cross-validation, and too few seeds, patients or readers get
@@ -55,11 +58,14 @@ def compare_with_readers(
     Args:
         scores: Tables `scores` of cross-validation, one per run.
         test_scores: Tables `scores` of each ensemble on the test set, if it was opened.
+        votes: Tables `votes` of all these runs and ensembles.
         samples: Table `samples`, whose columns define the subgroups.
         splits: Table `splits`. If it has sites, they replace those of the samples.
         frozen_plan: The file of freeze_plan.
         access_log: The folder that logs each access to the test set.
         out_fifth_reader: Table `fifth_reader` to write.
+        out_sensitivity: Table `fifth_reader_sensitivity` to write.
+        out_power: Table `fifth_reader_power` to write.
         out_by_group: Table `by_group` to write.
         out_results: Table `sample_results` to write.
         out_test_set_accesses: Table `test_set_accesses` to write: the access log.
@@ -76,34 +82,46 @@ def compare_with_readers(
     if test_scores:
         scores_by_part[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
 
+    all_votes = read_tables(votes, "votes")
+    subgroups = _deciding_subgroups(groups)
     tests: list[Row] = []
+    sensitivity: list[Row] = []
+    power: list[Row] = []
     by_group: list[Row] = []
-    results = []
+    results: list[pd.DataFrame] = []
     for part, part_scores in scores_by_part.items():
         for experiment, its_scores in part_scores.groupby("experiment", sort=False):
             data_kind = its_scores["data_kind"].iloc[0]
             run_columns = {"experiment": experiment, "part": part, "data_kind": data_kind}
             its_accesses = accesses[accesses["experiment"] == experiment]
             runs = _runs_of(experiment, fold_scores)
-            tests += [
-                row | run_columns
-                for row in _test_rows(its_scores, part, runs, its_accesses, frozen)
-            ]
+            trial = Trial(data_kind, part, runs["seed"].nunique(), its_accesses, frozen)
+            test_columns = run_columns | trial.as_row() | {"num_runs": len(runs)}
+            is_of_part = (all_votes["part"] == TEST_PART) == (part == TEST_PART)
+            its_votes = all_votes[is_of_part & (all_votes["experiment"] == experiment)]
+            for test in StructureTest.all_of(its_votes, frozen.plan):
+                rows, analyses = test.judge(trial.obstacle(), subgroups)
+                tests += [row | test_columns for row in rows]
+                sensitivity += [row | run_columns for row in analyses]
+                # The readers are the same for all experiments.
+                if not results:
+                    power += [row | run_columns for row in test.power_rows()]
             by_group += [
                 row | run_columns for row in group_rows(its_scores, groups, frozen.plan.bootstrap)
             ]
             results.append(sample_results(its_scores).assign(**run_columns))
 
-    write_table(tests, out_fifth_reader, "fifth_reader")
+    table = make_table(tests, "fifth_reader")
+    for (experiment, part), test_rows in table.groupby(["experiment", "part"], sort=False):
+        statements = Statement.by_structure(experiment, python_rows(test_rows))
+        for structure, statement in statements.items():
+            LOG.info("%s, %s: %s", part, structure, "\n".join(statement.lines()))
+    write_table(table, out_fifth_reader, "fifth_reader")
+    write_table(sensitivity, out_sensitivity, "fifth_reader_sensitivity")
+    write_table(power, out_power, "fifth_reader_power")
     write_table(by_group, out_by_group, "by_group")
     write_table(pd.concat(results), out_results, "sample_results")
     write_table(accesses, out_test_set_accesses, "test_set_accesses")
-    for row in tests:
-        LOG.info(
-            "%(experiment)s, %(part)s, %(endpoint)s: "
-            "difference %(difference).3f (%(low).3f to %(high).3f): %(outcome)s",
-            row | {"outcome": row["no_verdict_reason"] or row["verdict"]},
-        )
 
 
 def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:
@@ -152,21 +170,11 @@ def _runs_of(experiment: str, folds: pd.DataFrame) -> pd.DataFrame:
     return runs
 
 
-def _test_rows(
-    scores: pd.DataFrame, part: str, runs: pd.DataFrame, accesses: pd.DataFrame, frozen: FrozenPlan
-) -> list[Row]:
-    """Return one row of the table `fifth_reader` per endpoint of the analysis plan."""
-    trial = Trial(
-        data_kind=scores["data_kind"].iloc[0],
-        part=part,
-        num_seeds=runs["seed"].nunique(),
-        accesses=accesses,
-        frozen=frozen,
-    )
-    results = measure_endpoints(scores, frozen.plan)
-    shared = trial.judge(results) | {
-        "num_runs": len(runs),
-        "num_seeds": trial.num_seeds,
-        "num_resamples": frozen.plan.resamples,
+def _deciding_subgroups(groups: pd.DataFrame) -> dict[str, list[str]]:
+    """Return the samples of each of the `sample_groups` that the plan doesn't call exploratory."""
+    is_divided = groups.groupby("group")["level"].transform("nunique") > 1
+    deciding = groups[is_divided & ~groups["group"].isin(list(GroupEdges.model_fields))]
+    return {
+        f"{group}: {level}": members["sample_id"].tolist()
+        for (group, level), members in deciding.groupby(["group", "level"])
     }
-    return [result.as_row() | shared for result in results]

@@ -6,7 +6,12 @@ from pathlib import Path
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance, step
-from quorum.evaluation.analysis_plan import AnalysisPlan, FrozenPlan, read_test_set_accesses
+from quorum.evaluation.analysis_plan import (
+    FIRST_PLAN,
+    AnalysisPlan,
+    FrozenPlan,
+    read_test_set_accesses,
+)
 
 
 @step
@@ -14,7 +19,8 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
     """Store the analysis plan and its digest before anything is predicted on the test set.
 
     The digest covers the plan's content, not its comments. Once the test set has been used, only
-    the plan in force at that time can be stored again.
+    the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
+    it is stored instead of the given one, so that an upgrade changes no verdict.
 
     Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
     10.1001/jama.2012.87802).
@@ -29,6 +35,12 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
     """
     plan = AnalysisPlan.read(analysis_plan)
     accesses = read_test_set_accesses(access_log)
+    first_plan = AnalysisPlan.read(FIRST_PLAN)
+    if plan != first_plan and set(accesses["plan_sha256"]) == {first_plan.sha256}:
+        LOG.warning(
+            "warning: the test set was used under %s, which stays in force", FIRST_PLAN.name
+        )
+        plan = first_plan
     under_other_plans = accesses[accesses["plan_sha256"] != plan.sha256]
     if len(under_other_plans):
         first = under_other_plans.iloc[0]

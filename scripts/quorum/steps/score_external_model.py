@@ -71,9 +71,10 @@ def score_external_model(
         return paste(mask, predicted.box[:3], samples.shape_vox)
 
     indices = sorted(range(len(samples)), key=samples.stable_id)
-    scores = score_masks(name, samples, indices, mask_of)
+    scores, votes = score_masks(name, samples, indices, mask_of)
     num_seen_patients = _count_seen(set(scores["patient_id"]), trained, models)
-    Entry(test_set, scores, num_seen_patients).write(out_tables, AnalysisPlan.read(analysis_plan))
+    entry = Entry(test_set, scores, votes, num_seen_patients)
+    entry.write(out_tables, AnalysisPlan.read(analysis_plan))
     log_counts("nodules", came_in=len(samples), went_out=scores["sample_id"].nunique())
 
 

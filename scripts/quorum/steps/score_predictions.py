@@ -15,10 +15,16 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.evaluation.analysis_plan import log_test_set_access, read_frozen_plan
+from quorum.evaluation.analysis_plan import (
+    AnalysisPlan,
+    log_test_set_access,
+    read_frozen_plan,
+    read_test_set_accesses,
+)
 from quorum.evaluation.average_mask import AverageMask
-from quorum.evaluation.comparison import central_clicks, model_against
+from quorum.evaluation.comparison import NO_CLAIM, central_clicks, model_against
 from quorum.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
+from quorum.evaluation.fifth_reader import count_votes
 from quorum.evaluation.scores import reference_masks, score_structure
 from quorum.images.geometry import joint_box
 from quorum.images.label_map import LabelMap
@@ -42,7 +48,9 @@ def score_predictions(
     out_scores: Path,
     out_distributions: Path,
     out_calibration: Path,
+    out_votes: Path,
     consensus: Consensus,
+    without_verdict: bool = False,
 ) -> None:
     """Score one run's masks, and the readers' masks beside them, sample by sample.
 
@@ -67,11 +75,13 @@ def score_predictions(
         out_scores: Table `scores` to write.
         out_distributions: Table `distributions` to write.
         out_calibration: Table `calibration` to write.
+        out_votes: Table `votes` to write, as Parquet.
         consensus: How the readers' masks are combined.
+        without_verdict: Whether to use up the test set even if it can give no verdict.
 
     Raises:
         InputError: If the predictions are of other samples, another part of the split, or the test
-            set under another plan.
+            set under another plan; or if they would use up the test set without a verdict.
     """
     samples = open_shards(shards)
     split_table = read_table(splits, "splits")
@@ -79,6 +89,8 @@ def score_predictions(
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
+        if not without_verdict and read_test_set_accesses(access_log).empty:
+            _require_possible_verdict(run, samples, frozen.plan)
         log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
     indices = run.indices_in(samples)
     _require_part(run.part, set(samples.patient_id[indices]), split_table)
@@ -93,12 +105,14 @@ def score_predictions(
     scorer = _Scorer(run, samples, consensus, readers_distance_mm)
     scores: list[Row] = []
     distributions: list[Row] = []
+    votes: list[Row] = []
     # Per bin of probability: the voxels, their summed probability and summed share of readers.
     bins = np.zeros((NUM_BINS, 3))
     for index in progress(indices, "samples"):
         for result in scorer.score_sample(index):
             scores += result.scores
             distributions.append(result.distribution)
+            votes += result.votes
             if not result.distribution["is_truncated"]:
                 bins += result.bins
 
@@ -108,18 +122,21 @@ def score_predictions(
     write_table(table, out_scores, "scores")
     write_table([row | run_columns for row in distributions], out_distributions, "distributions")
     write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
+    write_table([row | run_columns for row in votes], out_votes, "votes")
     log_counts("samples", came_in=len(indices), went_out=table["sample_id"].nunique())
     num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
     LOG.info("masks with the penalty as distance: %d", num_penalized)
 
 
 class _StructureResult(NamedTuple):
-    """What one structure of one sample adds to the three tables."""
+    """What one structure of one sample adds to the tables."""
 
     scores: list[Row]
     distribution: Row
     bins: FloatArray
     """Its sums for the table `calibration`: (`NUM_BINS`, 3), from `score_distribution`."""
+    votes: list[Row]
+    """Its row; none if no sample has two readers."""
 
 
 @dataclass(frozen=True)
@@ -185,9 +202,13 @@ class _Scorer:
             )
             distribution["sample_source"] = "threshold" if sampled_masks is None else "samples"
             sample_columns = self._describe(index) | {"structure": structure}
-            yield _StructureResult(
-                [row | sample_columns for row in scores], distribution | sample_columns, bins
-            )
+            votes = []
+            if samples.num_readers.max() > 1:
+                votes = [
+                    count_votes(masks[central], references, coverage, samples) | sample_columns
+                ]
+            scores = [row | sample_columns for row in scores]
+            yield _StructureResult(scores, distribution | sample_columns, bins, votes)
 
     def _staple(
         self, index: int, structure: int, drawn: LabelMap, box: tuple[slice, ...]
@@ -210,6 +231,16 @@ class _Scorer:
             "is_truncated": "is_truncated" in columns and columns["is_truncated"][index],
             "diameter_mm": columns["diameter_mm"][index] if "diameter_mm" in columns else None,
         }
+
+
+def _require_possible_verdict(run: Predictions, samples: SampleSet, plan: AnalysisPlan) -> None:
+    """Raise an `InputError` if the first use of the test set would waste its verdict."""
+    indices = run.indices_in(samples)
+    has_readers = samples.num_readers[indices] > 1
+    if run.data_kind in NO_CLAIM or not has_readers.any():
+        return  # There is no verdict to lose.
+    num_patients = len(set(samples.patient_id[indices][has_readers]))
+    plan.require_possible_verdict(run.experiment, len(run.attributes["seeds"]), num_patients)
 
 
 def _require_part(part: str, patients: set[str], splits: pd.DataFrame) -> None:

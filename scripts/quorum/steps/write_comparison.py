@@ -7,6 +7,7 @@ from quorum.agreement.folder import ComparedFolder
 from quorum.agreement.page.writing import write_page
 from quorum.agreement.ratings import read_ratings
 from quorum.agreement.settings import ComparisonConfig
+from quorum.agreement.subgroups import read_case_columns
 from quorum.agreement.tables import CASE_TABLES, summarize
 from quorum.core.files import atomic_folder
 from quorum.core.provenance import step
@@ -19,6 +20,7 @@ def write_comparison(
     cases: Path,
     shards: list[Path],
     ratings: Path | None = None,
+    subgroups: Path | None = None,
     out_folder: Path,
     config: ComparisonConfig,
 ) -> None:
@@ -28,6 +30,7 @@ def write_comparison(
         cases: The file of list_masks.
         shards: The folders of compare_masks, in order.
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
+        subgroups: A CSV file with the column `case`, whose other columns define subgroups.
         out_folder: The folder to write.
         config: The settings of compare_masks, and the margins.
     """
@@ -35,10 +38,13 @@ def write_comparison(
         name: read_tables([shard / f"{name}.parquet" for shard in shards], f"compared_{name}")
         for name in CASE_TABLES
     }
-    comparison = summarize(tables, read_ratings(ratings) if ratings else None, config)
+    source = ComparedFolder.read(cases)
+    given_ratings = read_ratings(ratings) if ratings else None
+    case_columns = read_case_columns(subgroups) if subgroups else None
+    comparison = summarize(tables, source.models, given_ratings, case_columns, config)
     with atomic_folder(out_folder) as folder:
         for shard in shards:
             if (shard / "consensus").is_dir():
                 shutil.copytree(shard / "consensus", folder / "consensus", dirs_exist_ok=True)
         comparison.write(folder)
-        write_page(comparison, ComparedFolder.read(cases), config, folder)
+        write_page(comparison, source, config, folder)

@@ -13,3 +13,4 @@ columns:
   - {name: is_2d, dtype: boolean, meaning: "whether volumes are areas"}
   - {name: unit, dtype: string, meaning: "mm, or pixel for images without a spacing: then all lengths and volumes are in pixels"}
   - patient_id
+  - {name: "covariate_*", dtype: string, nullable: true, meaning: "what else is known of the case, such as its site"}

@@ -5,7 +5,7 @@ columns:
   - case
   - structure
   - {name: lesion, dtype: integer, meaning: "its number in the case, the largest first"}
-  - {name: marked_by, dtype: string, meaning: "readers and models whose masks overlap it, separated by semicolons"}
+  - {name: marked_by, dtype: string, meaning: "readers and models who cover a tenth of its smallest drawing, separated by semicolons"}
   - {name: missed_by, dtype: string, nullable: true, meaning: "those who annotated the structure, but not this lesion"}
   - {name: num_marking, dtype: integer, meaning: "readers who marked it"}
   - {name: num_readers, dtype: integer, meaning: "readers who annotated it"}

@@ -1,6 +1,6 @@
 table: compared_pairs
 made_by: write_comparison or make_samples
-meaning: one row per case, structure and pair of readers, and per model and reader
+meaning: one row per case, structure and pair of readers, and per model and reader; with repeats, the mean over all pairs of their readings
 columns:
   - case
   - structure

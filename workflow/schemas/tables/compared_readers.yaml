@@ -8,7 +8,9 @@ columns:
   - num_cases
   - num_patients
   - pair_measures
+  - num_cases_without_distance
   - dice_others
+  - dice_within
   - {name: volume_mm3, dtype: number, unit: mm³, meaning: "volume of the mask; in 2D, its area"}
   - volume_bias
   - num_empty_masks

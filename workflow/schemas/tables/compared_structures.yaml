@@ -7,9 +7,11 @@ columns:
   - num_cases
   - num_patients
   - pair_measures
+  - num_cases_without_distance
   - dice_others
+  - dice_within
   - conformity_index
-  - {name: volume_icc_2_1, dtype: number, nullable: true, meaning: "ICC(2,1) of volumes; missing unless all cases have the same readers"}
+  - {name: volume_icc_2_1, dtype: number, nullable: true, meaning: "ICC(2,1) of volumes, whose interval counts the readers' variance; missing unless all cases have the same readers"}
   - {name: volume_icc_1_1, dtype: number, nullable: true, meaning: "ICC(1,1) of volumes, for readers who change by case"}
   - {name: lesion_agreement, dtype: number, nullable: true, meaning: "of the pairs of readers of whom one marked a lesion, the share in which both did"}
   - num_empty_masks

@@ -1,24 +1,18 @@
 """The charts of one structure."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.patches import Rectangle
 
+from quorum.agreement.fifth_reader.wording import ENDPOINT_LABELS, format_advantage
 from quorum.agreement.page.styles import Units
 from quorum.agreement.tables import both_ways, mean_over_cases
-from quorum.core.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import INK, WIDTH, Figure, open_canvas, series_color
-from quorum.pages.formatting import format_number
-
-ENDPOINT_LABELS = {
-    "others": "Dice with the others",
-    "readers": "Dice with one reader",
-    "volume": "relative size error",
-}
+from quorum.pages.formatting import Record, format_number
 
 _LETTER_PX = 7.5
 _ROW_PX = 30
@@ -138,19 +132,42 @@ def bland_altman(name: str, pairs: pd.DataFrame, units: Units) -> Figure:
     )
 
 
-def advantages(name: str, test: pd.DataFrame) -> Figure:
-    """Return a model's advantage over a reader, from its rows of the table `fifth_reader`."""
-    rows = [
-        charts.Interval(
-            ENDPOINT_LABELS[row.endpoint],
-            Estimate(row.difference, row.low, row.high).scaled(1 / row.margin),
-        )
-        for row in test.itertuples()
-    ]
-    title = f"Advantage of {test['name'].iloc[0]} over a reader"
-    x_label = "in multiples of the margin"
-    limits = {"margin": -1.0}
-    return charts.intervals(name, title, rows, x_label=x_label, limits=limits, includes_zero=True)
+def advantages(name: str, model: str, rows: Sequence[Record]) -> Figure:
+    """Return a model's advantages beside their margins, from its rows of `fifth_reader`."""
+    labels = [ENDPOINT_LABELS[row["endpoint"]] for row in rows]
+    with open_canvas(name, height=62 + _ROW_PX * len(rows)) as canvas:
+        axes = canvas.add_axes(left=12 + _LETTER_PX * max(map(len, labels)))
+        axes.set_yticks(range(len(rows)), labels, color=INK)
+        axes.set(ylim=(len(rows) - 0.5, -0.5), xlabel="percentage points (Dice × 100)")
+        axes.locator_params(axis="x", nbins=5)
+        axes.axvline(0, color=INK, linewidth=1, linestyle="dashed")
+        for y, row in enumerate(rows):
+            columns = ("difference", "low", "high", "margin")
+            value, low, high, margin = 100 * np.array([row[each] for each in columns], float)
+            axes.plot([-margin, -margin], [y - 0.4, y + 0.4], color=series_color(1), linewidth=2)
+            axes.plot([low, high], [y, y], color=series_color(0), linewidth=3)
+            axes.scatter(value, y, 90, series_color(0), zorder=3)
+        values = [
+            f"{label}: {format_advantage(row)}" for label, row in zip(labels, rows, strict=True)
+        ]
+        title = f"Advantage of {model} (95 % CI); upright marks are the margins"
+        return canvas.finish(title, "; ".join(values))
+
+
+def power_curve(name: str, rows: Sequence[Record]) -> Figure:
+    """Return the rows of `chance_of_passing` as a line."""
+    sizes = [row["num_patients"] for row in rows]
+    line = charts.Line("chance", sizes, [row["chance"] for row in rows])
+    return charts.lines(
+        name,
+        "How many patients a model as good as a reader needs",
+        [line],
+        x_label="patients",
+        y_label="chance of passing, %",
+        y_range=(0, 100),
+        is_x_logarithmic=True,
+        is_percent=True,
+    )
 
 
 def _label_margin(names: list[str]) -> float:

@@ -11,7 +11,8 @@ from matplotlib.colors import to_hex
 from PIL import Image
 from scipy import ndimage
 
-from quorum.agreement.structure import TOUCHING, DrawnStructure
+from quorum.agreement.lesions import MIN_COVERED_SHARE, label_lesions
+from quorum.agreement.structure import DrawnStructure
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
 from quorum.images.geometry import flip_array, tight_box
 from quorum.images.whole_series import axial_array, axial_geometry
@@ -66,8 +67,9 @@ class LegendEntry(NamedTuple):
 def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
     """Return four views of where the masks differ most. `image` is (channel, z, y, x).
 
-    In 3D, they are three planes through the lesion with the most disputed voxels, and the votes.
-    In 2D, they are the whole image and a detail, each with contours and with votes.
+    In 3D, they are three planes through one lesion, and the votes. With several lesions, a
+    projection of all of them replaces one plane. In 2D, they are the whole image and a detail, each
+    with contours and with votes. A lesion that was missed comes before a disputed contour.
     """
     scene = _Scene(drawn, image)
     masks = list(scene.masks.values())
@@ -75,6 +77,10 @@ def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
     disputed = union & ~np.logical_and.reduce(masks)
     if not disputed.any():
         disputed = union
+    lesions = label_lesions(union)
+    missed = _largest_missed(lesions, masks[: len(drawn.readers)], masks[len(drawn.readers) :])
+    if missed is not None:
+        disputed = missed
     if drawn.is_2d:
         whole, detail = scene.windows_2d(disputed)
         return [
@@ -83,9 +89,13 @@ def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
             scene.votes(detail),
             scene.votes(whole),
         ]
-    windows = scene.windows_3d(union, disputed)
+    number = np.bincount(lesions[disputed], minlength=1).argmax()
+    windows = scene.windows_3d(union & (lesions == number))
     titles = _PLANES if drawn.has_spacing else ("xy", "xz", "yz")
-    return [*map(scene.contours, titles, windows), scene.votes(windows[0])]
+    planes = list(map(scene.contours, titles, windows))
+    if lesions.max() > 1:
+        planes = [scene.projection(), *planes[:2]]
+    return [*planes, scene.votes(windows[0])]
 
 
 def lay_out_legend(colors: Mapping[str, str]) -> list[LegendEntry]:
@@ -107,6 +117,25 @@ def vote_colors(num_readers: int) -> list[str]:
     """Return the colours of 1 to `num_readers` votes: warm if disputed, grey if unanimous."""
     disputed = matplotlib.colormaps["plasma"](np.linspace(0.55, 0.95, num_readers - 1))
     return [*map(to_hex, disputed), "#c9d2dc"]
+
+
+def _largest_missed(
+    lesions: IntArray, readers: list[BoolArray], models: list[BoolArray]
+) -> BoolArray | None:
+    """Return the largest lesion that a model missed, or else that any mask lacks; or None."""
+    sizes = np.bincount(lesions.ravel())
+    covered = np.array(
+        [np.bincount(lesions[mask], minlength=len(sizes)) for mask in readers + models]
+    )
+    is_lacking = covered < MIN_COVERED_SHARE * covered.max(axis=0)
+    is_lacking[:, 0] = False
+    of_readers, of_models = np.split(is_lacking, [len(readers)])
+    is_missed = of_models.any(axis=0) & (of_readers.mean(axis=0) <= 0.5)
+    for is_candidate in (is_missed, is_lacking.any(axis=0)):
+        if is_candidate.any():
+            largest: BoolArray = lesions == (sizes * is_candidate).argmax()
+            return largest
+    return None
 
 
 class _Window(NamedTuple):
@@ -154,10 +183,8 @@ class _Scene:
         center = np.unravel_index((density * disputed).argmax(), disputed.shape)
         return whole, self._window(0, self.start + center, detail_mm)
 
-    def windows_3d(self, union: BoolArray, disputed: BoolArray) -> list[_Window]:
-        """Return the largest cross-sections of the lesion with the most disputed voxels."""
-        labels, _ = ndimage.label(union, TOUCHING)
-        lesion = labels == np.bincount(labels[disputed], minlength=1).argmax()
+    def windows_3d(self, lesion: BoolArray) -> list[_Window]:
+        """Return the largest cross-sections of a lesion."""
         low, high = np.array([(side.start, side.stop) for side in tight_box(lesion, margin=0)]).T
         extent_mm = ((high - low) * self.spacing_mm).max()
         side_mm = max(_VIEW_OVER_LESION * extent_mm, _MIN_VIEW_VOX * self.spacing_mm.min())
@@ -167,6 +194,17 @@ class _Scene:
             center[normal] = lesion.sum(axis=other_axes).argmax()
             windows.append(self._window(normal, self.start + center, side_mm))
         return windows
+
+    def projection(self) -> Panel:
+        """Return the contours of all masks, seen through all slices."""
+        shape = np.array(self.vote_counts.shape)
+        side_mm = (shape * self.spacing_mm)[1:].max()
+        window = self._window(0, shape // 2 * (0, 1, 1), side_mm)
+        paths = {
+            name: plane_contour(window.cut(mask.max(axis=0, keepdims=True)))
+            for name, mask in self.masks.items()
+        }
+        return self._panel("all lesions, projected", window, "", paths)
 
     def contours(self, title: str, window: _Window) -> Panel:
         """Return the image with all contours."""

@@ -5,6 +5,8 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader import wording
+from quorum.agreement.fifth_reader.endpoints import combine
 from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
 from quorum.agreement.tables import Comparison
@@ -12,7 +14,6 @@ from quorum.core.files import safe_file_name
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import (
-    MISSING,
     Record,
     capitalize,
     format_count,
@@ -21,10 +22,15 @@ from quorum.pages.formatting import (
     python_rows,
 )
 
+ALL_CASES = "all cases"
+
 _STATISTIC_LABELS = {
     "observed_agreement": "observed agreement",
     "cohen_kappa": "Cohen’s κ",
     "fleiss_kappa": "Fleiss’ κ",
+    "linear_kappa": "weighted κ, linear",
+    "quadratic_kappa": "weighted κ, quadratic",
+    "gwet_ac1": "Gwet’s AC1",
     "alpha_nominal": "Krippendorff’s α, nominal",
     "alpha_ordinal": "Krippendorff’s α, ordinal",
     "alpha_interval": "Krippendorff’s α, interval",
@@ -51,6 +57,8 @@ class StructureSection:
         key: What the names of its files start with.
         summary: Its row of the table `structures`.
         units: Those of its lengths and sizes.
+        statements: Each model's verdict, by its name.
+        power: Its rows of the table `power`.
     """
 
     def __init__(self, comparison: Comparison, name: str, key: str) -> None:
@@ -62,30 +70,51 @@ class StructureSection:
         cases = self._rows(comparison.cases)
         typical_mm3 = cases["volume_any_mm3"].median()
         self.units = Units.of(self.summary["unit"], typical_mm3, is_2d=cases["is_2d"].iloc[0])
+        self._tests = _by_model(self._rows(comparison.fifth_reader))
+        self.statements = {
+            model: wording.Statement.of(model, rows) for model, rows in self._tests.items()
+        }
+        self.power = python_rows(self._rows(comparison.power))
 
     def headline(self) -> str:
         """Return how well the readers agree, in a sentence."""
         summary = self.summary
+        within = ""
+        if summary["dice_within"] is not None:
+            dice = _estimate(summary, "dice_within", 3)
+            within = f" Within a reader, repeated readings agree with a Dice of {dice}."
         if not summary["num_cases"]:
-            return "Each case has one reader, whose mask is the reference."
+            return f"Each case has one reader, whose mask is the reference.{within}"
         if summary["dice"] is None:
             return "All readers’ masks are empty."
         cases = format_count(summary["num_cases"], "case")
-        return f"On {cases}, {summary['num_readers']} readers agree with {self._scores(summary)}."
+        readers = f"{summary['num_readers']} readers"
+        return f"On {cases}, {readers} agree with {self._scores(summary)}.{within}"
 
-    def verdicts(self) -> list[str]:
-        """Return a few sentences on each model."""
+    def model_scores(self) -> list[str]:
+        """Return a sentence with each model's means against the readers."""
         readers = self._rows(self._comparison.readers)
-        return [self._verdict(row) for row in python_rows(readers[readers["is_model"]])]
+        cases = format_count(len(self._rows(self._comparison.cases)), "case")
+        return [
+            f"{row['reader']} has a mask for {row['num_cases']:,} of {cases}, of which "
+            f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
+            for row in python_rows(readers[readers["is_model"]])
+        ]
+
+    def sample_size_advice(self) -> str:
+        """Return how many patients a study needs, in a sentence; empty if that isn't known."""
+        return wording.sample_size_advice(self.power)
 
     def figures(self, colors: Mapping[str, str]) -> list[Figure]:
         """Return the charts that its data allow."""
         comparison = self._comparison
-        tests = self._rows(comparison.fifth_reader).groupby("name")
         figures = [
-            charts.advantages(f"{self.key}-model{number}", test)
-            for number, (_, test) in enumerate(tests, start=1)
+            charts.advantages(f"{self.key}-model{number}", model, rows)
+            for number, (model, rows) in enumerate(self._tests.items(), start=1)
+            if rows[0]["num_cases"]
         ]
+        if self.power:
+            figures.append(charts.power_curve(f"{self.key}-power", self.power))
         pairs = self._rows(comparison.pairs).dropna(subset="dice")
         if pairs.empty:
             return figures
@@ -99,6 +128,8 @@ class StructureSection:
         """Return the tables that have rows."""
         tables = [
             Table(f"{self.key}-models", "Fifth-reader test", self._test_rows()),
+            Table(f"{self.key}-sensitivity", "Advantages in parts of the data", self._part_rows()),
+            Table(f"{self.key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows()),
             Table(f"{self.key}-agreement", "Agreement between readers", self._agreement_rows()),
             Table(f"{self.key}-readers", "Each reader against the others", self._reader_rows()),
             Table(f"{self.key}-lesions", "Largest lesions that were missed", self._lesion_rows()),
@@ -112,40 +143,53 @@ class StructureSection:
         dice = f"a mean Dice of {_estimate(row, 'dice', 3)}"
         if row["hd95_mm"] is None:
             return dice
-        return f"{dice} and an HD95 of {_estimate(row, 'hd95_mm', 1)} {self.units.length}"
-
-    def _verdict(self, model: Record) -> str:
-        name = model["reader"]
-        tests = self._rows(self._comparison.fifth_reader)
-        endpoints = python_rows(tests[tests["name"] == name])
-        cases = format_count(len(self._rows(self._comparison.cases)), "case")
-        scores = f"On {model['num_cases']:,} of {cases}, {name} has {self._scores(model)}."
-        if not endpoints:
-            return scores
-        first = endpoints[0]
-        failed = [row["endpoint"] for row in endpoints if not row["is_above_margin"]]
-        failed_labels = ", ".join(charts.ENDPOINT_LABELS[endpoint] for endpoint in failed)
-        verdict = {
-            "not_inferior": "It is non-inferior to a reader.",
-            "not_shown": f"Non-inferiority to a reader is not shown ({failed_labels}).",
-            "none": f"No verdict ({first['no_verdict_reason']}).",
-        }[first["verdict"]]
-        warning = f" Warning: {first['warning']}." if first["warning"] else ""
-        return f"{scores} {verdict}{warning}"
+        hd95 = f"an HD95 of {_estimate(row, 'hd95_mm', 1)} {self.units.length}"
+        if num_omitted := row["num_cases_without_distance"]:
+            hd95 += f", which omits the empty masks in {format_count(num_omitted, 'case')}"
+        return f"{dice} and {hd95}"
 
     def _test_rows(self) -> list[dict[str, str]]:
         return [
             {
                 "Model": row["name"],
-                "Endpoint": charts.ENDPOINT_LABELS[row["endpoint"]],
+                "Endpoint": wording.ENDPOINT_LABELS[row["endpoint"]],
                 "Cases": format_number(row["num_cases"]),
-                "Model’s mean": format_number(row["model"]),
-                "Readers’ mean": format_number(row["reader"]),
-                "Advantage": format_interval(row["difference"], row["low"], row["high"]),
-                "Margin": format_number(-row["margin"]),
-                "Passed": {True: "yes", False: "no", None: MISSING}[row["is_above_margin"]],
+                "Model’s mean": wording.format_value(row["endpoint"], row["model"]),
+                "Readers’ mean": wording.format_value(row["endpoint"], row["reader"]),
+                "Advantage": wording.format_advantage(row),
+                "Margin": wording.format_value(row["endpoint"], -row["margin"], has_sign=True),
+                "Answer": wording.ANSWERS[row["answer"]],
             }
             for row in python_rows(self._rows(self._comparison.fifth_reader))
+        ]
+
+    def _part_rows(self) -> list[dict[str, str]]:
+        """Return a row per sensitivity analysis, with the endpoint that does worst in it."""
+        rows = []
+        table = self._rows(self._comparison.sensitivity)
+        for (model, analysis), results in table.groupby(["name", "analysis"], sort=False):
+            endpoints = python_rows(results.dropna(subset="difference"))
+            worst = min(endpoints, key=lambda row: row["difference"] / row["margin"])
+            rows.append(
+                {
+                    "Model": model,
+                    "Part": analysis,
+                    "Patients": format_number(worst["num_patients"]),
+                    "Weakest endpoint": wording.ENDPOINT_LABELS[worst["endpoint"]],
+                    "Advantage": wording.format_advantage(worst),
+                    "Answer": wording.ANSWERS[combine(results["answer"])],
+                }
+            )
+        return rows
+
+    def _subgroup_rows(self) -> list[dict[str, str]]:
+        return [
+            {
+                "Subgroup": row["subgroup"],
+                "Cases": format_number(row["num_cases"]),
+                "Dice": _estimate(row, "dice", 3),
+            }
+            for row in python_rows(self._rows(self._comparison.subgroups))
         ]
 
     def _agreement_rows(self) -> list[dict[str, str]]:
@@ -154,6 +198,7 @@ class StructureSection:
         units = self.units
         measures = [
             ("dice", "Dice", 3),
+            ("dice_within", "Dice within a reader", 3),
             ("conformity_index", "Conformity index", 3),
             ("hd95_mm", f"HD95, {units.length}", 1),
             ("assd_mm", f"ASSD, {units.length}", 2),
@@ -168,6 +213,8 @@ class StructureSection:
             for column, label, digits in measures
             if self.summary[column] is not None
         }
+        if num_omitted := self.summary["num_cases_without_distance"]:
+            values["Cases whose empty masks the distances omit"] = format_number(num_omitted)
         cases = self._rows(self._comparison.cases)
         for column, label in (("majority", "the majority"), ("staple", "STAPLE")):
             mean_mm3 = cases[f"volume_{column}_mm3"].mean()
@@ -175,17 +222,20 @@ class StructureSection:
         return [{"Measure": label, "Value": value} for label, value in values.items()]
 
     def _reader_rows(self) -> list[dict[str, str]]:
+        has_repeats = self.summary["dice_within"] is not None
         return [
             {
                 "Reader": row["reader"],
                 "Cases": format_number(row["num_cases"]),
                 "Dice": _estimate(row, "dice", 3),
+                **({"Dice within": _estimate(row, "dice_within", 3)} if has_repeats else {}),
                 f"HD95, {self.units.length}": _estimate(row, "hd95_mm", 1),
+                "Cases it omits": format_number(row["num_cases_without_distance"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
-                "Lesions found": format_number(row["num_lesions_found"]),
-                "Missed": format_number(row["num_lesions_missed"]),
-                "Extra": format_number(row["num_lesions_extra"]),
+                "Lesions found": format_number(row["num_lesions_found"], 1),
+                "Missed": format_number(row["num_lesions_missed"], 1),
+                "Invented": format_number(row["num_lesions_extra"], 1),
             }
             for row in python_rows(self._rows(self._comparison.readers))
         ]
@@ -218,11 +268,26 @@ def structure_sections(comparison: Comparison) -> list[StructureSection]:
     return [StructureSection(comparison, name, safe_file_name(name)) for name in names]
 
 
+def overall_verdicts(comparison: Comparison) -> list[str]:
+    """Return a sentence on each model over all structures; none if only one was tested."""
+    if comparison.fifth_reader["structure"].nunique() < 2:
+        return []
+    tests = _by_model(comparison.fifth_reader)
+    return [wording.summarize_verdicts(model, rows) for model, rows in tests.items()]
+
+
+def rating_scales(comparison: Comparison) -> dict[str, str]:
+    """Return how each column of the ratings was read."""
+    return dict(zip(comparison.ratings["rating"], comparison.ratings["scale"], strict=True))
+
+
 def ratings_table(comparison: Comparison) -> Table:
     """Return the agreement on classes and ratings."""
     rows = [
         {
             "Rating": row["rating"],
+            "Agreement": f"{row['readers']} readers",
+            "Subgroup": row["subgroup"] or ALL_CASES,
             "Statistic": _STATISTIC_LABELS[row["statistic"]],
             "Value": format_interval(row["value"], row["low"], row["high"]),
             "Cases": format_number(row["num_cases"]),
@@ -232,6 +297,10 @@ def ratings_table(comparison: Comparison) -> Table:
         for row in python_rows(comparison.ratings)
     ]
     return Table("ratings", "Agreement on classes and ratings", rows)
+
+
+def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:
+    return {model: python_rows(rows) for model, rows in tests.groupby("name", sort=False)}
 
 
 def _estimate(row: Record, column: str, digits: int) -> str:

@@ -10,7 +10,12 @@ import pandas as pd
 from quorum import __version__
 from quorum.agreement.folder import ComparedFolder
 from quorum.agreement.page import COMPARISON_TEMPLATES, contours
-from quorum.agreement.page.sections import ratings_table, structure_sections
+from quorum.agreement.page.sections import (
+    overall_verdicts,
+    rating_scales,
+    ratings_table,
+    structure_sections,
+)
 from quorum.agreement.page.styles import reader_colors
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.staple import PADDING_VOX
@@ -56,7 +61,7 @@ def write_page(
     for table in tables:
         write_text(folder / "tables" / f"{table.name}.csv", csv_text(pd.DataFrame(table.rows)))
 
-    worst = _rank_cases(comparison.pairs).head(config.num_pictures)
+    worst = _rank_cases(comparison).head(config.num_pictures)
     values = {
         "version": __version__,
         "style": read_style(),
@@ -72,6 +77,10 @@ def write_page(
         "num_patients": comparison.cases["patient_id"].nunique(),
         "readers_per_case": sorted(set(comparison.cases["num_readers"])),
         "has_test": len(comparison.fifth_reader) > 0,
+        "has_lesion_test": "lesions" in set(comparison.fifth_reader["question"]),
+        "has_repeats": len(comparison.repeats) > 0,
+        "overall_verdicts": overall_verdicts(comparison),
+        "scales": rating_scales(comparison),
         "description": source.facts if source else (),
         "sections": sections,
         "figures": figures,
@@ -87,14 +96,20 @@ def write_page(
     shutil.copyfile(COMPARISON_TEMPLATES / "references.bib", folder / "references.bib")
 
 
-def _rank_cases(pairs: pd.DataFrame) -> pd.DataFrame:
+def _rank_cases(comparison: Comparison) -> pd.DataFrame:
     """Return the mean Dice of the readers and of each model, by case and structure.
 
-    The worst case of every structure comes first, then the second worst of each, and so on.
+    The worst case of every structure comes first, then the second worst of each, and so on. That is
+    the one in which a model misses or invents most lesions, and then the one with the lowest Dice.
     """
+    keys = ["case", "structure"]
+    pairs = comparison.pairs
     subjects = pairs["reader_a"].where(pairs["is_model"], _READERS)
-    dices = pairs.assign(subject=subjects).pivot_table("dice", ["case", "structure"], "subject")
-    lowest = dices.min(axis="columns").sort_values(kind="stable")
+    dices = pairs.assign(subject=subjects).pivot_table("dice", keys, "subject")
+    of_models = comparison.masks[comparison.masks["is_model"]].set_index(keys)
+    errors = (of_models["num_lesions_missed"] + of_models["num_lesions_extra"]).groupby(keys).max()
+    order = pd.DataFrame({"errors": -errors.reindex(dices.index).fillna(0).round()})
+    lowest = order.assign(dice=dices.min(axis="columns")).sort_values(["errors", "dice"])
     ranks = lowest.groupby("structure").cumcount()
     return dices.loc[ranks.sort_values(kind="stable").index]
 

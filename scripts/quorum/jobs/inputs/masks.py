@@ -19,6 +19,7 @@ class MaskInputs:
         self._models = [expand_path(path, "list_masks.models") for path in listing.models.values()]
         self._download = f"<results>/download_collection/{listing.collection}"
         self.ratings = optional_path(listing.ratings, "list_masks.ratings")
+        self.subgroups = optional_path(listing.subgroups, "list_masks.subgroups")
         self.shards = [
             f"<results>/compare_masks/shard{number:02d}" for number in range(listing.num_shards)
         ]

@@ -236,6 +236,12 @@ class RunInputs:
         """Return the frozen analysis plan if the run is "ensemble", which sees the test set."""
         return "<results>/freeze_plan/plan.json" if wildcards.run == "ensemble" else []
 
+    def test_set_decision(self, wildcards: Wildcards) -> str:
+        """Return the flag that lets an ensemble be scored without a verdict; none for a fold."""
+        if wildcards.run != "ensemble":
+            return ""
+        return format_flags(without_verdict=self._config.compare_with_readers.without_verdict)
+
     def frozen_plan_if_opened(self, wildcards: Wildcards) -> Paths:
         """Return the frozen plan if a task other than segmentation is scored on the test set."""
         if self._config.compare_with_readers.opens_test_set:

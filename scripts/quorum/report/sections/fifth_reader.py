@@ -1,12 +1,14 @@
 """The fifth-reader test: does the model agree with the readers as well as they do?"""
 
+import pandas as pd
+
+from quorum.agreement.fifth_reader.endpoints import combine
+from quorum.agreement.fifth_reader.wording import Statement, sample_size_advice, summarize_verdicts
+from quorum.agreement.page import charts
 from quorum.evaluation.fifth_reader import averaging_gain
-from quorum.pages import charts
-from quorum.pages.figures import Figure
-from quorum.pages.formatting import Record, python_rows
+from quorum.pages.formatting import python_rows
 from quorum.report import SECTIONS
 from quorum.report.section import Content, Section
-from quorum.report.summary import estimate_in
 from quorum.splits.split import TEST_PART
 
 _SHOWN_DIGEST_LETTERS = 12
@@ -19,7 +21,7 @@ class FifthReader(Section):
     title = "Fifth-reader test"
     pages = {"models": 40}
     required_tables = ("fifth_reader",)
-    optional_tables = ("test_set_accesses",)
+    optional_tables = ("fifth_reader_sensitivity", "fifth_reader_power", "test_set_accesses")
 
     def build(self) -> Content | None:
         """Return every endpoint of every experiment, those on the locked test set first."""
@@ -28,50 +30,36 @@ class FifthReader(Section):
             return None
         rows.sort(key=lambda row: row["part"] != TEST_PART)
         tables = [self.table("fifth-reader", rows)]
-        if len(self.tables.get("test_set_accesses", ())):
-            tables.append(self.table("test_set_accesses", self.tables["test_set_accesses"]))
+        for name in ("fifth_reader_sensitivity", "test_set_accesses"):
+            if len(self.tables.get(name, ())):
+                tables.append(self.table(name, self.tables[name]))
 
         # The text is about one test: the shown experiment's if it has one, preferably on the test
-        # set. A test has one row per endpoint.
+        # set. A test has one row per structure and endpoint.
         shown_rows = [row for row in rows if row["experiment"] == self.inputs.shown_experiment]
         first = (shown_rows or rows)[0]
-        endpoints = [
-            row
-            for row in rows
-            if row["experiment"] == first["experiment"] and row["part"] == first["part"]
-        ]
-        margins = [
-            f"{row['margin']:g} for {self.terms.code_label('endpoint', row['endpoint'])}"
-            for row in endpoints
-        ]
+        model = first["experiment"]
+        test = [row for row in rows if (row["experiment"], row["part"]) == (model, first["part"])]
+        # The figures are of the structure on which it does worst.
+        worst = min(test, key=lambda row: (row["difference"] or 0) / row["margin"])["structure"]
+        endpoints = [row for row in test if row["structure"] == worst]
+        statements = Statement.by_structure(model, test)
+        subject = f"{model} on {worst}" if len(statements) > 1 else model
+        figures = [charts.advantages("fifth-reader", subject, endpoints)]
+        all_power = python_rows(self.tables.get("fifth_reader_power", pd.DataFrame()))
+        if power := [row for row in all_power if row["structure"] == worst]:
+            figures.append(charts.power_curve("patients-needed", power))
         return Content(
-            gist=self.terms.code_label("verdict", first["verdict"]),
+            gist=self.terms.code_label("verdict", combine(row["verdict"] for row in test)),
             tables=tables,
-            figures=[self._draw_advantages(rows)],
+            figures=figures,
             values={
                 "reader": self.terms.reader,
                 "is_lidc": "nodules" in self.tables,
-                "margins": margins,
+                "summary": summarize_verdicts(model, test),
+                "statements": statements,
+                "advice": sample_size_advice(power),
                 "plan_digest": first["plan_sha256"][:_SHOWN_DIGEST_LETTERS],
-                "no_verdict_reason": first["no_verdict_reason"],
                 "averaging": averaging_gain(endpoints),
             },
-        )
-
-    def _draw_advantages(self, rows: list[Record]) -> Figure:
-        """Return a forest plot of each row's advantage over a reader, in units of its margin."""
-        intervals = []
-        for row in rows:
-            label = f"{row['experiment']}, {row['endpoint']}"
-            if row["part"] == TEST_PART:
-                label += ", test"
-            advantage = estimate_in(row, ("difference", "low", "high")).scaled(1 / row["margin"])
-            color = self.inputs.chart_color(row["experiment"])
-            intervals.append(charts.Interval(label, advantage, color))
-        return charts.intervals(
-            "fifth-reader",
-            f"Advantage over a {self.terms.reader}, and the predefined margins",
-            intervals,
-            x_label="in multiples of the margin",
-            limits={"margin": -1.0},
         )

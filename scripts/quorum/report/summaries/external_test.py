@@ -2,6 +2,8 @@
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader.wording import summarize_verdicts
+from quorum.pages.formatting import python_rows
 from quorum.report import SUMMARIES
 from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
 
@@ -44,9 +46,5 @@ class ExternalTestSummary(Summary):
     def _verdict(self, name: str) -> str:
         """Return a sentence with a model's result in the fifth-reader test."""
         tests = self.inputs.tables["benchmark_verdict"]
-        test = tests[tests["experiment"] == name].iloc[0]
-        if test["verdict"] == "none":
-            return f"No verdict on non-inferiority ({test['no_verdict_reason']})."
-        if test["verdict"] == "not_inferior":
-            return f"**It is not inferior to a {self.terms.reader}.**"
-        return f"Non-inferiority to a {self.terms.reader} was not shown."
+        rows = python_rows(tests[tests["experiment"] == name])
+        return summarize_verdicts(name, rows) if rows else ""

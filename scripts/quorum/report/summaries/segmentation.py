@@ -4,10 +4,11 @@ from dataclasses import replace
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.evaluation.comparison import FALSE_POSITIVE_RATE
 from quorum.pages import charts
 from quorum.pages.figures import Figure
-from quorum.pages.formatting import format_count, format_percent
+from quorum.pages.formatting import format_count, format_percent, python_rows
 from quorum.report import SUMMARIES
 from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
 from quorum.splits.split import TEST_PART
@@ -127,14 +128,7 @@ class SegmentationSummary(Summary):
             return ""
         tests = tests[tests["experiment"] == experiment]
         on_test_set = tests[tests["part"] == TEST_PART]
-        test = (tests if on_test_set.empty else on_test_set).iloc[0]
-        if test["verdict"] == "none":
-            return f"No verdict on non-inferiority ({test['no_verdict_reason']})."
-        reader = self.terms.reader
-        basis = f"{self.terms.code_label('part', test['part'])}, margin {test['margin']:g}"
-        if test["verdict"] == "not_inferior":
-            return f"**The model is not inferior to a {reader}** ({basis})."
-        return f"Non-inferiority to a {reader} was not shown ({basis})."
+        return summarize_verdicts(experiment, python_rows(on_test_set) or python_rows(tests))
 
 
 def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:

@@ -1,0 +1,290 @@
+"""The endpoints of the three questions, and their intervals.
+
+- Overlap. `others`: the Dice with the majority of the other readers, beside that of the reader left
+  out. `readers`: the Dice with single readers, beside the Dice between two readers (Hu 2025).
+- Size. `volume`: the relative error of the size against that majority, beside the reader's.
+- Lesions. `missed`: the share of a reader's lesions that the model misses, beside the share that
+  another reader misses. `invented`: likewise, the lesions that it marks and that reader doesn't.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from typing import Literal, TypeAlias
+
+import numpy as np
+import pandas as pd
+
+from quorum.agreement.settings import EndpointName, Ties
+from quorum.agreement.votes import BOTH_TIES, Votes
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.bootstrap import (
+    INTERVAL,
+    MIN_PATIENTS,
+    Bootstrap,
+    CohortEstimate,
+    student_quantiles,
+    sum_by_patient,
+)
+from quorum.core.tables import Row
+
+Verdict: TypeAlias = Literal["not_inferior", "inferior", "inconclusive", "none"]
+
+QUESTIONS: dict[EndpointName, str] = {
+    "others": "overlap",
+    "readers": "overlap",
+    "volume": "size",
+    "missed": "lesions",
+    "invented": "lesions",
+}
+"""The question of each endpoint."""
+
+ONE_SIDED_ALPHA = INTERVAL[0] / 100
+
+_ERRORS = ("volume", "missed", "invented")
+# ASSUME: the variance of a count is that with two more events on each side, as in Agresti and Coull
+# 1998 (doi 10.1080/00031305.1998.10480550). So no events give an interval too.
+_ADDED_EVENTS = 4
+_ROUNDING = 1e-9
+_NUM_TERMS = 3 * len(QUESTIONS)
+
+
+@dataclass(frozen=True)
+class CaseVotes:
+    """The votes in a patient's case. A test averages those of one name, such as several seeds'."""
+
+    name: str
+    patient: str
+    structure: str
+    votes: Votes
+
+    def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> "CaseVotes":
+        """Return it with only these masks, as `Votes.select` does."""
+        return replace(self, votes=self.votes.select(readers, models))
+
+
+@dataclass(frozen=True)
+class Criteria:
+    """All that is fixed before a test.
+
+    Attributes:
+        margin_dice: How far a model's Dice may be below a reader's.
+        margin_volume: How far its relative error of the size may be above a reader's.
+        margin_lesions: Likewise, for the shares of missed and invented lesions. None if that
+            question doesn't apply.
+        bootstrap: For the intervals.
+        ties: The rules for ties among the other readers. With both, no size is favoured.
+        min_patients: With fewer, there is no verdict.
+        needs_robustness: Whether a sensitivity analysis can prevent a pass, or only warns.
+    """
+
+    margin_dice: float
+    margin_volume: float
+    margin_lesions: float | None = None
+    bootstrap: Bootstrap = Bootstrap(is_studentised=True)  # noqa: RUF009  (it is frozen)
+    ties: tuple[Ties, ...] = BOTH_TIES
+    min_patients: int = MIN_PATIENTS
+    needs_robustness: bool = True
+
+    @property
+    def margins(self) -> dict[EndpointName, float]:
+        """The margin of each endpoint that applies, in the order of `QUESTIONS`."""
+        margins: dict[EndpointName, float] = {
+            "others": self.margin_dice,
+            "readers": self.margin_dice,
+            "volume": self.margin_volume,
+        }
+        if self.margin_lesions is not None:
+            margins["missed"] = margins["invented"] = self.margin_lesions
+        return margins
+
+
+@dataclass(frozen=True)
+class EndpointResult:
+    """A model beside the readers by one endpoint, on the same cases."""
+
+    endpoint: EndpointName
+    model: float
+    reader: float
+    advantage: CohortEstimate
+    """By how much the model is better than a reader."""
+    margin: float
+    p_non_inferior: float
+    p_inferior: float
+    num_lesions: float | None
+    """For shares of lesions, their denominator: the number that a reader marked, on average."""
+
+    @property
+    def answer(self) -> Verdict:
+        """What its interval says."""
+        advantage = self.advantage
+        if np.isnan(advantage.low):
+            return "none"
+        if passes(self.endpoint, np.array(advantage.value), np.array(advantage.low), self.margin):
+            return "not_inferior"
+        return "inferior" if advantage.high < -self.margin else "inconclusive"
+
+    @property
+    def is_beyond_margin(self) -> bool:
+        """Whether the estimate itself is worse than the margin allows."""
+        return self.advantage.value < -self.margin
+
+    def as_row(self) -> Row:
+        """Return it as columns of a table."""
+        return {
+            "question": QUESTIONS[self.endpoint],
+            "endpoint": self.endpoint,
+            "model": self.model,
+            "reader": self.reader,
+            "difference": self.advantage.value,
+            "low": self.advantage.low,
+            "high": self.advantage.high,
+            "margin": self.margin,
+            "p_non_inferior": self.p_non_inferior,
+            "answer": self.answer,
+            "num_cases": self.advantage.num_nodules,
+            "num_patients": self.advantage.num_patients,
+            "num_lesions": self.num_lesions,
+        }
+
+
+def readers_only(cases: Iterable[CaseVotes]) -> list[CaseVotes]:
+    """Return each case once, without models, if it has two readers and one of them drew a voxel."""
+    once = {(case.name, case.structure): case for case in cases}.values()
+    panels = [case.select(case.votes.readers) for case in once]
+    return [case for case in panels if len(case.votes.readers) > 1 and case.votes.sizes.any()]
+
+
+def is_testable(votes: Votes) -> bool:
+    """Return whether a case has a model's mask and two readers', and any of them has a voxel."""
+    return len(votes.readers) > 1 and len(votes.models) == 1 and bool(votes.sizes.any())
+
+
+def case_terms(votes: Votes, ties: Sequence[Ties]) -> FloatArray:
+    """Return what a case that `is_testable` adds to the endpoints.
+
+    Two empty masks agree perfectly. So a model pays for what it draws where no reader drew.
+
+    Returns:
+        (endpoints, 3), in the order of `QUESTIONS`: the model's value, the readers' mean, and the
+        denominator. That is 1, or the readers' mean number of lesions.
+    """
+    num_readers = len(votes.readers)
+    num_pairs = num_readers * (num_readers - 1)
+    dice, size_error = votes.against_others(ties)
+    pair_dice = (votes.pair_dice[:-1, :-1].sum() - num_readers) / num_pairs
+    # Between readers, each lesion that one misses is a lesion that the other invents.
+    pair_missed = votes.num_missed[:-1, :-1].sum() / num_pairs
+    num_lesions = votes.num_lesions[:-1].mean()
+    return np.array(
+        [
+            (dice[-1].mean(), dice.diagonal().mean(), 1),
+            (votes.pair_dice[-1, :-1].mean(), pair_dice, 1),
+            (size_error[-1].mean(), size_error.diagonal().mean(), 1),
+            (votes.num_missed[-1, :-1].mean(), pair_missed, num_lesions),
+            (votes.num_missed[:-1, -1].mean(), pair_missed, num_lesions),
+        ]
+    )
+
+
+def advantage_of(terms: FloatArray) -> FloatArray:
+    """Return by how much the model is better, from `case_terms`: (..., endpoints)."""
+    signs = np.where(np.isin(list(QUESTIONS), _ERRORS), -1, 1)
+    advantages: FloatArray = signs * (terms[..., 0] - terms[..., 1])
+    return advantages
+
+
+@dataclass(frozen=True)
+class ScoredCases:
+    """The `case_terms` of all testable cases: (cases, endpoints, 3), with names and patients."""
+
+    names: pd.Index
+    patients: pd.Index
+    terms: FloatArray
+
+    @staticmethod
+    def of(cases: Iterable[CaseVotes], ties: Sequence[Ties]) -> "ScoredCases":
+        """Score those of the cases that are testable."""
+        testable = [case for case in cases if is_testable(case.votes)]
+        terms = np.reshape([case_terms(case.votes, ties) for case in testable], (-1, _NUM_TERMS))
+        keys = [pd.Index([getattr(case, key) for case in testable]) for key in ("name", "patient")]
+        means = pd.DataFrame(terms).groupby(keys, sort=False).mean()
+        names, patients = (means.index.get_level_values(level) for level in (0, 1))
+        return ScoredCases(
+            names, patients, means.to_numpy(copy=True).reshape(-1, len(QUESTIONS), 3)
+        )
+
+    def only(self, names: Iterable[str]) -> "ScoredCases":
+        """Return those with one of these names."""
+        is_kept = self.names.isin(list(names))
+        return ScoredCases(self.names[is_kept], self.patients[is_kept], self.terms[is_kept])
+
+    def mean_advantages(self) -> FloatArray:
+        """Return each endpoint's advantage, in the order of `QUESTIONS`; nan without cases."""
+        totals = self.terms.sum(axis=0)
+        return advantage_of(totals) / np.where(totals[:, 2] > 0, totals[:, 2], np.nan)
+
+    def estimate(self, criteria: Criteria) -> list[EndpointResult]:
+        """Return each endpoint that applies. Without cases, all values are nan."""
+        sums = sum_by_patient(self.terms, self.patients)
+        advantages = advantage_of(sums)
+        results = []
+        for index, (endpoint, margin) in enumerate(criteria.margins.items()):
+            model, reader, total = sums[:, index].sum(axis=0)
+            total = total or np.nan
+            draws = np.array([np.nan])
+            if len(sums) >= MIN_PATIENTS and total > 0:
+                counts = sums[:, index, 2]
+                draws = plausible_advantages(endpoint, advantages[:, index], counts, criteria)
+            low, high = np.percentile(draws, INTERVAL)
+            value = self.mean_advantages()[index]
+            # The fraction at or beyond the margin, with one more so that p is never 0.
+            num_beyond = np.heaviside(-margin - draws, 1).sum()
+            results.append(
+                EndpointResult(
+                    endpoint=endpoint,
+                    model=model / total,
+                    reader=reader / total,
+                    advantage=CohortEstimate(value, low, high, len(self.names), len(sums)),
+                    margin=margin,
+                    p_non_inferior=(1 + num_beyond) / (len(draws) + 1),
+                    p_inferior=1 - num_beyond / len(draws),
+                    num_lesions=total if QUESTIONS[endpoint] == "lesions" else None,
+                )
+            )
+        return results
+
+
+def plausible_advantages(
+    endpoint: EndpointName, sums: FloatArray, counts: FloatArray, criteria: Criteria
+) -> FloatArray:
+    """Return values whose percentiles are an endpoint's interval; see `Bootstrap.plausible_means`.
+
+    Missed and invented lesions are often too few to resample. They get Student's t interval, with
+    a standard error that treats each patient as a cluster.
+    """
+    if QUESTIONS[endpoint] != "lesions":
+        return criteria.bootstrap.plausible_means(sums, counts)
+    num_patients = len(sums)
+    total = np.maximum(counts.sum(axis=0), _ROUNDING)
+    share = sums.sum(axis=0) / total
+    squares = ((sums - share * counts) ** 2).sum(axis=0) * num_patients / (num_patients - 1)
+    standard_error = np.sqrt(squares + _ADDED_EVENTS) / total
+    t_values = student_quantiles(num_patients - 1, criteria.bootstrap.resamples)
+    draws: FloatArray = share + np.multiply.outer(t_values, standard_error)
+    return draws
+
+
+def passes(endpoint: EndpointName, value: FloatArray, low: FloatArray, margin: float) -> BoolArray:
+    """Return whether advantages pass, given the lower ends of their intervals.
+
+    A model that errs on no more lesions than the readers isn't failed for a lack of events.
+    """
+    has_no_more_errors = (QUESTIONS[endpoint] == "lesions") & (value > -_ROUNDING)
+    return (low > -margin) | has_no_more_errors
+
+
+def combine(answers: Iterable[Verdict]) -> Verdict:
+    """Return the answer to several questions together: one inferior decides, and all must pass."""
+    given = set(answers)
+    order: tuple[Verdict, ...] = ("inferior", "none", "inconclusive", "not_inferior")
+    return next((verdict for verdict in order if verdict in given), "none")

@@ -1,0 +1,260 @@
+"""The verdict on a model for one structure, in `quorum compare` and in the pipeline alike."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+import numpy as np
+
+from quorum.agreement.fifth_reader.endpoints import (
+    ONE_SIDED_ALPHA,
+    CaseVotes,
+    Criteria,
+    EndpointResult,
+    ScoredCases,
+    Verdict,
+    combine,
+    is_testable,
+)
+from quorum.agreement.fifth_reader.safeguards import (
+    Copies,
+    Failures,
+    Panel,
+    is_concordant,
+    repeated_cases,
+)
+from quorum.agreement.fifth_reader.wording import ANSWERS, NOTE_SEPARATOR
+from quorum.core.bootstrap import MIN_PATIENTS
+from quorum.core.tables import Row
+
+_THIRDS = ("smallest third", "middle third", "largest third")
+
+
+@dataclass(frozen=True)
+class Analysis:
+    """The test, repeated on a part of the data.
+
+    Attributes:
+        label: Which part, such as `without ann`.
+        kind: It decides when the analysis prevents a pass. One that is `required` must pass. For
+            `reader` and `cases`, which lose power by leaving some out, no estimate may be beyond
+            its margin. In a `subgroup`, the model may not be clearly inferior.
+        results: Its endpoints.
+    """
+
+    label: str
+    kind: Literal["required", "reader", "cases", "subgroup"]
+    results: list[EndpointResult]
+
+    @property
+    def verdict(self) -> Verdict:
+        """What its intervals say."""
+        return combine(result.answer for result in self.results)
+
+    def objection(self, num_subgroups: int) -> str | None:
+        """Return why it prevents a pass; None if it doesn't."""
+        if self.kind == "required":
+            if self.verdict == "not_inferior":
+                return None
+            outcome = "can't be tested" if self.verdict == "none" else f"is {ANSWERS[self.verdict]}"
+            return f"{self.label}, it {outcome}"
+        if self.verdict == "none":
+            return None
+        if self.kind == "subgroup":
+            # Bonferroni's correction: among many subgroups, one looks bad by chance.
+            alpha = ONE_SIDED_ALPHA / (num_subgroups * len(self.results))
+            is_inferior = any(result.p_inferior < alpha for result in self.results)
+            return f"it is inferior in the subgroup {self.label}" if is_inferior else None
+        if any(result.is_beyond_margin for result in self.results):
+            return f"{self.label}, it is worse than the margin allows"
+        return None
+
+
+@dataclass(frozen=True)
+class Judgement:
+    """A verdict with all that it rests on.
+
+    Attributes:
+        results: The endpoints that apply.
+        analyses: The sensitivity analyses and subgroups.
+        shared: The columns that all endpoints share: the verdict, its reasons, and counts.
+    """
+
+    results: list[EndpointResult]
+    analyses: list[Analysis]
+    shared: Row
+
+    def rows(self) -> list[Row]:
+        """Return a row per endpoint. Without a verdict, no endpoint has an answer either."""
+        withheld: Row = {"answer": "none"} if self.shared["verdict"] == "none" else {}
+        return [result.as_row() | self.shared | withheld for result in self.results]
+
+    def analysis_rows(self) -> list[Row]:
+        """Return a row per analysis and endpoint."""
+        return [
+            result.as_row() | {"analysis": analysis.label}
+            for analysis in self.analyses
+            for result in analysis.results
+            if result.advantage.num_nodules
+        ]
+
+
+def judge(
+    cases: Sequence[CaseVotes],
+    criteria: Criteria,
+    subgroups: Mapping[str, Collection[str]] | None = None,
+    obstacle: str | None = None,
+) -> Judgement:
+    """Test a model as one more reader.
+
+    Args:
+        cases: All that any reader annotated, each with this model's mask or with none.
+        criteria: The margins and intervals.
+        subgroups: By a subgroup's label, the names of its cases. Thirds by size are added.
+        obstacle: A reason outside the masks why there can be no verdict.
+    """
+    testable = [case for case in cases if is_testable(case.votes)]
+    scored = ScoredCases.of(testable, criteria.ties)
+    results = scored.estimate(criteria)
+    panel = Panel.examine(cases, criteria)
+    copies = Copies.find(testable)
+    failures = Failures.count(cases)
+    analyses = list(_sensitivity_analyses(testable, scored, panel, copies, criteria))
+    all_subgroups = {**_size_thirds(testable), **(subgroups or {})}
+    for label, names in all_subgroups.items():
+        analyses.append(Analysis(label, "subgroup", scored.only(names).estimate(criteria)))
+
+    by_intervals = combine(result.answer for result in results)
+    num_annotated = len({case.name for case in cases})
+    num_missing = len({case.name for case in cases if not case.votes.models})
+    missing = f"it has no usable mask for {num_missing} of {num_annotated} cases"
+    num_patients = results[0].advantage.num_patients
+    too_few = f"{num_patients} patients have its mask and two readers’, and a verdict needs "
+    reasons = [
+        obstacle,
+        copies.problem,
+        panel.problem,
+        # Masks that are missing can't make up for those that are inferior.
+        missing if num_missing and by_intervals != "inferior" else None,
+        f"{too_few}{criteria.min_patients}" if num_patients < criteria.min_patients else None,
+    ]
+    notes = [reason for reason in reasons if reason]
+    if by_intervals == "none" and not notes:
+        notes.append("one of the endpoints has no value")
+    no_verdict_reason = notes.pop(0) if notes else None
+    verdict: Verdict = "none" if no_verdict_reason else by_intervals
+    if num_missing and by_intervals == "inferior":
+        notes.append(missing)
+    notes += panel.notes
+
+    no_pass_reason = None
+    if verdict == "not_inferior":
+        objections = [
+            _failure_objection(failures, criteria),
+            _single_reader_objection(cases, results[1]),
+            *(analysis.objection(len(all_subgroups)) for analysis in analyses),
+        ]
+        raised = [objection for objection in objections if objection]
+        if raised and criteria.needs_robustness:
+            verdict = "inconclusive"
+            no_pass_reason = raised.pop(0)
+        notes += raised
+    if verdict != "none" or panel.outliers:
+        notes += _deciding_readers(analyses, by_intervals)
+
+    shared: Row = {
+        "verdict": verdict,
+        "no_verdict_reason": no_verdict_reason,
+        "no_pass_reason": no_pass_reason,
+        "notes": NOTE_SEPARATOR.join(notes) or None,
+        "num_readers": len({name for case in testable for name in case.votes.readers}),
+        "num_annotated_cases": num_annotated,
+        "num_missing_cases": num_missing,
+        **failures.as_row(),
+    }
+    return Judgement(results, analyses, shared)
+
+
+def _sensitivity_analyses(
+    cases: Sequence[CaseVotes],
+    scored: ScoredCases,
+    panel: Panel,
+    copies: Copies,
+    criteria: Criteria,
+) -> Iterator[Analysis]:
+    """Yield the test without what could flatter a model. All `cases` are testable."""
+
+    def without_readers(names: Collection[str]) -> list[EndpointResult]:
+        rest = [name for name in panel.readers if name not in names]
+        selected = (case.select(rest, case.votes.models) for case in cases)
+        return ScoredCases.of(selected, criteria.ties).estimate(criteria)
+
+    def without_cases(names: Collection[str]) -> list[EndpointResult]:
+        return scored.only(scored.names.difference(list(names))).estimate(criteria)
+
+    if panel.outliers:
+        label = f"without {' and '.join(panel.outliers)}"
+        yield Analysis(label, "required", without_readers(panel.outliers))
+    if len(panel.readers) > 2:
+        for name in panel.readers:
+            if (name,) != panel.outliers:
+                yield Analysis(f"without {name}", "reader", without_readers([name]))
+    if repeated := repeated_cases(cases):
+        label = f"without the {len(repeated)} cases whose masks repeat another patient's"
+        yield Analysis(label, "required", without_cases(repeated))
+    # The model's own failures go too, so that a model as good as a reader loses nothing by this.
+    if discordant := {case.name for case in cases if not is_concordant(case.votes)}:
+        label = "without the cases in which two masks disagree wholly"
+        yield Analysis(label, "cases", without_cases(discordant))
+    if copies.names:
+        label = "without the cases in which its mask is nearly a reader's or their consensus"
+        yield Analysis(label, "cases", without_cases(copies.names))
+
+
+def _size_thirds(cases: Sequence[CaseVotes]) -> dict[str, list[str]]:
+    """Divide cases by the mean size of all masks. The readers' alone would bias the comparison."""
+    sizes = {case.name: case.votes.sizes.mean() * case.votes.voxel_mm3 for case in cases}
+    if len(sizes) < len(_THIRDS) * MIN_PATIENTS:
+        return {}
+    thirds = np.array_split(sorted(sizes, key=sizes.__getitem__), len(_THIRDS))
+    return {f"size: {name}": third.tolist() for name, third in zip(_THIRDS, thirds, strict=True)}
+
+
+def _failure_objection(failures: Failures, criteria: Criteria) -> str | None:
+    """Object if failures alone cost more than the margin, whatever the other cases gain."""
+    if failures.excess <= criteria.margin_dice:
+        return None
+    counts = f"{failures.num_failed_cases} of {failures.num_cases} cases"
+    return f"it fails wholly in {counts}, which is more often than a reader"
+
+
+def _single_reader_objection(cases: Sequence[CaseVotes], paired: EndpointResult) -> str | None:
+    """Object if the cases with one reader would pull the endpoint `readers` beyond its margin."""
+    dice_by_case = {
+        case.name: case.votes.pair_dice[0, 1]
+        for case in cases
+        if len(case.votes.readers) == 1 and case.votes.models and case.votes.sizes.any()
+    }
+    dices = np.array(list(dice_by_case.values()))
+    num_paired = paired.advantage.num_nodules
+    total = num_paired * paired.advantage.value + (dices - paired.reader).sum()
+    if not len(dices) or total / (num_paired + len(dices)) >= -paired.margin:
+        return None
+    return f"in the {len(dices)} cases with a single reader, its Dice is only {dices.mean():.2f}"
+
+
+def _deciding_readers(analyses: Sequence[Analysis], verdict: Verdict) -> list[str]:
+    """Return how the intervals' answer changes without a reader, or that it doesn't."""
+    tested = [
+        analysis
+        for analysis in analyses
+        if analysis.kind in ("reader", "required") and analysis.verdict != "none"
+    ]
+    changes = [
+        f"{analysis.label}, the intervals would say: {ANSWERS[analysis.verdict]}"
+        for analysis in tested
+        if analysis.verdict != verdict
+    ]
+    if changes or not any(analysis.kind == "reader" for analysis in tested):
+        return changes
+    return ["no single reader decides the result"]

@@ -1,0 +1,114 @@
+"""How many patients are needed: the chance that a model as good as a reader passes.
+
+It needs only the readers' masks, as in a pilot. Their scatter stands in for that of such a model,
+and studies of each size are simulated by drawing the pilot's patients.
+"""
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from quorum.agreement.fifth_reader.endpoints import (
+    QUESTIONS,
+    CaseVotes,
+    Criteria,
+    passes,
+    plausible_advantages,
+    readers_only,
+)
+from quorum.agreement.votes import Votes
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, sum_by_patient
+from quorum.core.tables import Row
+
+STUDY_SIZES = (10, 20, 50, 100, 200, 400, 800)
+"""The numbers of patients that are simulated."""
+
+_NUM_STUDIES = 400
+_NUM_RESAMPLES = 200
+_NUM_ASSIGNMENTS = 24
+# ASSUME: within a case, the scores of two pairs that share a reader have this correlation (0.22 if
+# readers' errors are normal; 0.26 for sizes in LIDC-IDRI).
+_SHARED_READER = 0.25
+# ASSUME: a third of the variance of a pair's Dice lies between cases, and cancels in a paired test.
+# Two readers alone can't show that share (measured on LIDC-IDRI; for sizes it is about 0).
+_WITHIN_CASES = np.array([2 / 3, 2 / 3, 1])
+
+
+def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Row]:
+    """Return `num_patients` and `chance` for each of `STUDY_SIZES`.
+
+    Models in `cases` are ignored. The list is empty if fewer than `MIN_PATIENTS` have two readers.
+    """
+    pilot = readers_only(cases)
+    patients = [case.patient for case in pilot]
+    if len(set(patients)) < MIN_PATIENTS:
+        return []
+
+    generator = np.random.default_rng(criteria.bootstrap.seed)
+    # In each assignment, a random reader of each case plays the model.
+    terms = [generator.choice(_stand_ins(case.votes, criteria), _NUM_ASSIGNMENTS) for case in pilot]
+    sums, counts = sum_by_patient(np.array(terms), patients).reshape(-1, len(QUESTIONS), 2).T
+    # Such a model has no advantage on average.
+    sums -= counts * (sums.sum(axis=1) / np.maximum(counts.sum(axis=1), 1))[:, None]
+
+    quick = replace(criteria, bootstrap=replace(criteria.bootstrap, resamples=_NUM_RESAMPLES))
+    rows: list[Row] = []
+    for size in STUDY_SIZES:
+        drawn = generator.integers(sums.shape[1], size=(size, _NUM_STUDIES))
+        has_passed = passing_studies(sums[:, drawn], counts[:, drawn], quick)
+        chance = has_passed.mean() if size >= criteria.min_patients else 0.0
+        rows.append({"num_patients": size, "chance": chance})
+    return rows
+
+
+def passing_studies(sums: FloatArray, counts: FloatArray, criteria: Criteria) -> BoolArray:
+    """Return which studies pass on all endpoints: (studies,).
+
+    `sums` are advantages and `counts` their denominators, both (endpoints, patients, studies).
+    """
+    has_passed = np.ones(sums.shape[-1], bool)
+    for index, (endpoint, margin) in enumerate(criteria.margins.items()):
+        draws = plausible_advantages(endpoint, sums[index], counts[index], criteria)
+        low = np.percentile(draws, INTERVAL[0], axis=0)
+        has_passed &= passes(endpoint, sums[index].sum(axis=0), low, margin)
+    return has_passed
+
+
+def _stand_ins(votes: Votes, criteria: Criteria) -> FloatArray:
+    """Return the advantage and denominator of each reader as the model: (readers, endpoints, 2).
+
+    A real model has all k readers beside it, and a reader only k - 1. So a reader's lead over the
+    others is scaled to the variance that the model's advantage would have.
+    """
+    num_readers = len(votes.readers)
+    dice, size_error = votes.against_others(criteria.ties)
+    pair_dice = (votes.pair_dice.sum(axis=1) - 1) / (num_readers - 1)
+    scores = np.column_stack([dice.diagonal(), pair_dice, -size_error.diagonal()])
+    if num_readers == 2:
+        # Both have the same scores, so their scatter between cases has to serve.
+        scores *= np.sqrt(_advantage_variance(2) * _WITHIN_CASES)
+    else:
+        # Each pair's score counts for both of its readers, which shrinks the differences.
+        scores = (scores - scores.mean(axis=0)) * num_readers / (num_readers - 2)
+        scores *= math.sqrt(_advantage_variance(num_readers) / _advantage_variance(num_readers - 1))
+
+    # Lesions are missed and invented by single readers, independently.
+    errors = np.column_stack([votes.num_missed.sum(axis=1), votes.num_missed.sum(axis=0)])
+    errors = (errors - errors.mean(axis=0)) / (num_readers - 1)
+    errors *= math.sqrt((num_readers + 1) / (num_readers - 1))
+    advantages = np.hstack([scores, -errors])
+    counts = np.ones_like(advantages)
+    counts[:, scores.shape[1] :] = votes.num_lesions.mean()
+    return np.stack([advantages, counts], axis=-1)
+
+
+def _advantage_variance(num_readers: int) -> float:
+    """Return the variance of a model's mean score with readers, minus the mean of their pairs.
+
+    It is in units of one pair's variance within a case.
+    """
+    of_pairs = (1 - 2 * _SHARED_READER) / (num_readers - 1)
+    return (1 + 1 / num_readers) * (_SHARED_READER + of_pairs)

@@ -1,0 +1,207 @@
+"""A verdict in sentences, for the console, the page, the report and the draft of a paper."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from typing import NamedTuple
+
+from markupsafe import Markup
+
+from quorum.agreement.fifth_reader.endpoints import combine
+from quorum.pages.formatting import (
+    NO_BREAK_SPACE,
+    Record,
+    capitalize,
+    format_count,
+    format_number,
+)
+from quorum.pages.templating import render_fragment
+
+ANSWERS = {
+    "not_inferior": "not inferior",
+    "inferior": "inferior",
+    "inconclusive": "inconclusive",
+    "none": "no answer",
+}
+
+ENDPOINT_LABELS = {
+    "others": "Dice with the majority",
+    "readers": "Dice with single readers",
+    "volume": "Error of the size",
+    "missed": "Lesions missed",
+    "invented": "Lesions invented",
+}
+
+NOTE_SEPARATOR = " | "
+"""What stands between two sentences in the column `notes`."""
+
+_USUAL_POWER = 0.8
+_NUMBER_WORDS = dict(enumerate(("two", "three", "four", "five", "six", "seven", "eight"), start=2))
+
+
+class Answer(NamedTuple):
+    """One of the three questions, with the code of its answer and a sentence per endpoint."""
+
+    question: str
+    verdict: str
+    evidence: list[str]
+
+    @property
+    def heading(self) -> str:
+        """The question, and its answer if it has one."""
+        question = capitalize(self.question)
+        return question if self.verdict == "none" else f"{question}: {ANSWERS[self.verdict]}"
+
+
+@dataclass(frozen=True)
+class Statement:
+    """All that is said of one model and structure.
+
+    Attributes:
+        verdict: Its code.
+        headline: The verdict, in a sentence.
+        answers: Those to the questions that apply.
+        remarks: The counts of cases and failures, and the notes.
+        lacks_patients: Whether more patients could settle it.
+    """
+
+    verdict: str
+    headline: str
+    answers: list[Answer]
+    remarks: list[str]
+    lacks_patients: bool
+
+    @staticmethod
+    def of(model: str, rows: Sequence[Record]) -> "Statement":
+        """Word a test's rows of the table `fifth_reader`, one per endpoint."""
+        first = rows[0]
+        answers = []
+        for question, group in groupby(rows, lambda row: row["question"]):
+            own = [row for row in group if row["difference"] is not None]
+            if own:
+                verdict = combine(row["answer"] for row in own)
+                answers.append(Answer(question, verdict, [_evidence(row) for row in own]))
+        notes = first["notes"].split(NOTE_SEPARATOR) if first["notes"] else []
+        remarks = [*_counts(rows), *(f"Note: {note}." for note in notes)]
+        lacks_patients = first["verdict"] == "inconclusive" and not first["no_pass_reason"]
+        return Statement(
+            first["verdict"], _headline(model, first), answers, remarks, lacks_patients
+        )
+
+    @staticmethod
+    def by_structure(model: str, rows: Sequence[Record]) -> dict[str, "Statement"]:
+        """Word a model's rows for any number of structures."""
+        groups = groupby(rows, lambda row: row["structure"] or "")
+        return {structure: Statement.of(model, list(own)) for structure, own in groups}
+
+    def html(self) -> Markup:
+        """Return it for a page."""
+        return render_fragment("verdict.html.j2", statement=self)
+
+    def paragraph(self) -> str:
+        """Return it for a paper."""
+        answers = [f"{each.heading}. {' '.join(each.evidence)}" for each in self.answers]
+        return " ".join([self.headline, *answers, *self.remarks])
+
+    def lines(self) -> list[str]:
+        """Return it for a console."""
+        lines = [self.headline]
+        for answer in self.answers:
+            lines += [f"  {answer.heading}", *(f"    {line}" for line in answer.evidence)]
+        return lines + [f"  {remark}" for remark in self.remarks]
+
+
+def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
+    """Return a sentence on a model, from its rows of `fifth_reader` for all structures."""
+    verdicts = {row.get("structure", ""): row["verdict"] for row in rows}
+    if len(verdicts) <= 1:
+        return _headline(model, rows[0])
+    names = {code: [name for name, own in verdicts.items() if own == code] for code in ANSWERS}
+    passed = f"{len(names.pop('not_inferior'))} of {len(verdicts)} structures"
+    labels = {"inferior": "Inferior", "inconclusive": "Inconclusive", "none": "No verdict"}
+    rest = [f"{labels[code]}: {', '.join(own)}." for code, own in names.items() if own]
+    return " ".join([f"{model} is not inferior to these readers in {passed}.", *rest])
+
+
+def format_value(endpoint: str, value: float | None, *, has_sign: bool = False) -> str:
+    """Return a Dice as it is, and an error or a share of lesions in percent."""
+    is_dice = endpoint in ("others", "readers")
+    text = format_number(value if is_dice or value is None else 100 * value, 3 if is_dice else 1)
+    sign = "+" if has_sign and value is not None and text[0] != "−" else ""
+    return f"{sign}{text}" if is_dice or has_sign else f"{text}{NO_BREAK_SPACE}%"
+
+
+def format_advantage(row: Record) -> str:
+    """Return an endpoint's advantage with its interval, in Dice or in percentage points."""
+    value, low, high = (
+        format_value(row["endpoint"], row[column], has_sign=True)
+        for column in ("difference", "low", "high")
+    )
+    unit = "" if row["question"] == "overlap" else " points"
+    return f"{value}{unit}" if row["low"] is None else f"{value}{unit} ({low} to {high})"
+
+
+def sample_size_advice(power: Sequence[Record]) -> str:
+    """Return what the rows of `chance_of_passing` say, in a sentence; empty without rows."""
+    if not power:
+        return ""
+    row = next((row for row in power if row["chance"] >= _USUAL_POWER), power[-1])
+    return (
+        f"With {row['num_patients']} patients, a model as good as these readers would pass in "
+        f"about {100 * row['chance']:.0f}{NO_BREAK_SPACE}% of studies."
+    )
+
+
+def _headline(model: str, row: Record) -> str:
+    readers = f"these {_NUMBER_WORDS.get(row['num_readers'], row['num_readers'])} readers"
+    if row["verdict"] == "none":
+        return f"No verdict on {model}: {row['no_verdict_reason']}."
+    if row["no_pass_reason"]:
+        return (
+            f"Inconclusive: {model} is within the margins on average, but {row['no_pass_reason']}."
+        )
+    if row["verdict"] == "inconclusive":
+        return f"Inconclusive: {model} may or may not be inferior to {readers}."
+    return f"{model} is {ANSWERS[row['verdict']]} to {readers}."
+
+
+def _evidence(row: Record) -> str:
+    endpoint = row["endpoint"]
+    model, reader = (format_value(endpoint, row[side]) for side in ("model", "reader"))
+    label = ENDPOINT_LABELS[endpoint]
+    if total := row["num_lesions"]:
+        # A count is the mean over the readers that it is measured against.
+        model, reader, total = (
+            f"{round(share * total, 1):g}" for share in (row["model"], row["reader"], 1)
+        )
+        label += f", of {total}" if endpoint == "missed" else ""
+    margin = format_value(endpoint, -row["margin"], has_sign=True)
+    sentence = (
+        f"{label}: {model} for the model, {reader} for a reader. "
+        f"Advantage {format_advantage(row)}, margin {margin}."
+    )
+    if row["answer"] == "not_inferior" and row["low"] <= -row["margin"]:
+        sentence += " It passes by erring no more often than a reader; the interval can't decide."
+    return sentence
+
+
+def _counts(rows: Sequence[Record]) -> list[str]:
+    first = rows[0]
+    annotated = format_count(first["num_annotated_cases"], "case")
+    patients = format_count(first["num_patients"], "patient")
+    # The pipeline's tables call their cases nodules.
+    num_tested = first["num_cases" if "num_cases" in first else "num_nodules"]
+    tested = f"Tested on {num_tested:,} of {annotated}, from {patients}."
+    if num_tested + first["num_missing_cases"] < first["num_annotated_cases"]:
+        tested += " A case with a single reader, or with only empty masks, can't be tested."
+    if all(row["question"] != "lesions" for row in rows):
+        tested += " The question of lesions doesn't apply."
+    if not first["num_scored_cases"]:
+        return [tested]
+    failures = (
+        f"Complete failures: {first['num_failed_cases']:,} of {first['num_scored_cases']:,} cases, "
+        f"in {first['num_failed_patients']:,} of {first['num_scored_patients']:,} patients. "
+        f"The true share of such patients may be up to {100 * first['failure_bound']:.1f}"
+        f"{NO_BREAK_SPACE}% (exact 97.5{NO_BREAK_SPACE}% bound)."
+    )
+    return [tested, failures]

@@ -1,0 +1,72 @@
+"""What counts as a lesion, and when another mask has found it."""
+
+from collections.abc import Sequence
+
+import numpy as np
+from scipy import ndimage
+
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+
+TOUCHING = np.ones((3, 3, 3), bool)
+"""Voxels of one lesion share a face, an edge or a corner."""
+
+# ASSUME: a lesion is found by a mask that covers a tenth of it (the overlap of the MSSEG challenge,
+# Commowick 2018, doi 10.1038/s41598-018-31911-7). So a touch isn't enough, and splitting or merging
+# lesions is no error of detection: the overlap judges contours.
+MIN_COVERED_SHARE = 0.1
+
+# ASSUME: smaller components are specks. All specks of a mask count as one lesion, if together they
+# have this size, so a stray voxel is no finding, but scattered noise is (choice; a lesion of 3 mm
+# has about 14 voxels of 1 mm).
+MIN_LESION_VOX = 5
+
+
+def label_lesions(mask: BoolArray) -> IntArray:
+    """Return a mask's lesions (z, y, x), numbered from 1 without gaps."""
+    components, _ = ndimage.label(mask, TOUCHING)
+    sizes = np.bincount(components[mask], minlength=1)
+    is_lesion = sizes >= MIN_LESION_VOX
+    numbers = np.cumsum(is_lesion, dtype=np.int32) * is_lesion
+    if sizes[~is_lesion].sum() >= MIN_LESION_VOX:
+        numbers[~is_lesion & (sizes > 0)] = is_lesion.sum() + 1
+    lesions: IntArray = numbers[components]
+    return lesions
+
+
+def match_lesions(masks: Sequence[BoolArray]) -> tuple[IntArray, IntArray]:
+    """Match the lesions of every two masks (z, y, x).
+
+    Returns:
+        Each mask's number of lesions, (masks,); and at [a, b] of (masks, masks), how many of b's
+        lesions a misses. Seen from a, these are the lesions that b invents.
+    """
+    num_lesions = np.zeros(len(masks), int)
+    num_missed = np.zeros((len(masks), len(masks)), int)
+    for column, mask in enumerate(masks):
+        lesions = label_lesions(mask)[mask]
+        sizes = np.bincount(lesions)[1:]
+        num_lesions[column] = len(sizes)
+        for row, other in enumerate(masks):
+            covered = np.bincount(lesions, other[mask])[1:]
+            num_missed[row, column] = (covered < MIN_COVERED_SHARE * sizes).sum()
+    return num_lesions, num_missed
+
+
+def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
+    """Return the length of a mask's largest component over its thickness; nan if it is empty.
+
+    The length is the longest side of its box. The thickness is the side of a cube, or in 2D a
+    square, with the same ratio of volume to surface. A ball has 1.5, and retinal vessels over 50.
+    """
+    if not mask.any():
+        return np.nan
+    components, _ = ndimage.label(mask, TOUCHING)
+    largest = int(np.bincount(components[mask]).argmax())
+    box = ndimage.find_objects(components, largest)[-1]
+    inside = components[box] == largest
+    # Along an axis on which it is one voxel thick, a component is treated as 2D.
+    axes = [axis for axis, length in enumerate(inside.shape) if length > 1] or [2]
+    padded = np.pad(inside, 1)
+    surface = sum(np.count_nonzero(np.diff(padded, axis=axis)) / spacing_mm[axis] for axis in axes)
+    thickness_mm = 2 * len(axes) * np.count_nonzero(inside) / surface
+    return float((inside.shape * spacing_mm)[axes].max() / thickness_mm)

@@ -1,0 +1,104 @@
+"""Divide cases into subgroups by what is known of them, such as their site or age."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_foreign_csv
+
+# ASSUME: numbers are divided into thirds, and texts with more than twelve values are names
+# (choice).
+_MAX_TEXT_LEVELS = 12
+# Up to so many different numbers are codes, such as those of sites.
+_MAX_CODES = 6
+
+
+def read_case_columns(path: Path) -> pd.DataFrame:
+    """Read a CSV file with a column `case`. Return its other columns as texts, by case.
+
+    Raises:
+        InputError: If it can't be read, or has two lines for a case.
+    """
+    table = read_foreign_csv(path, ["case"]).apply(lambda column: column.str.strip())
+    columns = table.mask(table == "").dropna(subset="case").set_index("case")
+    if columns.index.has_duplicates:
+        case = columns.index[columns.index.duplicated()][0]
+        raise InputError(
+            f"{path} has several lines for {case}", "one per case", "remove the others"
+        )
+    return columns
+
+
+def list_subgroups(columns: pd.DataFrame) -> dict[str, list[str]]:
+    """Return the cases of each subgroup by its label, such as `site: north`.
+
+    `columns` has texts, and the cases' names as its index. One with a single value divides nothing.
+    """
+    subgroups = {}
+    for name, texts in columns.items():
+        numbers = pd.to_numeric(texts.dropna(), errors="coerce")
+        is_measured = numbers.notna().all() and numbers.nunique() > _MAX_CODES
+        levels = divide(numbers if is_measured else texts)
+        if levels is not None and levels["level"].nunique() > 1:
+            for (_, level), members in levels.groupby(["level_order", "level"]):
+                subgroups[f"{name}: {level}"] = members.index.tolist()
+    return subgroups
+
+
+def divide(column: pd.Series, edges: Sequence[float] | None = None) -> pd.DataFrame | None:
+    """Return each known value's `level` and `level_order`; None if there are none, or only names.
+
+    Numbers are divided at the edges, or else into thirds. Each text is a level.
+    """
+    values = column.dropna()
+    if values.empty:
+        return None
+    if is_number(values):
+        return _number_levels(values, edges or _thirds(values))
+    return _text_levels(values) if values.astype(str).nunique() <= _MAX_TEXT_LEVELS else None
+
+
+def is_number(column: pd.Series) -> bool:
+    """Return whether a column holds numbers, and not texts or booleans."""
+    return bool(pd.api.types.is_numeric_dtype(column) and column.dtype != bool)
+
+
+def level_label(edges: Sequence[float], order: int) -> str:
+    """Return the name of a bin between edges, such as `below 6`, `6 to 8` or `30 or more`.
+
+    `order` is the bin's number from 0, which is how many of the edges it has passed.
+    """
+    if order == 0:
+        return f"below {edges[0]:g}"
+    if order == len(edges):
+        return f"{edges[-1]:g} or more"
+    return f"{edges[order - 1]:g} to {edges[order]:g}"
+
+
+def _text_levels(values: pd.Series) -> pd.DataFrame:
+    """Return each value as the text `level`, with its alphabetical rank as `level_order`."""
+    order, texts = pd.factorize(values.astype(str), sort=True)
+    return pd.DataFrame({"level_order": order, "level": texts[order]}, values.index)
+
+
+def _number_levels(values: pd.Series, edges: Sequence[float]) -> pd.DataFrame:
+    """Return each value's bin between the edges, as `level_order` and the label `level`."""
+    order = np.digitize(values.astype(float), edges)
+    labels = [level_label(edges, position) for position in order]
+    return pd.DataFrame({"level_order": order, "level": labels}, values.index)
+
+
+def _thirds(values: pd.Series) -> list[float]:
+    """Return the edges that divide values into thirds, rounded to three significant digits.
+
+    If many values are equal, there may be only one edge. If neither tertile is above the smallest
+    value, that edge is the largest value.
+    """
+    tertiles = np.quantile(values.astype(float), [1 / 3, 2 / 3])
+    rounded = {float(f"{edge:.3g}") for edge in tertiles}
+    # A value on an edge belongs to the group above, so an edge at the minimum divides nothing.
+    edges = sorted(edge for edge in rounded if edge > values.min())
+    return edges or [float(values.max())]

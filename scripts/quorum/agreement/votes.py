@@ -1,0 +1,156 @@
+"""Who drew what in a case, in a few numbers. That is all the fifth-reader test needs of masks.
+
+Voxels that the same readers and models drew share a pattern of votes. The patterns' sizes give each
+Dice and volume exactly, against the majority of any readers. So the test can be repeated without a
+reader, and no mask is read again.
+"""
+
+import functools
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Self
+
+import numpy as np
+
+from quorum.agreement.consensus import majority_of_votes
+from quorum.agreement.lesions import match_lesions, measure_elongation
+from quorum.agreement.settings import Ties
+from quorum.agreement.staple import find_patterns
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.tables import Row
+from quorum.pages.formatting import Record
+
+BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")
+
+
+@dataclass(frozen=True)
+class Votes:
+    """The masks of one structure in one case.
+
+    Attributes:
+        readers: The names of those who annotated it.
+        models: Those of the models with a mask. Their masks follow the readers'.
+        patterns: Whose masks have the voxels of each pattern: (patterns, masks).
+        num_voxels: Each pattern's size: (patterns,).
+        num_lesions: (masks,).
+        num_missed: At [a, b] of (masks, masks), how many of b's lesions a misses.
+        elongation: That of the readers' union; see `measure_elongation`.
+        voxel_mm3: The volume of a voxel.
+    """
+
+    readers: tuple[str, ...]
+    models: tuple[str, ...]
+    patterns: BoolArray
+    num_voxels: IntArray
+    num_lesions: IntArray
+    num_missed: IntArray
+    elongation: float
+    voxel_mm3: float
+
+    @classmethod
+    def count(
+        cls,
+        readers: Mapping[str, BoolArray],
+        models: Mapping[str, BoolArray],
+        spacing_mm: FloatArray,
+    ) -> Self:
+        """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's."""
+        masks = [*readers.values(), *models.values()]
+        is_drawn = np.logical_or.reduce(masks)
+        patterns, numbers = find_patterns([mask[is_drawn] for mask in masks])
+        return cls(
+            tuple(readers),
+            tuple(models),
+            patterns,
+            np.bincount(numbers),
+            *match_lesions(masks),
+            elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
+            voxel_mm3=float(spacing_mm.prod()),
+        )
+
+    @classmethod
+    def from_row(cls, row: Record) -> Self:
+        """Return the votes that `as_row` stored."""
+        num_masks = len(row["readers"]) + len(row["models"])
+        digits = np.array(list("".join(row["patterns"])), str)
+        return cls(
+            readers=tuple(row["readers"]),
+            models=tuple(row["models"]),
+            patterns=digits.reshape(-1, num_masks) == "1",
+            num_voxels=np.array(row["num_voxels"], int),
+            num_lesions=np.array(row["num_lesions"], int),
+            num_missed=np.reshape(row["num_missed"], (num_masks, num_masks)),
+            elongation=row["elongation"] or np.nan,
+            voxel_mm3=row["voxel_mm3"],
+        )
+
+    def as_row(self) -> Row:
+        """Return the columns that the tables `votes` and `compared_votes` share."""
+        return {
+            "readers": list(self.readers),
+            "models": list(self.models),
+            "patterns": ["".join(map(str, pattern)) for pattern in self.patterns.astype(int)],
+            "num_voxels": self.num_voxels.tolist(),
+            "num_lesions": self.num_lesions.tolist(),
+            "num_missed": self.num_missed.ravel().tolist(),
+            "elongation": self.elongation,
+            "voxel_mm3": self.voxel_mm3,
+        }
+
+    def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> "Votes":
+        """Return the votes of those of the names that it has. A reader may become a model."""
+        names = self.readers + self.models
+        kept_readers = tuple(name for name in readers if name in names)
+        kept_models = tuple(name for name in models if name in names)
+        if (kept_readers, kept_models) == (self.readers, self.models):
+            return self
+        columns = np.array([names.index(name) for name in kept_readers + kept_models], int)
+        return Votes(
+            kept_readers,
+            kept_models,
+            self.patterns[:, columns],
+            self.num_voxels,
+            self.num_lesions[columns],
+            self.num_missed[columns][:, columns],
+            self.elongation,
+            self.voxel_mm3,
+        )
+
+    @functools.cached_property
+    def sizes(self) -> IntArray:
+        """Each mask's number of voxels: (masks,)."""
+        return self.num_voxels @ self.patterns
+
+    @functools.cached_property
+    def pair_dice(self) -> FloatArray:
+        """The Dice of every two masks: (masks, masks)."""
+        return self.dice_with(self.patterns)
+
+    def dice_with(self, references: BoolArray) -> FloatArray:
+        """Return each mask's Dice with each of (patterns, references); 1 for two empty masks."""
+        shared = (self.patterns.T * self.num_voxels) @ references
+        totals = self.sizes[:, None] + self.num_voxels @ references
+        return np.where(totals > 0, 2 * shared / np.maximum(totals, 1), 1.0)
+
+    def against_others(self, ties: Sequence[Ties] = BOTH_TIES) -> tuple[FloatArray, FloatArray]:
+        """Compare each mask with the majority of the readers, with each reader left out in turn.
+
+        Args:
+            ties: The rules for ties. Results are the mean over them.
+
+        Returns:
+            The Dice, and the difference in size over the mean of both sizes. Each is (masks,
+            readers), where the column is the reader left out.
+        """
+        num_readers = len(self.readers)
+        drawn = self.patterns[:, :num_readers]
+        other_votes = drawn.sum(axis=1, keepdims=True) - drawn
+        dice = np.zeros((len(self.sizes), num_readers))
+        size_error = np.zeros_like(dice)
+        for rule in ties:
+            majorities = majority_of_votes(other_votes, num_readers - 1, rule)
+            own, theirs = self.sizes[:, None], self.num_voxels @ majorities
+            dice += self.dice_with(majorities) / len(ties)
+            # Over the mean of both sizes, too little costs as much as too much.
+            size_error += 2 * np.abs(own - theirs) / np.maximum(own + theirs, 1) / len(ties)
+        return dice, size_error

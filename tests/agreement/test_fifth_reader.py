@@ -1,0 +1,372 @@
+"""The fifth-reader test fails bad models and bad panels, passes good ones, and says why."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from panels import ELSEWHERE, EMPTY, SIDE, SMALL_LESIONS, Panel, as_votes, write_folders
+from scipy import ndimage, stats
+
+import quorum
+from quorum.agreement.consensus import dice
+from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases
+from quorum.agreement.fifth_reader.judging import judge
+from quorum.agreement.fifth_reader.power import chance_of_passing
+from quorum.agreement.fifth_reader.safeguards import for_structure
+from quorum.agreement.lesions import match_lesions
+from quorum.agreement.page.contours import draw_panels
+from quorum.agreement.staple import estimate_staple
+from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.votes import Votes
+from quorum.cli import main
+from quorum.core.bootstrap import Bootstrap
+from quorum.images.geometry import Geometry
+from quorum.images.mask import Mask
+
+CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500, is_studentised=True))
+# The scatter of the edge: a reader has 1.2.
+GOOD = 0.5
+POOR = 4
+
+
+def run(make, num_cases=40, lesions=("auto",), subgroups=None) -> pd.DataFrame:
+    """Return the test's rows by endpoint. `make` maps a panel and a case's number to that case."""
+    panel = Panel()
+    cases = as_votes([make(panel, number) for number in range(num_cases)])
+    judgement = judge(cases, for_structure(CRITERIA, cases, lesions), subgroups)
+    return pd.DataFrame(judgement.rows()).set_index("endpoint")
+
+
+def outcome(make, **options) -> tuple[str, str]:
+    """Return the verdict, and all reasons and notes as one text."""
+    row = run(make, **options).iloc[0]
+    return row["verdict"], " ".join(row[["no_verdict_reason", "no_pass_reason", "notes"]].dropna())
+
+
+def with_small_lesions(panel, model_finds=SMALL_LESIONS):
+    readers = [mask | panel.dots(SMALL_LESIONS) for mask in panel.readers(3)]
+    return readers, panel.blob(GOOD) | panel.dots(model_finds)
+
+
+def shifted(mask, pixels):
+    return np.roll(mask, pixels, axis=2)
+
+
+def vessels(panel, num_pieces):
+    """Return a comb of thin lines, and some short pieces in random places."""
+    mask = EMPTY.copy()
+    mask[0, 4:70:8, 4:90] = mask[0, 4:70, 4] = True
+    mask = ndimage.binary_dilation(mask) & (panel.random.random(mask.shape) > 0.03 * num_pieces)
+    for column in panel.random.choice(np.arange(4, 90, 4), num_pieces, replace=False):
+        mask[0, 80:88, column] = True
+    return mask
+
+
+def test_votes_give_the_dice_with_any_majority_exactly():
+    masks = Panel().readers(4)
+    votes = Votes.count(dict(zip("abc", masks, strict=False)), {"net": masks[3]}, np.ones(3))
+    votes = Votes.from_row(votes.as_row())
+    union, intersection = masks[1] | masks[2], masks[1] & masks[2]
+    expected = (dice(masks[3], union) + dice(masks[3], intersection)) / 2
+    assert votes.against_others()[0][3, 0] == pytest.approx(expected)
+    assert votes.select(["c"], ["a"]).pair_dice[0, 1] == pytest.approx(dice(masks[0], masks[2]))
+
+
+def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
+    two, merged, touched = np.zeros((3, 1, 10, 40), bool)
+    two[0, :, :10] = two[0, :, 20:30] = merged[0, :, :30] = True
+    touched[0, 0, :10] = touched[0, 0, 20:29] = touched[0, 9, 39] = True
+    num_lesions, num_missed = match_lesions([two, merged, touched])
+    assert num_lesions.tolist() == [2, 1, 2], "a stray voxel is no lesion"
+    assert num_missed[:, 0].tolist() == [0, 0, 1]
+    assert num_missed[0].tolist() == [0, 0, 0]
+
+
+@pytest.mark.parametrize(
+    ("make", "num_cases"),
+    [
+        (lambda p, _: (p.readers(2), p.blob(GOOD)), 30),
+        (lambda p, _: (p.readers(5), p.blob(0)), 30),
+        (lambda p, _: (p.readers(3), p.blob()), 120),
+        (lambda p, _: with_small_lesions(p), 20),
+        (lambda p, i: (p.readers(3), p.blob(GOOD)) if i % 3 else ([EMPTY] * 3, EMPTY), 45),
+        (lambda p, _: ([p.blob(radius=r) for r in (20.5, 22, 23.5)], p.blob(GOOD)), 40),
+        (lambda p, _: ([vessels(p, 2), vessels(p, 2)], vessels(p, 1)), 20),
+    ],
+    ids=["precise", "true", "a reader", "lesions", "healthy cases", "biased readers", "vessels"],
+)
+def test_good_models_with_enough_patients_pass(make, num_cases):
+    assert outcome(make, num_cases=num_cases)[0] == "not_inferior"
+
+
+def test_missed_and_invented_lesions_are_a_question_of_their_own():
+    rows = run(lambda p, _: with_small_lesions(p, ELSEWHERE), num_cases=30)
+    assert rows["answer"].tolist() == ["not_inferior"] * 3 + ["inferior"] * 2
+    counts = rows["model"] * rows["num_lesions"]
+    assert counts[["missed", "invented"]].tolist() == pytest.approx([90, 90])
+    assert (rows.loc["missed", "num_lesions"], set(rows["verdict"])) == (120, {"inferior"})
+
+
+def test_lesions_do_not_apply_to_vessels_to_one_organ_or_if_the_user_says_so():
+    overlap_and_size = ["others", "readers", "volume"]
+    for rows in (
+        run(lambda p, _: ([vessels(p, 2), vessels(p, 2)], vessels(p, 5)), num_cases=10),
+        run(lambda p, _: (p.readers(2), p.blob()), num_cases=10),
+        run(lambda p, _: with_small_lesions(p, ELSEWHERE), num_cases=10, lesions=["none"]),
+    ):
+        assert rows.index.tolist() == overlap_and_size
+    assert len(run(lambda p, _: (p.readers(2), p.blob()), num_cases=10, lesions=["roi"])) == 5
+
+
+def test_a_model_that_errs_on_no_more_lesions_than_readers_is_not_failed_for_lack_of_events():
+    missed = run(lambda p, _: with_small_lesions(p), num_cases=10).loc["missed"]
+    assert missed["low"] < -0.05
+    assert missed["answer"] == "not_inferior"
+
+
+@pytest.mark.parametrize("num_slices", [1, 3])
+def test_the_picture_shows_a_small_lesion_that_was_missed_and_all_others(num_slices):
+    readers, model = with_small_lesions(Panel(), ELSEWHERE)
+    masks = [Mask.of(mask.repeat(num_slices, axis=0)) for mask in (*readers[:2], model)]
+    geometry = Geometry.regular((num_slices, SIDE, SIDE), (1, 1, 1))
+    drawn = DrawnStructure({"ann": masks[0], "bob": masks[1]}, {"net": masks[2]}, geometry)
+    whole, detail, *_ = draw_panels(drawn, None)
+    assert [whole.paths[name].count("M") for name in ("ann", "net")] == [4, 4]
+    small = min(detail.paths["ann"].split("M")[1:], key=len)
+    assert len(small) < len(max(whole.paths["ann"].split("M"), key=len)) / 4
+    assert detail.side < whole.side / 2
+
+
+def test_no_pass_with_cases_missing_but_an_inferior_model_stays_inferior():
+    verdict, text = outcome(lambda p, i: (p.readers(3), p.blob(GOOD) if i else None))
+    assert verdict == "none"
+    assert "1 of 40 cases" in text
+    assert outcome(lambda p, i: (p.readers(3), p.blob(POOR) if i else None))[0] == "inferior"
+
+
+def test_failures_on_cases_with_one_reader_count_and_each_mean_says_what_it_omits(tmp_path, capsys):
+    panel = Panel()
+    cases = [(panel.readers(2), panel.blob(GOOD)) for _ in range(12)]
+    cases += [(panel.readers(1), EMPTY) for _ in range(3)]
+    readers, models = write_folders(tmp_path, cases)
+    flags = [f"--model=net={models['model']}", "--out-folder", str(tmp_path / "out")]
+    main(["compare", str(readers), *flags, "--num-pictures", "1"])
+    row = pd.read_csv(tmp_path / "out/fifth_reader.csv").iloc[0]
+    assert (row["name"], row["verdict"], row["num_failed_cases"]) == ("net", "inconclusive", 3)
+    model = pd.read_csv(tmp_path / "out/readers.csv").iloc[-1]
+    assert model["num_cases_without_distance"] == 3
+    printed = capsys.readouterr().out
+    assert printed.strip().startswith("Inconclusive")
+    assert "12 of 15 cases" in printed
+    page = (tmp_path / "out/index.html").read_text(encoding="utf-8")
+    assert page.index("Inconclusive") < page.index("mean Dice")
+    assert "figures/roi-power.svg" in page
+    methods = (tmp_path / "out/methods.md").read_text(encoding="utf-8")
+    for content in ("null hypothesis", "0.03 in Dice", "alpha of 0.025", "edit a model", "Hu 2025"):
+        assert content in methods
+
+
+@pytest.mark.parametrize("num_readers", [2, 3])
+@pytest.mark.parametrize("num_blank", [8, 20])
+def test_a_reader_who_leaves_blanks_is_named_and_lets_no_poor_model_pass(num_readers, num_blank):
+    def make(panel, number):
+        first = EMPTY if number < num_blank else panel.blob()
+        return [first, *panel.readers(num_readers - 1)], panel.blob(3)
+
+    verdict, text = outcome(make)
+    assert verdict != "not_inferior"
+    assert f"ann drew nothing in {num_blank} of 40" in text
+
+
+def test_a_reader_who_decides_the_result_is_named():
+    def make(noise):
+        return lambda p, _: ([*p.readers(2), shifted(p.blob(), 14)], p.blob(noise))
+
+    verdict, text = outcome(make(3))
+    assert verdict == "inconclusive"
+    assert "cat has a Dice of" in text
+    assert "without cat, the intervals would say: inferior" in text
+    assert outcome(make(GOOD))[0] == "not_inferior"
+
+
+def test_readers_who_never_overlap_are_no_yardstick():
+    verdict, text = outcome(lambda p, _: ([p.dots([each], 6) for each in SMALL_LESIONS], EMPTY))
+    assert verdict == "none"
+    assert "yardstick" in text
+
+
+def test_with_three_readers_too_large_costs_as_much_as_too_small():
+    def advantage(factor, ties):
+        generator = np.random.default_rng(0)
+        cases = []
+        for number, sizes in enumerate(np.exp(generator.normal(6, 0.15, (150, 4)))):
+            bars = [np.arange(900)[None, None] < size for size in sizes * (1, 1, 1, factor)]
+            votes = Votes.count(dict(zip("abc", bars, strict=False)), {"net": bars[3]}, np.ones(3))
+            cases.append(CaseVotes(str(number), str(number), "roi", votes))
+        return ScoredCases.of(cases, ties).mean_advantages()[2]
+
+    larger, smaller = (advantage(factor, CRITERIA.ties) for factor in (1.2, 1 / 1.2))
+    assert larger == pytest.approx(smaller, abs=0.05)
+    assert max(larger, smaller) < -0.04
+    assert advantage(1.2, ["inside"]) > advantage(1 / 1.2, ["inside"]) + 0.05, "against the union"
+
+
+@pytest.mark.parametrize(
+    ("copy", "source"),
+    [
+        (lambda masks, _: masks[1], "bob's"),
+        (lambda masks, _: np.sum(masks, axis=0) > 2, "consensus"),
+        (lambda masks, _: estimate_staple(masks) > 0.5, "consensus"),
+        (lambda masks, number: masks[number % 4], "dan's"),
+        (lambda masks, _: ndimage.gaussian_filter(masks[0] * 1.0, (0, 1, 1)) > 0.5, "ann's"),
+    ],
+    ids=["reader", "majority", "STAPLE", "each reader in turn", "smoothed"],
+)
+def test_a_copy_is_named_and_gets_no_verdict(copy, source):
+    def make(panel, number):
+        readers = panel.readers(4)
+        return readers, copy(readers, number)
+
+    verdict, text = outcome(make, num_cases=12)
+    assert verdict == "none"
+    assert source in text
+
+
+@pytest.mark.parametrize("num_failed", [0, 2])
+def test_failures_are_counted_with_their_exact_upper_bound(num_failed):
+    rows = run(lambda p, i: (p.readers(3), EMPTY if i < num_failed else p.blob(GOOD)), 20)
+    exact = stats.binomtest(num_failed, 20).proportion_ci().high
+    assert rows["num_failed_cases"].iloc[0] == num_failed
+    assert rows["failure_bound"].iloc[0] == pytest.approx(exact)
+
+
+def test_a_poor_model_is_inferior_and_a_reader_with_few_patients_inconclusive():
+    assert (
+        outcome(lambda p, _: (p.readers(3), shifted(p.blob(), 22)), num_cases=12)[0] == "inferior"
+    )
+    assert (
+        outcome(lambda p, _: (p.readers(3, noise=4), p.blob(4)), num_cases=12)[0] == "inconclusive"
+    )
+
+
+def specks(panel):
+    return panel.random.random(EMPTY.shape) < 0.002
+
+
+def same_masks_for_many_patients(_, number):
+    panel = Panel(seed=number % 3)
+    return panel.readers(3), panel.blob(GOOD)
+
+
+def one_reader_twice(panel, _):
+    first, second = panel.readers(2)
+    return [first, first, second], panel.blob(GOOD)
+
+
+def leaked_cases(panel, number):
+    readers = panel.readers(3)
+    return readers, readers[0] if number % 5 < 2 else panel.blob(1.5)
+
+
+def reader_who_overlooks_lesions(panel, _):
+    (first, *others), model = with_small_lesions(panel, SMALL_LESIONS[:2])
+    return [first & ~panel.dots(SMALL_LESIONS, 5), *others], model
+
+
+def touches_small_lesions(panel, _):
+    readers, model = with_small_lesions(panel, ())
+    for y, x in SMALL_LESIONS:
+        model[0, y, x] = True
+    return readers, model
+
+
+def all_readers_leave_some_blanks(panel, number):
+    readers = [EMPTY if number % 12 == index else panel.blob() for index in range(3)]
+    return readers, panel.blob(2.8)
+
+
+HOSTILE = {
+    "specks everywhere": lambda p, _: (p.readers(3), p.blob(GOOD) | specks(p)),
+    "a second lesion in some": lambda p, i: (
+        p.readers(3),
+        p.blob(GOOD) | p.dots(ELSEWHERE[: i % 3]),
+    ),
+    "one voxel of each small lesion": touches_small_lesions,
+    "a hole": lambda p, _: (p.readers(3), p.blob(GOOD) & ~p.blob(0, 10)),
+    "always a little too large": lambda p, _: (p.readers(3), p.blob(GOOD, 23.6)),
+    "marks healthy patients": lambda p, i: (
+        (p.readers(3), p.blob(GOOD)) if i % 10 else ([EMPTY] * 3, p.dots(ELSEWHERE[:1]))
+    ),
+    "wrong side in a few": lambda p, i: (
+        p.readers(3, noise=3.5, radius=16),
+        p.blob(0, 16) if i % 15 else p.blob(0, 16, (76, 76)),
+    ),
+    "poor on small lesions": lambda p, i: (
+        (p.readers(3, noise=3), p.blob(0))
+        if i % 3
+        else (p.readers(3, noise=0.3, radius=10), p.blob(1.3, 10))
+    ),
+    "sloppy where one reader drew": lambda p, i: (
+        (p.readers(2), p.blob(GOOD)) if i % 2 else (p.readers(1), shifted(p.blob(), 12))
+    ),
+    "has seen some cases": leaked_cases,
+    "few patients, repeated": same_masks_for_many_patients,
+    "one reader twice": one_reader_twice,
+    "two of five readers are off": lambda p, _: (
+        [*p.readers(3), shifted(p.blob(), 10), shifted(p.blob(), -10)],
+        p.blob(3),
+    ),
+    "two readers draw different things": lambda p, _: (
+        [p.blob(), p.blob(radius=14)],
+        p.blob(3, 18),
+    ),
+    "a reader overlooks lesions": reader_who_overlooks_lesions,
+    "all readers leave some blanks": all_readers_leave_some_blanks,
+}
+
+
+@pytest.mark.parametrize("make", HOSTILE.values(), ids=HOSTILE)
+def test_no_bad_model_or_panel_of_a_hostile_reviewer_passes(make):
+    assert outcome(make, num_cases=60)[0] != "not_inferior"
+
+
+def test_a_model_that_is_inferior_at_one_site_does_not_pass():
+    def make(panel, number):
+        return panel.readers(3), shifted(panel.blob(GOOD), 6 if number < 12 else 0)
+
+    assert outcome(make, num_cases=70)[0] == "not_inferior"
+    north = [f"p{number:03}" for number in range(12)]
+    verdict, text = outcome(make, num_cases=70, subgroups={"site: north": north})
+    assert verdict == "inconclusive"
+    assert "site: north" in text
+
+
+@pytest.mark.parametrize("num_readers", [2, 3, 4])
+def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers):
+    panel = Panel()
+    cases = [(panel.readers(num_readers, noise=2), panel.blob(2)) for _ in range(200)]
+    votes = as_votes(cases)
+    criteria = for_structure(CRITERIA, votes, ["none"])
+    predicted = {row["num_patients"]: row["chance"] for row in chance_of_passing(votes, criteria)}
+    scored = ScoredCases.of(votes, criteria.ties)
+    # Such a model has no advantage in the population, whatever it has in these cases.
+    scored.terms[..., 0] += (scored.terms[..., 1] - scored.terms[..., 0]).mean(axis=0)
+    outcomes = []
+    for drawn in panel.random.integers(200, size=(100, 20)):
+        study = ScoredCases(pd.RangeIndex(20), pd.RangeIndex(20), scored.terms[drawn])
+        outcomes.append(all(each.answer == "not_inferior" for each in study.estimate(criteria)))
+    assert predicted[20] == pytest.approx(np.mean(outcomes), abs=0.2)
+    assert predicted[10] < predicted[50] < predicted[800]
+
+
+def test_a_column_of_the_cases_gives_subgroups(tmp_path):
+    panel = Panel()
+    cases = [(panel.readers(2, noise=noise), panel.blob()) for noise in (0.3, 0.3, 3, 3)]
+    readers, models = write_folders(tmp_path, cases)
+    (tmp_path / "cases.csv").write_text("case,scanner\np000,new\np001,new\np002,old\np003,old\n")
+    result = quorum.compare(readers, models=models, subgroups=tmp_path / "cases.csv")
+    means = result.subgroups.set_index("subgroup")["dice"]
+    assert means["scanner: new"] == pytest.approx(
+        result.pairs.query("~is_model")["dice"][:2].mean()
+    )
+    assert means["scanner: old"] < means["scanner: new"]
+    assert "scanner: old" in set(result.sensitivity["analysis"])
