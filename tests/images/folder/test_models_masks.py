@@ -185,6 +185,14 @@ def test_probabilities_in_percent_are_asked_about(tmp_path):
     assert lowest_dice(follow_advice(tmp_path, "graded values from 0 to 100")) == {"roi": 1}
 
 
+def test_a_readers_soft_edge_is_cut_also_where_it_has_few_levels(tmp_path):
+    """As in the ultrasounds of STU Hospital."""
+    save_all(tmp_path / "readers", lambda k: np.uint8(blob(k, 999).clip(370, 625) - 370), ".png")
+    save(tmp_path / "readers/case0.png", np.uint8(np.where(disc(0), 255, 24 * disc(1))))
+    description = describe(tmp_path / "readers", needs_images=False)
+    assert np.array_equal(masks_of(description, 0).drawn["roi"]["reader"].to_array()[0], disc(0))
+
+
 def test_a_binary_mask_in_a_jpeg(tmp_path):
     save_all(tmp_path / "readers", disc, ".png")
     save_all(tmp_path / "model", lambda k: 255 * disc(k), ".jpg")

@@ -191,6 +191,7 @@ class MaskSurveyor:
     def _choose_cuts(self, cases: Sequence[Case], found: Sequence[SurveyedMasks]) -> dict[str, Cut]:
         """Return the cut of each file that gets one. All of a reader's get the same."""
         graded = {path: shades for one in found for path, shades in one.graded.items()}
+        highest = {path: file.labels[-1] for one in found for path, file in one.files.items()}
         paths_of = defaultdict(list)
         for case in cases:
             for source in case.masks:
@@ -209,6 +210,9 @@ class MaskSurveyor:
             cut = choose_cut(list(shades.values()), declared) if shades or declared else None
             if cut:
                 cuts |= dict.fromkeys(paths if declared or is_habit else shades, cut)
+                if 2 * len(shades) > len(paths):
+                    # A small mask's soft edge may have too few levels to tell.
+                    cuts |= {path: cut for path in paths if highest.get(path) == cut.scale}
             elif is_model and 2 * len(shades) > len(paths):
                 raise self._scale_question(reader, shades.values())
         return cuts
