@@ -189,7 +189,7 @@ def test_a_readers_soft_edge_is_cut_also_where_it_has_few_levels(tmp_path):
     """As in the ultrasounds of STU Hospital."""
     save_all(tmp_path / "readers", lambda k: np.uint8(blob(k, 999).clip(370, 625) - 370), ".png")
     save(tmp_path / "readers/case0.png", np.uint8(np.where(disc(0), 255, 24 * disc(1))))
-    description = describe(tmp_path / "readers", needs_images=False)
+    description = describe(tmp_path / "readers", needs_images=False, masks="{case}.png")
     assert np.array_equal(masks_of(description, 0).drawn["roi"]["reader"].to_array()[0], disc(0))
 
 
