@@ -134,12 +134,14 @@ def is_drive_test(case: Case) -> bool:
     return case.name.endswith("_test")
 
 
+DRIVE_LAYOUT = {"images": "{part}/images/{case}_*.tif", "masks": "{part}/1st_manual/{case}_*.gif"}
+
 SETS = {
     "hippocampus": PublicSet(decathlon_cases, nnunet_fold),
     "acdc": PublicSet(acdc_cases, acdc_fold),
     "kvasir": PublicSet(kvasir_cases, fold_with_copies),
     "busi": PublicSet(busi_cases, fold_with_copies),
-    "drive": PublicSet(drive_cases, drive_fold),
+    "drive": PublicSet(drive_cases, drive_fold, DRIVE_LAYOUT),
 }
 
 

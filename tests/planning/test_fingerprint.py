@@ -51,6 +51,14 @@ def test_a_gpu_and_a_study_without_a_budget_keep_the_resolution(budget):
     assert choose_resolution([CHEST], cube_of(100), budget).spacing_mm == CHEST.spacing_mm
 
 
+def test_slices_are_coarsened_until_a_crop_holds_an_organ_with_its_surroundings():
+    (cube,) = cube_of(96)
+    scan = ImageSize((10, 400, 400), (8, 0.7, 0.7))
+    assert choose_resolution([scan], [cube], budget=1).spacing_mm == scan.spacing_mm
+    organ = cube.replace(num_cases=12)
+    assert choose_resolution([scan], [organ], budget=1).spacing_mm == (8, 1.5, 1.5)
+
+
 def test_thick_slices_stay_as_they_are():
     scan = ImageSize((30, 512, 512), (6, 0.5, 0.5))
     z_mm, y_mm, x_mm = choose_resolution([scan], cube_of(100), budget=1).spacing_mm

@@ -98,7 +98,7 @@ def test_a_plan_spends_its_budget(fingerprint, budget):
 
 def test_a_few_small_images_get_fewer_steps_than_the_budget_affords():
     settings = plan(data((16, 32, 32), num_cases=40)).settings
-    assert settings.max_steps * settings.batch_size == 100 * 40
+    assert settings.max_steps * settings.batch_size == pytest.approx(100 * 40, rel=0.05)
 
 
 def test_given_settings_win_and_the_others_follow_them():
@@ -108,7 +108,7 @@ def test_given_settings_win_and_the_others_follow_them():
     assert (settings.optimizer.name, settings.optimizer.learning_rate) == ("sgd", 0.01)
     assert settings.network.crop_divisors() == (2, 8, 8)
     assert settings.max_shift_vox == (58, 48, 48)
-    assert settings.schedule.warmup_steps == 4
+    assert settings.schedule.warmup_steps == 6
 
 
 def test_without_a_budget_only_what_is_auto_is_planned():

@@ -21,9 +21,10 @@ from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
 from quorum.core.yaml_files import Block
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
-from quorum.planning.costs import GPU_BUDGET, NetworkCost
+from quorum.planning.costs import GPU_BUDGET, GROWTH_EXPONENT, NetworkCost
 from quorum.planning.draft import Draft
-from quorum.planning.resolution import ANISOTROPY, affordable_voxels
+from quorum.planning.fingerprint import Fingerprint
+from quorum.planning.resolution import affordable_crop_voxels, affordable_voxels, are_slices_thick
 from quorum.planning.topology import (
     MIN_SIDE_VOX,
     Levels,
@@ -34,22 +35,22 @@ from quorum.planning.topology import (
     widest_crop,
 )
 
-# ASSUME: DINOv2 needs 8 x 8 patches, and structures of at least half a patch.
+# ASSUME: in 2D, a structure is thin below half of one of DINOv2's patches.
+_THIN_PX = DINOV2_PATCH_PX / 2
+# ASSUME: DINOv2 needs 8 x 8 patches.
 _MIN_PRETRAINED_PIXELS = (8 * DINOV2_PATCH_PX) ** 2
-_MIN_PRETRAINED_THICKNESS_PX = DINOV2_PATCH_PX / 2
 # ASSUME: while the budget is small, the first half of its 12 blocks is better left as it is.
 _NUM_FROZEN_BLOCKS = 6
 _BUDGET_TO_TRAIN_ALL_BLOCKS = 20
 # ASSUME: an image that is this much larger than the budget affords is still seen whole.
 _SIZE_TOLERANCE = 2
 
-# ASSUME: the compact U-Net at a budget of 1. Widths and crops grow with this power of the budget.
+# ASSUME: the compact U-Net at a budget of 1. At full resolution, its crops are smaller.
 _CHANNELS_3D = (24, 48, 64, 96, 128)
 _CHANNELS_2D = (24, 32, 48, 64, 96, 128)
+_CHANNELS_FOR_THIN = (16, 32, 48, 64)
 _CHANNEL_MULTIPLE = 8
-_CROP_VOXELS = 1 << 17
-_CROP_PIXELS = 128 * 128
-_GROWTH_EXPONENT = 0.2
+_CROP_SHARE_FOR_THIN = 9 / 16
 # ASSUME: a network of convolutions predicts 2D images of up to this size in one piece.
 _MAX_PREDICTED_PIXELS = 768 * 768
 
@@ -117,9 +118,13 @@ def _suits_pretrained_segmenter(draft: Draft) -> bool:
     if not (draft.settings.task.predicts_masks and _may_start_from_dinov2(draft)):
         return False
     max_pixels = _SIZE_TOLERANCE * affordable_voxels(draft.budget, is_2d=True, is_segmented=True)
-    thicknesses_px = [np.divide(one.thickness_mm, data.spacing_mm)[1:] for one in data.structures]
-    is_thick = np.min(thicknesses_px or [math.inf]) >= _MIN_PRETRAINED_THICKNESS_PX
-    return bool(is_thick) and math.prod(data.median_vox) <= max_pixels
+    return not _has_thin_structures(data) and math.prod(data.median_vox) <= max_pixels
+
+
+def _has_thin_structures(data: Fingerprint) -> bool:
+    """Return whether any structure is only a few pixels thick within a slice."""
+    thicknesses_px = (np.divide(one.thickness_mm, data.spacing_mm)[1:] for one in data.structures)
+    return any(thickness_px.min() < _THIN_PX for thickness_px in thicknesses_px)
 
 
 def _choose_dinov2(draft: Draft, name: str) -> None:
@@ -256,18 +261,18 @@ def _plan_unet(draft: Draft) -> None:
     """Plan the compact U-Net, or the crops of a network that the user has chosen."""
     data = draft.data
     settings = draft.settings
-    growth = draft.budget**_GROWTH_EXPONENT
-    has_thick_slices = data.spacing_mm[0] >= ANISOTROPY * max(data.spacing_mm[1:])
+    has_thick_slices = are_slices_thick(data.spacing_mm)
     may_take_slices = draft.is_open("network") and settings.task.predicts_masks
     is_2d = data.is_2d or (has_thick_slices and may_take_slices) or settings.network.dimensions == 2
 
+    crop_voxels = affordable_crop_voxels(draft.budget, is_2d=is_2d)
     wanted_vox: ArrayLike
     if draft.given_crop_vox:
         wanted_vox = draft.given_crop_vox
-    elif is_2d:
-        wanted_vox = widest_crop((1, *data.median_vox[1:]), data.spacing_mm, _CROP_PIXELS * growth)
     else:
-        wanted_vox = widest_crop(data.median_vox, data.spacing_mm, _CROP_VOXELS * growth)
+        share = _CROP_SHARE_FOR_THIN if _needs_full_resolution(data) else 1
+        shape_vox = (1, *data.median_vox[1:]) if is_2d else data.median_vox
+        wanted_vox = widest_crop(shape_vox, data.spacing_mm, share * crop_voxels)
 
     is_compact = draft.is_open("network")
     strides = plan_levels(np.rint(wanted_vox), data.spacing_mm).strides or [(1, 1, 1)]
@@ -287,25 +292,34 @@ def _plan_unet(draft: Draft) -> None:
     crop_vox = _within_cubes(draft, wanted_vox, divisors)
     reason = "as much of an image as the budget affords, with equal sides in mm"
     whole_vox = next_multiples((1, *data.large_vox[1:]) if is_2d else data.large_vox, divisors)
-    max_voxels = _MAX_PREDICTED_PIXELS if is_2d else _SIZE_TOLERANCE * _CROP_VOXELS * growth
+    max_voxels = _MAX_PREDICTED_PIXELS if is_2d else _SIZE_TOLERANCE * crop_voxels
     if is_compact and draft.is_open("training_crop_vox") and math.prod(whole_vox) <= max_voxels:
         draft.choose({"training_crop_vox": crop_vox}, reason)
         draft.choose({"crop_vox": whole_vox}, "it predicts most images, or slices, in one piece")
     draft.choose({"crop_vox": crop_vox}, reason)
 
 
+def _needs_full_resolution(data: Fingerprint) -> bool:
+    """Return whether convolutions at full resolution are worth their cost. In volumes, never."""
+    return data.is_2d and _has_thin_structures(data)
+
+
 def _choose_compact_unet(draft: Draft, strides: list[Shape], *, is_2d: bool) -> None:
-    widths = np.array(_CHANNELS_2D if is_2d else _CHANNELS_3D)[: len(strides)]
-    multiples = np.rint(widths * draft.budget**_GROWTH_EXPONENT / _CHANNEL_MULTIPLE).clip(min=1)
-    network = {
-        "name": "compact_unet",
-        "channels": (multiples * _CHANNEL_MULTIPLE).astype(int),
-        "strides": strides[: len(widths)],
-    }
-    reason = "a U-Net that is quick on a CPU, with as many levels as its crop allows"
-    if is_2d and not draft.data.is_2d:
-        ratio = draft.data.spacing_mm[0] / max(draft.data.spacing_mm[1:])
+    data = draft.data
+    widths: tuple[int, ...] = _CHANNELS_2D if is_2d else _CHANNELS_3D
+    reason = "a U-Net that is quick on a CPU"
+    if _needs_full_resolution(data):
+        widths = _CHANNELS_FOR_THIN
+        strides = [(1, 1, 1), *strides]
+        reason += "; its first level has the full resolution, for the thin structures"
+    if is_2d and not data.is_2d:
+        ratio = data.spacing_mm[0] / max(data.spacing_mm[1:])
         reason += f"; in 2D, as slices are {ratio:.1f} times as thick as their pixels are wide"
+
+    num_levels = min(len(widths), len(strides))
+    grown = np.array(widths[:num_levels]) * draft.budget**GROWTH_EXPONENT
+    channels = _CHANNEL_MULTIPLE * np.rint(grown / _CHANNEL_MULTIPLE).clip(min=1).astype(int)
+    network = {"name": "compact_unet", "channels": channels, "strides": strides[:num_levels]}
     draft.choose({"network": network}, reason)
 
 

@@ -83,6 +83,11 @@ def choose_spatial_augmentation(draft: Draft) -> None:
     )
     if draft.budget >= GPU_BUDGET:
         draft.choose(_NNUNET_DEGRADATIONS, "a long run would overfit; these are nnU-Net's")
+    if draft.data.window == _EIGHT_BIT_WINDOW and not draft.settings.start_from.weights:
+        draft.choose(
+            {"gamma.probability": _NNUNET_DEGRADATIONS["gamma.probability"]},
+            "pictures differ in exposure, which a network trained from scratch has to learn",
+        )
     draft.choose(dict.fromkeys(_NNUNET_DEGRADATIONS, 0.0), "a short run gains nothing from these")
 
 

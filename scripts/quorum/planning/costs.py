@@ -5,10 +5,12 @@ from typing import NamedTuple
 from quorum.config.network import NetworkConfig
 from quorum.config.types import Shape
 
-WORK_PER_BUDGET = 1.2e13
+WORK_PER_BUDGET = 1.6e13
 """The operations that a budget of 1 buys: a few minutes of one laptop core."""
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe."""
+GROWTH_EXPONENT = 0.2
+"""A network's width, its crops and its batches each grow with this power of the budget."""
 
 # ASSUME: on a CPU, moving a number through memory takes as long as this many operations. These
 # are for a stored activation, for a voxel of a crop's channel or output, and for a weight's update.

@@ -24,6 +24,12 @@ _Case = TypeVar("_Case")
 _MAX_MEASURED_CASES = 40
 # A structure is in one piece if its largest component has this share of its voxels.
 _MIN_SHARE_OF_LARGEST = 0.95
+# ASSUME: an organ is in one piece in nearly all of at least 10 cases, is at least a tenth as
+# thick as it is long, and moves by at most a tenth of the image from case to case.
+_MIN_ORGAN_CASES = 10
+_MIN_SHARE_IN_ONE_PIECE = 0.95
+_MIN_ORGAN_COMPACTNESS = 0.1
+_MAX_ORGAN_SPREAD = 0.1
 _LARGE_IMAGE_PERCENTILE = 90
 _DECIMALS = 4
 
@@ -44,6 +50,20 @@ class StructureFingerprint(Settings):
     """Mean position of its centroid: 0 in the image's middle, -0.5 and 0.5 at its ends."""
     offset_spread: Triple
     """Standard deviation of that position."""
+
+    @property
+    def is_single_organ(self) -> bool:
+        """Whether it is compact, keeps its place, and is in one piece.
+
+        That holds neither for lesions, which can be anywhere, nor for vessels.
+        """
+        compactness = np.divide(self.thickness_mm, self.extent_mm).min()
+        return bool(
+            self.num_cases >= _MIN_ORGAN_CASES
+            and self.share_in_one_piece >= _MIN_SHARE_IN_ONE_PIECE
+            and compactness >= _MIN_ORGAN_COMPACTNESS
+            and max(self.offset_spread) <= _MAX_ORGAN_SPREAD
+        )
 
 
 class Fingerprint(Settings):

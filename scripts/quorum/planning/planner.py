@@ -2,15 +2,13 @@
 
 import math
 
-import numpy as np
-
 from quorum.config.experiment import Plan
 from quorum.config.training import TrainingConfig
 from quorum.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
 from quorum.planning.augmentation import choose_intensities, choose_spatial_augmentation
-from quorum.planning.costs import GPU_BUDGET, NetworkCost
+from quorum.planning.costs import GPU_BUDGET, GROWTH_EXPONENT, NetworkCost
 from quorum.planning.draft import Draft
-from quorum.planning.fingerprint import Fingerprint, StructureFingerprint
+from quorum.planning.fingerprint import Fingerprint
 
 _PLANNED_TASKS = ("segmentation", "classification")
 """Other tasks only get their crops, intensities and batch size from the planner."""
@@ -18,8 +16,10 @@ _PLANNED_TASKS = ("segmentation", "classification")
 # ASSUME: at a budget of 1, a batch has this many voxels: two crops in 3D, or eight in 2D.
 _BATCH_VOXELS = 1 << 17
 _CLASSIFIER_BATCH_VOXELS = 1 << 18
-_BATCH_GROWTH_EXPONENT = 0.2
-_MAX_BATCH_SIZE = 32
+_MAX_BATCH_SIZE = 16
+# ASSUME: batches shrink to leave this many steps, but slices and classes need at least four each.
+_WANTED_STEPS = 1000
+_MIN_SMALL_CROPS = 4
 # ASSUME: nnU-Net's limits (Isensee 2021, doi 10.1038/s41592-020-01008-z).
 _MAX_BATCH_SHARE_OF_DATA = 0.05
 _MAX_STEPS = 250_000
@@ -29,15 +29,10 @@ _MIN_STEPS = 150
 _NUM_VALIDATIONS = 8
 _NUM_CHECKPOINTS = 4
 _MAX_CHECKPOINT_STEPS = 1000
-_WARMUP_SHARE = 0.05
+_WARMUP_SHARE = 0.08
+_MAX_WARMUP_STEPS = 200
 # ASSUME: each optimizer's learning rate and weight decay; those of `sgd` are nnU-Net's.
-_OPTIMIZERS = {"muon": (0.005, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5)}
-# ASSUME: an organ is in one piece in nearly all of at least 10 cases, is at least a tenth as thick
-# as it is long, and moves by at most a tenth of the image from case to case.
-_MIN_ORGAN_CASES = 10
-_MIN_SHARE_IN_ONE_PIECE = 0.97
-_MIN_ORGAN_COMPACTNESS = 0.1
-_MAX_ORGAN_SPREAD = 0.1
+_OPTIMIZERS = {"muon": (0.007, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5)}
 
 
 def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
@@ -96,9 +91,12 @@ def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:
             f"as many crops as fit into {settings.gpu_memory_gb:g} GB, but at most 5 % of the data",
         )
     batch_voxels = _BATCH_VOXELS if settings.task.predicts_masks else _CLASSIFIER_BATCH_VOXELS
-    size = int(batch_voxels * draft.budget**_BATCH_GROWTH_EXPONENT / crop_voxels)
+    size = min(int(batch_voxels * draft.budget**GROWTH_EXPONENT / crop_voxels), _MAX_BATCH_SIZE)
+    if cost:
+        size = min(size, int(draft.total_work / _WANTED_STEPS / cost.work(batch_size=1)))
+    has_3d_masks = settings.task.predicts_masks and settings.train_crop_vox[0] > 1
     draft.choose(
-        {"batch_size": min(max(size, MIN_BATCH_SIZE), _MAX_BATCH_SIZE)},
+        {"batch_size": max(size, MIN_BATCH_SIZE if has_3d_masks else _MIN_SMALL_CROPS)},
         "small batches leave the budget for more steps",
     )
 
@@ -133,7 +131,7 @@ def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
     checkpoint_steps = min(math.ceil(num_steps / _NUM_CHECKPOINTS), _MAX_CHECKPOINT_STEPS)
     draft.choose(
         {
-            "schedule.warmup_steps": round(_WARMUP_SHARE * num_steps),
+            "schedule.warmup_steps": min(round(_WARMUP_SHARE * num_steps), _MAX_WARMUP_STEPS),
             "validate_every_steps": math.ceil(num_steps / _NUM_VALIDATIONS),
             "checkpoint_every_steps": checkpoint_steps,
         },
@@ -144,7 +142,7 @@ def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
 def _choose_optimizer(draft: Draft) -> None:
     settings = draft.settings
     if settings.network.name == "dynunet" and draft.budget >= GPU_BUDGET:
-        draft.choose({"optimizer.name": "sgd", "schedule.name": "polynomial"}, "as in nnU-Net")
+        draft.choose({"optimizer.name": "sgd"}, "as in nnU-Net")
     if settings.start_from.weights:
         draft.choose({"optimizer.name": "adamw"}, "its small steps preserve what was pretrained")
     draft.choose({"optimizer.name": "muon"}, "with Muon, convolutions learn in the fewest steps")
@@ -155,7 +153,7 @@ def _choose_optimizer(draft: Draft) -> None:
         {
             "optimizer.learning_rate": learning_rate,
             "optimizer.weight_decay": weight_decay,
-            "schedule.name": "cosine",
+            "schedule.name": "polynomial",
             "ema_decay": 0.0,
         },
         f"these suit {name}; as the rate falls to zero, the last weights need no averaging",
@@ -181,23 +179,9 @@ def _choose_outputs(draft: Draft) -> None:
         "a crop may lack a structure, so Dice is taken over the whole batch",
     )
 
-    organs = [structure.name for structure in data.structures if _is_single_organ(structure)]
+    organs = [structure.name for structure in data.structures if structure.is_single_organ]
     if organs:
         reason = "these are compact, keep their place, and are in one piece in the measured cases"
     else:
         reason = "no structure is a single compact organ, so all predicted pieces are kept"
     draft.choose({"largest_component": organs}, reason)
-
-
-def _is_single_organ(structure: StructureFingerprint) -> bool:
-    """Return whether a second predicted piece of a structure is bound to be a mistake.
-
-    That holds neither for lesions, which can be anywhere, nor for vessels, whose predictions break.
-    """
-    compactness = np.divide(structure.thickness_mm, structure.extent_mm).min()
-    return bool(
-        structure.num_cases >= _MIN_ORGAN_CASES
-        and structure.share_in_one_piece >= _MIN_SHARE_IN_ONE_PIECE
-        and compactness >= _MIN_ORGAN_COMPACTNESS
-        and max(structure.offset_spread) <= _MAX_ORGAN_SPREAD
-    )

@@ -11,18 +11,19 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.images.label_map import LabelMap
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX
-from quorum.planning.costs import GPU_BUDGET
+from quorum.planning.costs import GPU_BUDGET, GROWTH_EXPONENT
 from quorum.planning.fingerprint import StructureFingerprint, measure_structures, spread_out
 from quorum.samples.context import ReadContext
 from quorum.samples.sample import ImageSize, ListedSample
 from quorum.samples.source import SourceConfig
 
-ANISOTROPY = 3
-"""Slices that are this many times as thick as their pixels are wide are thick (nnU-Net)."""
-
+# ASSUME: slices are thick if they are this many times as thick as their pixels are wide (nnU-Net).
+_ANISOTROPY = 3
 # ASSUME: across thick slices, the spacing is this percentile of the images' (nnU-Net).
 _THICK_SLICES_PERCENTILE = 10
-# ASSUME: with a budget of 1, a laptop affords volumes and pictures of these sizes.
+# ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
+_CROP_VOXELS = 1 << 17
+_CROP_PIXELS = 128 * 128
 _VOLUME_VOXELS = 128**3
 _CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
 _PICTURE_SIDE_PX = 168
@@ -30,6 +31,10 @@ _PICTURE_SIDE_PX = 168
 _MAX_PICTURE_SIDE_PX = 518
 # ASSUME: a structure must stay this many voxels thick to be outlined well.
 _MIN_THICKNESS_VOX = 5
+# ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
+# leaves any structure thinner than this.
+_CONTEXT_IN_SLICES = 2
+_MIN_THICKNESS_FOR_CONTEXT_VOX = 8
 # ASSUME: for thin structures, images may have this many times the voxels that the budget affords.
 _MAX_VOLUME_EXCESS = 8
 _MAX_PICTURE_EXCESS = 64
@@ -83,7 +88,8 @@ def choose_resolution(
     """Choose one voxel size for all images of a data set.
 
     It starts from nnU-Net's choice, the median. Large images are then coarsened until the budget
-    affords them, but only while the thinnest structure stays a few voxels thick.
+    affords them and a crop holds an organ, but only while the thinnest structure stays a few voxels
+    thick.
 
     Args:
         sizes: The size and spacing of each training image. Pictures have a spacing of 1.
@@ -101,6 +107,12 @@ def choose_resolution(
 
     wanted_voxels = affordable_voxels(budget or 1, is_2d=is_2d, is_segmented=bool(structures))
     affordable_mm = _coarsened(finest_mm, extent_mm, wanted_voxels)
+    why_coarse = "coarsened to fit the budget"
+    if budget is not None and budget < GPU_BUDGET and not is_2d:
+        context_mm = _spacing_for_context(structures, affordable_mm, budget)
+        if context_mm > affordable_mm.min():
+            affordable_mm = np.maximum(affordable_mm, context_mm)
+            why_coarse = "coarsened until a crop holds the largest organ"
     if (budget is None and structures) or np.array_equal(affordable_mm, finest_mm):
         return Resolution(_rounded(finest_mm), f"the median, as in nnU-Net; {originals}")
 
@@ -121,7 +133,7 @@ def choose_resolution(
     are_pictures = is_2d and bool((spacings_mm == 1).all())
     if are_pictures and _are_alike(shapes_vox):
         return _common_size(extent_mm, affordable_mm)
-    return Resolution(_rounded(affordable_mm), f"coarsened to fit the budget; {originals}")
+    return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
 
 
 def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> float:
@@ -129,6 +141,34 @@ def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> floa
     if is_2d:
         return float(min(_PICTURE_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
     return (_VOLUME_VOXELS if is_segmented else _CLASSIFIED_VOLUME_VOXELS) * math.sqrt(budget)
+
+
+def affordable_crop_voxels(budget: float, *, is_2d: bool) -> float:
+    """Return the number of voxels in the crops of a U-Net that a budget can train."""
+    return (_CROP_PIXELS if is_2d else _CROP_VOXELS) * math.pow(budget, GROWTH_EXPONENT)
+
+
+def are_slices_thick(spacing_mm: ArrayLike) -> bool:
+    """Return whether a spacing (z, y, x) is so coarse along z that slices are best seen alone."""
+    z_mm, *in_plane_mm = np.asarray(spacing_mm)
+    return bool(z_mm >= _ANISOTROPY * max(in_plane_mm))
+
+
+def _spacing_for_context(
+    structures: Sequence[StructureFingerprint], spacing_mm: FloatArray, budget: float
+) -> float:
+    """Return the spacing [mm] at which a crop holds the largest organ; 0 if there is none."""
+    organs = [structure for structure in structures if structure.is_single_organ]
+    if not organs:
+        return 0.0
+    if are_slices_thick(spacing_mm):
+        side_vox = math.sqrt(affordable_crop_voxels(budget, is_2d=True))
+        side_mm = _CONTEXT_IN_SLICES * max(max(organ.extent_mm[1:]) for organ in organs)
+    else:
+        side_vox = math.cbrt(affordable_crop_voxels(budget, is_2d=False))
+        side_mm = max(max(organ.extent_mm) for organ in organs)
+    thinnest_mm = min(min(structure.thickness_mm[1:]) for structure in structures)
+    return min(side_mm / side_vox, thinnest_mm / _MIN_THICKNESS_FOR_CONTEXT_VOX)
 
 
 def _read_masks(
@@ -155,8 +195,8 @@ def _with_thinner_slices(
     shape_vox = np.median(shapes_vox, axis=0)
     coarsest = int(np.argmax(median_mm))
     in_plane_mm = np.delete(median_mm, coarsest).max()
-    has_thick_slices = median_mm[coarsest] > ANISOTROPY * in_plane_mm
-    has_few_slices = shape_vox[coarsest] * ANISOTROPY < np.delete(shape_vox, coarsest).min()
+    has_thick_slices = median_mm[coarsest] > _ANISOTROPY * in_plane_mm
+    has_few_slices = shape_vox[coarsest] * _ANISOTROPY < np.delete(shape_vox, coarsest).min()
     spacing_mm = median_mm.copy()
     if has_thick_slices and has_few_slices:
         thin_slices_mm = np.percentile(spacings_mm[:, coarsest], _THICK_SLICES_PERCENTILE)

@@ -18,7 +18,7 @@ _INITIAL_STD = 0.02
 _OUTPUT_BLOCKS = (5, 8, 11)
 # ASSUME: the last block learns at this share of the rate of new layers, and each earlier block at a
 # share of the next one's (layer-wise decay; Clark 2020, arXiv 2003.10555).
-_LAST_BLOCK_RATE = 0.04
+_LAST_BLOCK_RATE = 0.025
 _RATE_DECAY = 0.85
 
 NUM_FEATURES = len(_OUTPUT_BLOCKS) * _WIDTH

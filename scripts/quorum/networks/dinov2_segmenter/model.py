@@ -10,6 +10,10 @@ from quorum.networks.dinov2_segmenter import Dinov2SegmenterConfig
 _PATCH_CHANNELS = 64
 _DECODER_CHANNELS = 32
 _DETAIL_CHANNELS = 16
+# ASSUME: in a few hundred steps, Adam only reaches confident logits if they are amplified, and if
+# they start on the side of the background (tuned on BUSI).
+_LOGIT_GAIN = 3.0
+_LOGIT_OFFSET = -2.0
 
 
 class Dinov2Segmenter(nn.Module):
@@ -35,7 +39,8 @@ class Dinov2Segmenter(nn.Module):
         coarse = self.coarse(_resize(patches, 2 * height, 2 * width))
         detail = self.detail(_resize(image, 8 * height, 8 * width))
         fine = self.fine(_resize(coarse, 4 * height, 4 * width) + detail)
-        return _resize(self.head(fine), *image.shape[2:])
+        logits = _LOGIT_GAIN * self.head(fine) + _LOGIT_OFFSET
+        return _resize(logits, *image.shape[2:])
 
 
 def create(config: Dinov2SegmenterConfig, num_inputs: int, num_outputs: int) -> Dinov2Segmenter:

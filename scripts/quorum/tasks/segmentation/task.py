@@ -10,7 +10,6 @@ from quorum.chest.rating_scales import RATINGS, TEXTURES
 from quorum.core.errors import InputError, check_name
 from quorum.networks import HasSegmentationLoss
 from quorum.networks.compact_unet.model import CompactUNet
-from quorum.networks.dinov2_segmenter.model import Dinov2Segmenter
 from quorum.samples.shards import SampleSet
 from quorum.tasks.segmentation import SegmentationConfig, nodules, whole_images
 from quorum.tasks.segmentation.calibration import (
@@ -86,13 +85,12 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
     def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
         """Return the run's network, whose outputs are each structure's log-odds.
 
-        Quorum's own default networks start by predicting background.
+        The compact U-Net starts by predicting background.
         """
         network = super().build_network(seed, device)
         is_trial = self.settings.max_steps < _MIN_STEPS_FOR_PRIOR
-        head = network.head if isinstance(network, CompactUNet | Dinov2Segmenter) else None
-        if head is not None and head.bias is not None and not is_trial:
-            nn.init.constant_(head.bias, _PRIOR_LOGIT)
+        if not is_trial and isinstance(network, CompactUNet) and network.head.bias is not None:
+            nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
         if self.settings.activation == "softmax":
             make_structures_compete(network, max(len(self.run.structures), 1))
         return network
