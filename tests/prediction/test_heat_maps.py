@@ -5,6 +5,7 @@ import pytest
 import torch
 from network_factory import build
 
+from quorum.networks.blocks.heads import AveragingClassifier
 from quorum.prediction.explanations.heat_maps import (
     ClassMap,
     PooledLogit,
@@ -156,3 +157,19 @@ def test_rank_correlation_of_equal_opposite_and_flat_maps():
     assert rank_correlation(heat_map, heat_map) == pytest.approx(1.0)
     assert rank_correlation(heat_map, heat_map.max() - heat_map) == pytest.approx(-1.0)
     assert np.isnan(rank_correlation(heat_map, np.zeros(SHAPE)))
+
+
+def test_a_classifier_with_a_frozen_encoder_is_explained_by_its_head():
+    """The encoder averages blocks of 4 x 4 pixels, and one block is bright."""
+    encoder = torch.nn.Conv2d(1, 1, 4, stride=4, bias=False).requires_grad_(False)
+    classifier = AveragingClassifier(encoder, width=1, num_outputs=1, dimensions=2)
+    for weight, value in (
+        (encoder.weight, 1 / 16),
+        (classifier.head.weight, 1),
+        (classifier.head.bias, 0),
+    ):
+        torch.nn.init.constant_(weight, value)
+    inputs = torch.zeros(1, 1, 1, 16, 16)
+    inputs[..., 4:8, 8:12] = 1
+    assert coarsest_layer(ClassMap(classifier, 0), inputs) == "network.head"
+    np.testing.assert_allclose(cam(ClassMap(classifier, 0), inputs), inputs[0, 0])

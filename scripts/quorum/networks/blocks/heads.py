@@ -41,8 +41,8 @@ class AveragingClassifier(nn.Module, Generic[_Features]):
     def class_map(self, inputs: Tensor) -> Tensor:
         """Return the maps whose means are the logits: (batch, num_outputs, z, y, x)."""
         image = prepare_inputs(self, inputs, self.dimensions)
-        features = functional.interpolate(self.features(image), image.shape[2:], mode="nearest")
-        return add_depth(self.head(features))
+        coarse_maps = self.head(self.features(image))
+        return add_depth(functional.interpolate(coarse_maps, image.shape[2:], mode="nearest"))
 
 
 def dense_head(config: DenseHeadConfig, width: int, num_outputs: int) -> list[nn.Module]:

@@ -207,14 +207,19 @@ def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
     head, features, head_output = list(calls.values())[-1]
     # A `ClassMap` returns only one of its classifier's outputs.
     outputs = network.outputs if isinstance(network, ClassMap) else slice(None)
-    head_output = head_output[:, outputs]
+
+    def enlarged(maps: Tensor) -> Tensor:
+        """Return maps in the crop's size. A classifier's head works on a coarser grid."""
+        maps = maps if maps.ndim == logits.ndim else maps.unsqueeze(2)
+        return nn.functional.interpolate(maps, logits.shape[2:], mode="nearest")
+
     is_pointwise = set(head.kernel_size) == {1} and head.groups == 1
-    if not is_pointwise or not torch.equal(head_output.flatten(), logits.flatten()):
+    if not is_pointwise or not torch.equal(enlarged(head_output[:, outputs]), logits):
         return None
     weights = head.weight.detach()[outputs].flatten(1)
     # o: output, c: channel, b: batch.
-    by_head = torch.einsum("oc,bc...->bo...", weights, features)[0]
-    return by_head.mean(0).clamp(min=0).reshape(inputs.shape[2:]).numpy(force=True)
+    by_head = torch.einsum("oc,bc...->bo...", weights, features)
+    return enlarged(by_head)[0].mean(0).clamp(min=0).numpy(force=True)
 
 
 def occlusion(
@@ -277,7 +282,12 @@ def coarsest_layer(network: nn.Module, inputs: Tensor) -> str | None:
     the network on: (1, channel, z, y, x).
     """
     _, calls = _trace_convolutions(network, inputs)
-    num_voxels = {name: call.output[0, 0].numel() for name, call in calls.items()}
+    # A frozen layer has no gradient.
+    names = [name for name, call in calls.items() if call.layer.weight.requires_grad]
+    if isinstance(network, ClassMap) and isinstance(network.network, HasClassMap):
+        # The last is the head, whose map is CAM's. A transformer may have no other.
+        names = names[:-1] or names
+    num_voxels = {name: calls[name].output[0, 0].numel() for name in names}
     # Reversed, because `min` returns the first of equals.
     latest_first = [name for name in reversed(num_voxels) if num_voxels[name] > 1]
     return min(latest_first, key=num_voxels.__getitem__, default=None)
