@@ -236,3 +236,15 @@ def test_a_models_mask_with_a_similar_name_is_not_scored(tmp_path, names, scored
     model = write(tmp_path / "model", dict.fromkeys(names, bar(9)))
     pairs = quorum.compare(folder, models={"net": model}).pairs
     assert set(pairs.query("is_model")["case"]) == scored
+
+
+def test_a_label_that_a_model_invents_is_scored_but_stays_out_of_the_consensus(tmp_path):
+    folder = write_cases(tmp_path / "in", {"ann": 10, "bob": 12}, 2)
+    invented = np.uint8(bar(10)) + 3 * np.uint8(bar(30) > bar(20))
+    model = write(tmp_path / "model", {"p0": invented, "p1": bar(10)})
+    pairs = quorum.compare(folder, tmp_path / "out", models={"net": model}).pairs
+    assert pairs.query("is_model and structure == 'label 3'")["dice"].tolist() == [0, 0]
+    assert sorted(path.name for path in (tmp_path / "out/consensus/soft").iterdir()) == [
+        "p0.nii.gz",
+        "p1.nii.gz",
+    ]

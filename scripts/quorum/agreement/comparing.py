@@ -1,5 +1,6 @@
 """`quorum.compare`: from a folder of masks to tables, consensus masks and a page."""
 
+import io
 from collections.abc import Mapping
 from contextlib import nullcontext
 from pathlib import Path
@@ -11,8 +12,8 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.subgroups import read_case_columns
 from quorum.agreement.tables import CASE_TABLES, Comparison, as_tables, summarize
 from quorum.core.errors import InputError
-from quorum.core.files import atomic_folder, check_replaceable
-from quorum.core.logs import LOG
+from quorum.core.files import atomic_folder, check_replaceable, write_text
+from quorum.core.logs import LOG, recording_libraries
 from quorum.images.folder.settings import FolderSettings
 
 
@@ -53,11 +54,13 @@ def compare(
     case_columns = read_case_columns(Path(subgroups)) if subgroups else None
 
     source = None
+    log = io.StringIO()
     if folder:
         overrides = FolderSettings.parse(description or {}, "the description")
-        source = ComparedFolder.describe(
-            Path(folder), model_folders, overrides, config.reader_names
-        )
+        with recording_libraries(log):
+            source = ComparedFolder.describe(
+                Path(folder), model_folders, overrides, config.reader_names
+            )
         for fact in source.facts:
             LOG.info(fact)
         for name, letter in source.letters.items():
@@ -72,6 +75,9 @@ def compare(
         if out:
             comparison.write(out)
             write_page(comparison, source, config, out)
+            # It names files, and so perhaps their readers.
+            if log.getvalue() and config.reader_names == "kept":
+                write_text(out / "log.txt", log.getvalue())
     return comparison
 
 

@@ -175,6 +175,8 @@ class ComparedFolder:
             drawn = self._structure(case, masks, structure.name)
             for table, rows in measure_structure(drawn, config).items():
                 yield from ((table, {**row, **key, "structure": structure.name}) for row in rows)
+            if structure.is_invented:
+                continue
             majority.append(
                 NewMask(structure, drawn.majority(config.ties), drawn.soft, drawn.start)
             )
@@ -183,9 +185,9 @@ class ComparedFolder:
 
         has_several_readers = len(case.legend.readers) - len(self.models) > 1
         if consensus and majority and has_several_readers:
-            writer = MaskWriter(
-                case.name, case.legend, masks.geometry, masks.file_format, masks.scan
-            )
+            structures = tuple(one for one in case.legend.structures if not one.is_invented)
+            legend = replace(case.legend, structures=structures)
+            writer = MaskWriter(case.name, legend, masks.geometry, masks.file_format, masks.scan)
             writer.write_masks(consensus / "majority", majority, f"majority, ties {config.ties}")
             writer.write_masks(consensus / "staple", staple, "STAPLE")
             writer.write_probabilities(consensus / "soft", majority, "share of readers")

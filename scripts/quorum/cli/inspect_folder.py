@@ -1,5 +1,6 @@
 """The command `quorum inspect`."""
 
+import io
 from pathlib import Path
 
 import tyro
@@ -49,7 +50,8 @@ def inspect_folder(
     out_folder = out_folder or Path("results", "inspect", plain_name(folder.resolve().name))
     check_replaceable(out_folder)
     settings = settings_from_flags(description, images, masks)
-    with recording_libraries() as log:
+    log = io.StringIO()
+    with recording_libraries(log):
         described = describe_folder(folder, settings, needs_images=None, threads=max(threads, 1))
         described, drawings = measure_masks(described, max(threads, 1))
         oddities = find_oddities(described, drawings)

@@ -1,12 +1,11 @@
 """What a step says while it works: its log, its progress, and what it dropped."""
 
 import contextlib
-import io
 import logging
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TypeVar
+from typing import TextIO, TypeVar
 
 LOG = logging.getLogger("quorum")
 LIBRARY_LOG = LOG.getChild("libraries")
@@ -17,16 +16,15 @@ _Item = TypeVar("_Item")
 
 
 @contextlib.contextmanager
-def recording_libraries() -> Iterator[io.StringIO]:
-    """Collect the remarks of `LIBRARY_LOG` in a block, for the log of a command that is no job."""
-    text = io.StringIO()
+def recording_libraries(text: TextIO) -> Iterator[None]:
+    """Write the remarks of `LIBRARY_LOG` in a block to a stream, for a command that is no job."""
     handler = logging.StreamHandler(text)
     level, propagates = LIBRARY_LOG.level, LIBRARY_LOG.propagate
     LIBRARY_LOG.setLevel(logging.DEBUG)
     LIBRARY_LOG.propagate = False
     LIBRARY_LOG.addHandler(handler)
     try:
-        yield text
+        yield
     finally:
         LIBRARY_LOG.removeHandler(handler)
         LIBRARY_LOG.setLevel(level)
