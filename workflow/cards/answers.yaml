@@ -274,7 +274,7 @@ limitations:
   section: answer
   text: >-
     Testing was internal, on held-out {{ terms.patients }} of the same data set.
-    {{ 'The settings are those of a quick first run.' if study.make_samples.max_megavoxels }}
+    {{ 'The training had the small budget of a laptop.' if study.train_model.has_laptop_budget }}
     {{ facts.data_label.caveat }}
   gap: add the limitations of the data and the reference standard
 

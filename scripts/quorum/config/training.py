@@ -81,6 +81,8 @@ PLANNED_KEYS = (
 AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
 """The settings that may be `auto`: `quorum.planning` then chooses them from the samples."""
 
+GPU_BUDGET = 1000
+"""From this budget on, a segmentation gets nnU-Net's recipe."""
 DEFAULT_NETWORK = "compact_unet"
 
 _PLANNED_NETWORKS = (
@@ -373,6 +375,11 @@ class TrainingConfig(Settings):
     def train_crop_vox(self) -> tuple[int, int, int]:
         """The size of the crops in training, whether or not `training_crop_vox` is set."""
         return self.training_crop_vox or self.crop_vox
+
+    @property
+    def has_laptop_budget(self) -> bool:
+        """Whether the training is planned, and for less than a GPU's budget."""
+        return self.budget is not None and self.budget < GPU_BUDGET
 
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""

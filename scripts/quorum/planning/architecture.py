@@ -17,11 +17,12 @@ from numpy.typing import ArrayLike
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
 from quorum.core.yaml_files import Block
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
-from quorum.planning.costs import GPU_BUDGET, GROWTH_EXPONENT, NetworkCost
+from quorum.planning.costs import GROWTH_EXPONENT, NetworkCost
 from quorum.planning.draft import Draft
 from quorum.planning.fingerprint import Fingerprint
 from quorum.planning.resolution import affordable_crop_voxels, affordable_voxels, are_slices_thick

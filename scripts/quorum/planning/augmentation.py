@@ -4,9 +4,9 @@ import itertools
 
 import numpy as np
 
+from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Axis
 from quorum.images.intensities import FULL_SCALE
-from quorum.planning.costs import GPU_BUDGET
 from quorum.planning.draft import Draft
 from quorum.planning.fingerprint import Fingerprint, StructureFingerprint
 

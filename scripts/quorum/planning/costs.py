@@ -7,8 +7,6 @@ from quorum.config.types import Shape
 
 WORK_PER_BUDGET = 1.6e13
 """The operations that a budget of 1 buys: a few minutes of one laptop core."""
-GPU_BUDGET = 1000
-"""From this budget on, a segmentation gets nnU-Net's recipe."""
 GROWTH_EXPONENT = 0.2
 """A network's width, its crops and its batches each grow with this power of the budget."""
 

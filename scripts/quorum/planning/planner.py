@@ -3,10 +3,10 @@
 import math
 
 from quorum.config.experiment import Plan
-from quorum.config.training import TrainingConfig
+from quorum.config.training import GPU_BUDGET, TrainingConfig
 from quorum.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
 from quorum.planning.augmentation import choose_intensities, choose_spatial_augmentation
-from quorum.planning.costs import GPU_BUDGET, GROWTH_EXPONENT, NetworkCost
+from quorum.planning.costs import GROWTH_EXPONENT, NetworkCost
 from quorum.planning.draft import Draft
 from quorum.planning.fingerprint import Fingerprint
 

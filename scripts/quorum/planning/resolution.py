@@ -7,11 +7,12 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
+from quorum.config.training import GPU_BUDGET
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.images.label_map import LabelMap
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX
-from quorum.planning.costs import GPU_BUDGET, GROWTH_EXPONENT
+from quorum.planning.costs import GROWTH_EXPONENT
 from quorum.planning.fingerprint import StructureFingerprint, measure_structures, spread_out
 from quorum.samples.context import ReadContext
 from quorum.samples.sample import ImageSize, ListedSample

@@ -11,7 +11,6 @@ from quorum.core.data_kinds import label_of
 from quorum.core.tables import csv_text
 from quorum.pages.formatting import capitalize, format_count, python_rows
 from quorum.pages.templating import read_style
-from quorum.planning.costs import GPU_BUDGET
 from quorum.report import ASSETS, SECTIONS
 from quorum.report.environment import read_asset, report_templates
 from quorum.report.inputs import ReportInputs
@@ -132,7 +131,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
     return {
         "data_kind": inputs.data_kind,
         "data_label": label_of(inputs.data_kind),
-        "is_quick_run": (inputs.study.train_model.budget or GPU_BUDGET) < GPU_BUDGET,
+        "is_quick_run": inputs.study.train_model.has_laptop_budget,
         "terms": inputs.terms,
         "subject": _subject(inputs),
         "counts": inputs.terms.count(inputs.data_kind, len(samples or ()), len(patients)),
