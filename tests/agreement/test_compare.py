@@ -218,7 +218,7 @@ def compare_with_each_offered_line(folder, question: str):
 def test_a_label_per_reader_is_asked_about(tmp_path):
     for case in range(3):
         write(tmp_path, {f"ann/p{case}": bar(9), f"bob/p{case}": 2 * bar(9)})
-    merged = next(compare_with_each_offered_line(tmp_path, "only one of the labels 1, 2"))
+    merged = next(compare_with_each_offered_line(tmp_path, "different labels among 1, 2"))
     assert merged.structures["dice"].tolist() == [1]
 
 

@@ -149,7 +149,8 @@ def _group(rows: Iterable[FileRow]) -> dict[_Identity, list[FileRow]]:
         stems = [image_stem(Path(row.path)) or Path(row.path).stem for row in members]
         are_unique = len(set(stems)) == len(stems)
         for row, stem in zip(members, stems, strict=True):
-            groups[(stem if are_unique else row.path, *identity[1:])].append(row)
+            row.case = stem if are_unique else row.path
+            groups[_identity(row)].append(row)
     return dict(groups)
 
 

@@ -215,7 +215,10 @@ def _folder_per_class(tree: _Tree) -> FolderSettings | None:
     are_shared = [count > 1 and not stem.isdigit() for stem, count in counts.items()]
     if 2 * sum(are_shared) > len(counts) or any(is_mask_name(file.stem) for file in tree.files):
         return None
-    if len({tree.are_masks(files) for files in tree.by_folder.values()}) > 1:
+    kinds = defaultdict(list)
+    for file in tree.files:
+        kinds[file.folder, file.extension].append(file)
+    if len(set(map(tree.are_masks, kinds.values()))) > 1:
         return None
     return FolderSettings.with_patterns(images=tree.pattern("{class}", "*", tree.files))
 
@@ -231,7 +234,8 @@ def _only_masks(tree: _Tree) -> FolderSettings | None:
     words = set(map(_word, kinds))
     are_readers = all(_READER.search(word) or not re.fullmatch(r"\D*\d+", word) for word in words)
     if tree.has_folders and not all(map(_PATIENT.search, tree.by_folder)):
-        is_clear = are_numbered or all(map(_READER.search, tree.by_folder))
+        share_cases = len(stems) < len(tree.files)
+        is_clear = (are_numbered and share_cases) or all(map(_READER.search, tree.by_folder))
         folder, name = _wildcard("reader", tree.by_folder), "{case}"
     elif (are_readers and 1 < len(kinds) < len(tree.files)) or all(map(_READER.search, words)):
         is_by_structure = tree.has_folders and not all(map(_READER.search, words))

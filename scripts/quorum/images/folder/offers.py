@@ -142,7 +142,8 @@ def _find_ids(paths: Sequence[str]) -> list[bool]:
         around = paths[0][max(number.start() - 1, 0) : number.end() + 1]
         is_in_word = max(map(len, values)) == 1 and re.search(r"[^\W\d_]", around)
         is_widest = len(values) == most > 1 and (most > 2 or not any(are_ids))
-        are_ids.append(is_widest or not is_in_word)
+        is_constant = len(values) == 1 < len(paths)
+        are_ids.append(is_widest or not (is_in_word or is_constant))
     return are_ids
 
 
@@ -258,7 +259,10 @@ def _name_leaders(variables: Sequence[_Variable], of_masks: Sequence[_Variable])
         if one is unnamed[-1] and not (is_word_folder and not of_masks):
             one.name = "case"
         else:
-            free = ["class", "site"] if is_word_folder else ["patient", "site"]
+            # Patients are many, and have few images each.
+            are_many = len(set(one.values)) ** 3 >= len(one.values)
+            free = ["class"] if is_word_folder else ["patient"] if are_many else []
+            free.append("site")
             one.name = next((name for name in free if name not in _names(variables)), "*")
     _name_followers(variables, [], ["channel"] if of_masks else [])
 

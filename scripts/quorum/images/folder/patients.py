@@ -123,7 +123,7 @@ def _fill_from_tables(
         if not any(columns.values()):
             continue
         table = file.read()
-        keys = [(_key(name), _key(row.path), _key(row.patient)) for name, row in heads.items()]
+        keys = _case_keys(heads, by_patient=bool(columns["patient"]))
         cells = {name: table[name].map(_key) for name in table}
         key_column = max(cells, key=lambda name: _count_named(keys, set(cells[name]) - {""}))
         if 2 * _count_named(keys, set(cells[key_column]) - {""}) <= len(keys):
@@ -134,13 +134,23 @@ def _fill_from_tables(
             grouped = table[column].groupby(cells[key_column])
             value_of = grouped.first()[grouped.nunique() == 1].to_dict()
             for row, row_keys in zip(heads.values(), keys, strict=True):
-                value = next((value_of[key] for key in row_keys if key and key in value_of), "")
+                value = next((value_of[key] for key in sorted(row_keys) if key and key in value_of), "")
                 setattr(row, field, getattr(row, field) or value)
             origins[field] = f"the column {column} of {file.path.name}"
     return origins
 
 
-def _count_named(keys: Sequence[Sequence[str]], cells: set[str]) -> int:
+def _case_keys(heads: Mapping[str, FileRow], *, by_patient: bool) -> list[set[str]]:
+    """Return what a table may call each case: its name, its file's if unique, or its patient."""
+    files = [_key(row.path) for row in heads.values()]
+    counts = Counter(files)
+    return [
+        {_key(name), file if counts[file] == 1 else "", _key(row.patient) if by_patient else ""}
+        for (name, row), file in zip(heads.items(), files, strict=True)
+    ]
+
+
+def _count_named(keys: Sequence[set[str]], cells: set[str]) -> int:
     return sum(not cells.isdisjoint(case_keys) for case_keys in keys)
 
 

@@ -23,6 +23,8 @@ _MIN_OBJECT_COUNTS = 4
 _MANY_OBJECTS = 16
 # ASSUME: what a reader does on five cases, and never otherwise, is no disagreement (choice).
 _MIN_HABIT = 5
+# ASSUME: labels that at most a tenth of the masks have, next to 255, may be slips (choice).
+_MAX_RARE_SHARE = 0.1
 _MAX_STRUCTURES = 255
 _MAX_NAMED = 6
 
@@ -83,10 +85,12 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
         if (label < 0 or label in _FULL_VALUES) and labels[-1] < FIRST_COLOUR:
             example = next(Path(path).name for path, found in labels_of.items() if label in found)
             others = ", ".join(str(other) for other in labels[:_MAX_NAMED] if other != label)
+            num_with_others = sum(bool(found - {label}) for found in labels_of.values())
+            are_others_rare = num_with_others <= _MAX_RARE_SHARE * len(labels_of)
             raise open_question(
                 f"the masks have {label} beside {others}, for example {example}",
                 f"to be told whether {label} is a structure, or marks voxels to ignore",
-                f"ignore: {label}",
+                f"structures: {{{UNNAMED_STRUCTURE}: {label}}}" if are_others_rare else f"ignore: {label}",
                 separate,
             )
     return tuple(Structure(label_name(label), (label,), label) for label in labels)
@@ -98,16 +102,17 @@ def require_shared_labels(
     """Check that the labels in readers' label maps tell structures apart, and not readers.
 
     Raises:
-        InputError: If each reader uses a single label, but not all the same one.
+        InputError: If no two readers use the same label.
     """
     labels_of: dict[str, set[int]] = defaultdict(set)
     for source in sources:
         labels_of[source.reader] |= _foreground(files[source.path], legend)
     labels = sorted(set().union(*labels_of.values()))
-    if len(labels) > 1 and all(len(found) <= 1 for found in labels_of.values()):
+    used = list(filter(None, labels_of.values()))
+    if len(used) > 1 and (sum(map(len, used)) == len(labels) or all(len(one) == 1 for one in used)):
         named = ", ".join(map(format_label, labels[:_MAX_NAMED]))
         raise open_question(
-            f"each reader uses only one of the labels {named}",
+            f"the readers use different labels among {named}",
             "the same label for a structure from all readers",
             *_settling_lines(labels),
         )

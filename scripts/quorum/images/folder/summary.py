@@ -12,6 +12,7 @@ from quorum.images.folder.file_table import FileRow
 from quorum.images.folder.grouping import FOR_PREDICTION
 from quorum.images.folder.listing import NOT_AN_IMAGE
 from quorum.images.folder.mask_facts import Fact, counted, joined, treatment_facts
+from quorum.images.folder.readers import UNMATCHED
 from quorum.images.folder.settings import SETTINGS_FILE, pattern_lines
 from quorum.images.folder.structures import yaml_label
 from quorum.images.legend import Structure, format_label
@@ -131,11 +132,16 @@ def _unused_facts(unused: Sequence[FileRow]) -> Iterator[Fact]:
 def _mask_facts(description: FolderDescription) -> list[Fact]:
     origins = description.origins
     readers = [name for name in description.readers if name not in description.models]
+    repeats = description.legend.repeats
+    people = dict.fromkeys(repeats[name][0] if name in repeats else name for name in readers)
     structures = [one for one in description.structures if not one.is_invented]
     facts = [
-        Fact("readers", joined(readers) if len(readers) > 1 else "one", origins["readers"]),
+        Fact("readers", joined(people) if len(people) > 1 else "one", origins["readers"]),
         Fact("structures", joined(map(_structure, structures)), origins["structures"]),
     ]
+    if repeats:
+        names = sorted({repeat for _, repeat in repeats.values()})
+        facts.insert(1, Fact("repeats", joined(names), origins["readers"]))
     if ignored := description.legend.ignored:
         facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
     meaning = "absent" if description.is_missing_absent else "not drawn, neither learned nor scored"
@@ -143,6 +149,8 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
     everyone = {file.reader for case in description.cases for file in case.unusable}.union(readers)
     facts += treatment_facts(description.cases, files, everyone - description.models.keys())
+    if unmatched := {row.segment for row in description.files.rows if row.reason == UNMATCHED}:
+        facts.append(Fact("unused segments", joined(sorted(unmatched)), "see `segments`"))
     if unused := description.unused_segments:
         facts.append(Fact("unused segments", joined(unused), "to use them, list `structures`"))
     return facts

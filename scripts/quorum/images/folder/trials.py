@@ -71,6 +71,8 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
     if offers:
         advice += ["", "Each of these blocks was tried on the folder. Paste the one that is right:"]
         advice += [line for offer in offers for line in ("", *offer.lines)]
+    elif groups:
+        advice += ["", "If a CSV has the images' classes, call its columns image and class."]
     return UnclearRolesError(error.what, error.guess, advice)
 
 
@@ -95,6 +97,7 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
             if not question.answers or "{structure" in str(patterns.masks):
                 return None
             answer, *others = question.answers
+            lines += [f"# in the cases that were tried, {question.what}, so choose:"]
             lines += [answer, *(f"# or instead: {other}" for other in others)]
             outcome = trial(_parse(lines))
     except InputError:
