@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from quorum.config.types import expand_path
 from quorum.core.yaml_files import Block
-from quorum.images.folder.settings import FolderSettings
+from quorum.images.folder.settings import FolderSettings, read_settings
 from quorum.images.legend import Legend
 from quorum.samples.fields import SampleField
 from quorum.samples.sample import ImageSize, ListedSample, Sample
@@ -83,9 +83,11 @@ class FolderSource(FolderSettings, CaseSource):
         return study_defaults(self.require_root(), self, self._splits_file)
 
     def watched_folders(self) -> list[Path]:
-        """Return the folder, and the splits_final.json if there is one."""
+        """Return the folder, and any splits_final.json or table of files."""
         splits = [self._splits_file.path] if self._splits_file else []
-        return super().watched_folders() + splits
+        files = read_settings(self.require_root(), self).files
+        tables = [self.require_root() / Path(files).expanduser()] if files else []
+        return super().watched_folders() + splits + tables
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per image."""

@@ -118,7 +118,11 @@ def _channel_names(
     modalities = sorted({case.channel_names[0] for case in cases if case.is_series})
     if len(modalities) > 1:
         what = f"the series are of several modalities: {', '.join(modalities)}"
-        raise open_question(what, "one, chosen with a pattern for images, or a common scale", _line(["image"], RELATIVE))
+        raise open_question(
+            what,
+            "one, chosen with a pattern for images, or a common scale",
+            _line(["image"], RELATIVE),
+        )
     names = list(cases[0].channel_names)
     if num_channels == len(COLOURS) and _are_pictures(cases, surveys):
         return list(COLOURS)

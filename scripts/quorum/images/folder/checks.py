@@ -63,7 +63,6 @@ def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str
     compared = [read(case) for case in _cases_to_compare(cases)]
     warnings = [
         *_unread_annotations(table, root),
-        *_empty_readers(cases, read),
         *_far_readers(compared),
         *_swapped_between_readers(compared),
         *_swapped_between_sites(cases, read),
@@ -130,11 +129,11 @@ def _cases_to_compare(cases: Sequence[Case]) -> list[Case]:
     return list({case.name: case for case in chosen}.values())
 
 
-def _empty_readers(cases: Sequence[Case], read: _Read) -> Iterator[str]:
+def empty_readers(cases: Sequence[Case], root: Path) -> Iterator[str]:
+    """Yield a sentence for each reader whose masks are all empty."""
     by_reader = _cases_by_reader(cases)
     for reader, own in by_reader.items():
-        drawings = (read(case).get(reader) for case in own)
-        if all(drawing == {} for drawing in drawings):
+        if all(_read_drawn(case, root).get(reader) == {} for case in own):
             whose = f" of {reader}" if len(by_reader) > 1 else ""
             yield f"the masks{whose} are empty in all {len(own)} cases"
 

@@ -39,6 +39,7 @@ _SETTINGS = "your settings"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
 _MAX_SPACING_RATIO = 100
 _NUM_TRIED_CASES = 3
+_NUM_CANDIDATE_CASES = 50
 
 
 @dataclass(frozen=True, eq=False)
@@ -159,6 +160,7 @@ def _describe(query: FolderQuery, threads: int) -> FolderDescription:
     table = draft.table
     warnings = [
         *checks.unread_masks(table, query.root),
+        *checks.empty_readers(draft.described_cases(), query.root),
         *checks.check_masks(draft.described_cases(), table, query.root),
     ]
     if warnings and table.is_guessed:
@@ -173,17 +175,28 @@ def _trial(query: FolderQuery, message: str) -> trials.Trial:
 
     def describe_some(more: FolderSettings) -> trials.Outcome:
         draft = _Draft(replace(query, settings=query.settings.overridden_by(more)))
-        step = max(1, (len(draft.cases) - 1) // (_NUM_TRIED_CASES - 1))
-        draft.cases = [
+        named = [
             case
-            for index, case in enumerate(draft.cases)
-            if index % step == 0 or words & {case.name, *(Path(f).name for f in case.mask_files)}
+            for case in draft.cases
+            if words & {case.name, *(Path(path).name for path in case.mask_files)}
         ]
+        some = draft.cases[:: max(1, len(draft.cases) // _NUM_CANDIDATE_CASES)]
+        fullest = sorted(some, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
+        draft.cases = list({case.name: case for case in named + fullest}.values())
         draft.decide(threads=1)
         warnings = checks.check_masks(draft.described_cases(), draft.table, query.root)
+        if not draft.cases and draft.excluded:
+            reason = Dropped(*draft.excluded[-1].dropped or ("", ""))
+            warnings = [f"the cases that were tried can't be used: {reason}"]
         return trials.Outcome(draft.table.rows, bool(draft.cases), warnings)
 
     return describe_some
+
+
+def _mask_content(case: Case) -> tuple[int, int]:
+    """Return the number of a case's mask files, and the size of the one that has least to show."""
+    files = filter(Path.is_file, map(Path, case.mask_files))
+    return len(case.mask_files), min((file.stat().st_size for file in files), default=0)
 
 
 def split_segments(source: MaskSource, file: MaskValues | None) -> list[MaskSource]:

@@ -134,7 +134,9 @@ def _fill_from_tables(
             grouped = table[column].groupby(cells[key_column])
             value_of = grouped.first()[grouped.nunique() == 1].to_dict()
             for row, row_keys in zip(heads.values(), keys, strict=True):
-                value = next((value_of[key] for key in sorted(row_keys) if key and key in value_of), "")
+                value = next(
+                    (value_of[key] for key in sorted(row_keys) if key and key in value_of), ""
+                )
                 setattr(row, field, getattr(row, field) or value)
             origins[field] = f"the column {column} of {file.path.name}"
     return origins

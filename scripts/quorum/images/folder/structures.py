@@ -90,7 +90,9 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
             raise open_question(
                 f"the masks have {label} beside {others}, for example {example}",
                 f"to be told whether {label} is a structure, or marks voxels to ignore",
-                f"structures: {{{UNNAMED_STRUCTURE}: {label}}}" if are_others_rare else f"ignore: {label}",
+                f"structures: {{{UNNAMED_STRUCTURE}: {label}}}"
+                if are_others_rare
+                else f"ignore: {label}",
                 separate,
             )
     return tuple(Structure(label_name(label), (label,), label) for label in labels)

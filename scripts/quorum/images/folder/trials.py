@@ -102,9 +102,9 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
             outcome = trial(_parse(lines))
     except InputError:
         return None
-    if not outcome.has_cases:
-        return None
     rows = [row for row in outcome.rows if row.role != "unused" and not row.reason]
+    if not rows:
+        return None
     comments = [_summarize(rows), *(f"but {warning}" for warning in outcome.warnings)]
     lines = [*(f"# {comment}" for comment in comments), *lines]
     return _Offer(lines, {row.path for row in rows}, bool(outcome.warnings))
