@@ -2,6 +2,7 @@
 
 import functools
 import itertools
+import re
 import string
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -23,7 +24,9 @@ from quorum.core.logs import LOG, progress
 from quorum.core.tables import Row
 from quorum.images.folder.added_reader import add_reader
 from quorum.images.folder.cases import Case
+from quorum.images.folder.checks import without_example
 from quorum.images.folder.description import describe_folder
+from quorum.images.folder.mask_facts import Fact
 from quorum.images.folder.names import natural_order
 from quorum.images.folder.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.folder.settings import FolderSettings
@@ -82,16 +85,15 @@ class ComparedFolder:
                 "add --model NAME=FOLDER, or see with `quorum inspect` how the folder was read",
             )
         letters = _assign_letters(readers, models) if reader_names == "letters" else {}
-        hidden_topics = (
-            ("masks", "segments", "readers", "unused segments", "warning") if letters else ()
-        )
+        if letters:
+            facts = _with_letters(facts, letters)
         return ComparedFolder(
             root=root,
             cases=_name_series(description.cases + description.excluded),
             models=tuple(models),
             letters=letters,
             has_spacing=description.has_spacing,
-            facts=tuple(str(fact) for fact in facts if fact.topic not in hidden_topics),
+            facts=tuple(map(str, facts)),
         )
 
     @staticmethod
@@ -206,6 +208,21 @@ class ComparedFolder:
             has_spacing=self.has_spacing,
             coverage=None if masks.ignored is None else ~masks.ignored,
         )
+
+
+def _with_letters(facts: Iterable[Fact], letters: Mapping[str, str]) -> list[Fact]:
+    """Return the facts that name no reader, and the warnings with letters in place of names."""
+    names = re.compile(rf"(?<!\w)(?:{'|'.join(map(re.escape, letters))})(?!\w)")
+
+    def with_letters(warning: Fact) -> Fact:
+        text = names.sub(lambda name: letters[name[0]], without_example(warning.value))
+        return warning._replace(value=text)
+
+    return [
+        with_letters(fact) if fact.topic == "warning" else fact
+        for fact in facts
+        if fact.topic not in ("masks", "segments", "readers", "unused segments")
+    ]
 
 
 def _name_series(cases: Sequence[Case]) -> tuple[Case, ...]:

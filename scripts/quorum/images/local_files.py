@@ -183,15 +183,15 @@ def walk(root: str | Path) -> Iterator[str | UnusedFile]:
             yield UnusedFile(name, "unreadable", error.strerror or "")
             continue
 
+        prefix = "".join(f"{part}/" for part in folder.relative_to(root).parts)
         for entry in entries:
             if entry.name == MANIFEST_NAME:
                 continue
-            path = Path(entry.path)
-            name = path.relative_to(root).as_posix()
+            path, name = entry.path, prefix + entry.name
             if entry.is_dir() and entry.is_symlink():
-                linked_folders.append(path)
+                linked_folders.append(Path(path))
             elif entry.is_dir():
-                folders.append(path)
+                folders.append(Path(path))
             elif os.path.isfile(path):
                 yield name
             elif os.path.exists(path):

@@ -122,6 +122,11 @@ def check_patients(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
     ]
 
 
+def role_warning(text: str) -> Check:
+    """Report a sign that files have the wrong role. The user gave the roles, so the run goes on."""
+    return Check("roles of the files", ALL_SHARDS, True, None, None, f"warning: {text}")
+
+
 def check_copies(fingerprints: Mapping[str, Fingerprint], part_of: Mapping[str, str]) -> Check:
     """Report the images that have a copy in another part of the split. There is no limit.
 

@@ -32,6 +32,8 @@ class DataSetDescription(Settings):
     """What the values of its images and masks stand for."""
     fields: tuple[SampleField, ...]
     """The data set's own fields."""
+    role_warnings: tuple[str, ...] = ()
+    """The signs that some of the user's files have the wrong role."""
 
 
 def describe_data_set(
@@ -49,6 +51,7 @@ def describe_data_set(
         structures=source.structure_names(),
         legend=replace(source.legend(), common_size_px=common_size_px),
         fields=source.sample_fields(),
+        role_warnings=source.role_warnings(),
     )
 
 

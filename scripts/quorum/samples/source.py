@@ -243,6 +243,10 @@ class SourceConfig(Settings):
         """Return how the user's files were understood, as YAML; empty for a published data set."""
         return ""
 
+    def role_warnings(self) -> tuple[str, ...]:
+        """Return the signs that some of the user's files have the wrong role, without paths."""
+        return ()
+
     def legend(self) -> Legend:
         """Return the channels' units, the structures' labels and the readers' names, if known."""
         return Legend()

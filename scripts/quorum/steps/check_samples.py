@@ -97,6 +97,8 @@ def check_samples(
         if shard_checks.fingerprints:
             parts = sample_table.merge(split_table, on="patient_id").set_index("sample_id")["part"]
             results.append(checks.check_copies(shard_checks.fingerprints, parts.to_dict()))
+    described = read_description(description)
+    results += map(checks.role_warning, described.role_warnings)
     are_nodules = bool(shard_checks.volume_rows)
     if are_nodules:
         results += checks.check_volumes(volumes)
@@ -104,7 +106,7 @@ def check_samples(
 
     write_table([check._asdict() for check in results], out_checks, "checks")
     write_table(volumes, out_volumes, "volumes")
-    write_table(_grid_rows(sample_table, read_description(description)), out_grid, "grid")
+    write_table(_grid_rows(sample_table, described), out_grid, "grid")
     write_table(_by_sample_id(sample_table), out_samples, "samples")
     write_table(
         _by_sample_id(read_tables(structure_agreement, "structure_agreement")),

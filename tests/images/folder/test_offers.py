@@ -20,8 +20,11 @@ from labelled_folders import (
     save_pairs,
     sizes_in,
 )
+from sample_steps import make_data_set
 
+import quorum
 from quorum.cli import main
+from quorum.core.tables import read_table
 from quorum.images.folder.description import describe_folder
 from quorum.images.folder.summary import summarize
 
@@ -130,6 +133,29 @@ def test_labels_that_are_swapped_at_one_site_are_said_on_the_page(tmp_path, caps
     assert "labels seem swapped" in (tmp_path / "out/index.html").read_text()
 
 
+def test_a_warning_reaches_the_reports_checks_and_a_comparison_with_letters(tmp_path):
+    masks = {"masks_liver/{}.nii": ORGAN, "masks_cyst/{}.nii": LESION}
+    save_cases(tmp_path / "data", {"images/{}.nii": None, **masks})
+    _, out = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data", **PAIRS)
+    assert read_table(out / "checks.csv", "checks")["detail"].str.contains("hardly agree").any()
+    quorum.compare(tmp_path / "data", tmp_path / "page", description=PAIRS, reader_names="letters")
+    page = (tmp_path / "page/index.html").read_text(encoding="utf-8")
+    assert "hardly agree" in page
+    assert "cyst" not in page
+
+
+def test_masks_with_the_names_of_their_images_make_no_classes(tmp_path):
+    """As in Zheng's white blood cells."""
+    for number in "12":
+        save_cases(
+            tmp_path,
+            {f"Dataset {number}/{{}}.bmp": None, f"Dataset {number}/{{}}.png": ORGAN},
+            [f"{k:03}" for k in range(5)],
+        )
+    paste_offer(tmp_path)
+    assert {case.labels["site"] for case in describe(tmp_path).cases} == {"1", "2"}
+
+
 def test_masks_that_are_all_empty_stop_a_guess(tmp_path):
     save_pairs(tmp_path, [ORGAN & False] * 2)
     offers_for(tmp_path, "empty in all 2 cases")
@@ -138,7 +164,7 @@ def test_masks_that_are_all_empty_stop_a_guess(tmp_path):
 def test_annotations_that_nothing_read_stop_a_guess(tmp_path):
     save_cases(tmp_path, {"benign/a{}.png": None, "malignant/b{}.png": None})
     made(tmp_path / "annotations.json").write_text("[]")
-    offers_for(tmp_path, "nothing read annotations.json")
+    offers_for(tmp_path, "such as annotations.json")
 
 
 def test_masks_that_no_pattern_matches_are_a_warning(tmp_path):

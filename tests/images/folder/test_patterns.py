@@ -126,7 +126,7 @@ def test_with_patterns_no_patient_is_guessed_but_a_likely_one_is_named(tmp_path)
         save(tmp_path / f"masks/{name}.png", ORGAN[SLICE])
     description = describe(tmp_path, images="images/{case}.png", masks="masks/{case}.png")
     assert len({case.patient for case in description.cases}) == 3
-    assert "one patient, p1" in description.warnings[0]
+    assert "p1_slice1 (p1)" in description.warnings[0]
 
 
 def test_instances_are_merged_only_if_the_user_says_so(tmp_path):

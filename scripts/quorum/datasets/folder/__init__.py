@@ -119,6 +119,12 @@ class FolderSource(FolderSettings, CaseSource):
 
         return to_yaml(self._description)
 
+    def role_warnings(self) -> tuple[str, ...]:
+        """Return the description's warnings, without their examples."""
+        from quorum.images.folder.checks import without_example
+
+        return tuple(map(without_example, self._description.warnings))
+
     def legend(self) -> Legend:
         """Return the folder's channels, structures and readers."""
         return self._description.legend

@@ -88,7 +88,12 @@ def shared_patients(table: FileTable) -> Iterator[str]:
     names = dict.fromkeys(row.patient for row in table.rows if row.role != "unused")
     if table.patient_origin == ASSUMED and (patient_of := patients_in_names(names)):
         name, patient = next(iter(patient_of.items()))
-        yield f"{name} and other cases may be of one patient, {patient}; if so, use {{patient}}"
+        yield f"cases seem to share patients, but no pattern says so, such as {name} ({patient})"
+
+
+def without_example(warning: str) -> str:
+    """Return a warning without the file or case that it names, for pages that are shared."""
+    return warning.partition(", such as ")[0]
 
 
 def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
@@ -97,7 +102,7 @@ def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
         known, path = found
         yield f"nothing read {path}, which is in {known.name}"
     elif path := next(filter(_ANNOTATION_FILE.search, paths), ""):
-        yield f"nothing read {path}, which looks like annotations"
+        yield f"nothing read files that look like annotations, such as {path}"
 
 
 def _read_drawn(case: Case, root: Path) -> _Drawn:
@@ -147,7 +152,7 @@ def _masks_out_of_view(cases: Sequence[Case], root: Path) -> Iterator[str]:
             if masks.ignored is not None and union.num_voxels:
                 share = masks.ignored[union.box][union.inside].mean()
                 if share > _MAX_SHARE_OUT_OF_VIEW:
-                    yield f"{share:.0%} of the masks of {case.name} are outside its field of view"
+                    yield f"masks are outside their field of view, such as those of {case.name}"
                     return
 
 
