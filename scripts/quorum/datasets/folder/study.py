@@ -47,7 +47,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     # The browser page writes `start_from` when it saves corrected masks. A pretrained model is then
     # fine-tuned on them, for which two scans are enough.
     if read_dataset_json(query.root).get("start_from"):
-        num_cases = len(table.with_role("mask"))
+        num_cases = len({row.case for row in table.with_role("mask")})
         settings["experiments"] = ["from_pretrained"]
         settings["split_patients"] = {"num_folds": min(max(num_cases, _MIN_FOLDS), _MAX_FOLDS)}
         settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
