@@ -136,7 +136,7 @@ def test_a_users_images_count_by_their_size(tmp_path):
         for number in range(3):
             path = tmp_path / "images" / name / f"{name}{number}.nii.gz"
             write(path, np.full(shape, number, np.uint8), (1.0, 1.0, 1.0))
-    study = load(data=tmp_path / "images")
+    study = load("make_samples={spacing_mm: [1, 1, 1]}", data=tmp_path / "images")
     expected_mb = estimate.stored_mb(study.config.source, 6 * np.prod(shape))
     assert measure_sizes(study, Counter()).peak_disk_gb == pytest.approx(expected_mb / 1e3)
 
