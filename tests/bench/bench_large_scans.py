@@ -1,0 +1,207 @@
+"""Peak memory of every job on scans with 100 labels, and the time to read crops of their labels.
+
+    python tests/bench/bench_large_scans.py                        # about 20 CPU minutes, on Linux
+    python tests/bench/bench_large_scans.py --shape 150 128 128    # a trial
+
+It writes two synthetic CTs of 512 x 512 x 600 voxels. `quorum train --data` makes samples of them
+at full resolution, trains a small network on one for a few steps, and predicts, scores and reports
+the other, which then goes through `quorum predict`. The two differ in spacing, so both are
+resampled.
+
+No job should take more than 8 GB, nor more than the `mem_mb` that its rule requests. A batch of
+crops with 100 labels should take at most twice as long to read as one with a single label.
+"""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import psutil
+import SimpleITK as sitk
+import torch
+from scipy.spatial import KDTree
+
+from quorum.images.label_map import LabelMap
+from quorum.samples.sample import Sample
+from quorum.samples.shard_writer import ShardWriter
+from quorum.samples.shards import open_shards
+from quorum.training.batches import clip_starts, plain_draw
+from quorum.training.crops import read_crops
+from quorum.training.store import StreamedStore
+
+ROOT = Path(__file__).resolve().parents[2]
+CROP_VOX = (128, 128, 128)
+SPACINGS_MM = {"learned": (0.78, 0.78, 1.0), "held_out": (0.82, 0.82, 1.05)}
+SAMPLE_SPACING_MM = (1.025, 0.8, 0.8)
+TRAINING = {
+    "network": {"name": "compact_unet", "channels": [8, 16, 32]},
+    "max_steps": 4,
+    "validate_every_steps": 4,
+}
+
+
+def make_scan(shape: Sequence[int], num_labels: int, seed: int) -> tuple[np.ndarray, np.ndarray]:
+    """Return a noisy CT [HU] and its labels: a body in air, two thirds of it in touching organs."""
+    rng = np.random.default_rng(seed)
+    coarse_shape = -(-np.array(shape) // 4)
+    points = np.stack(
+        np.meshgrid(*(np.linspace(-1, 1, side) for side in coarse_shape), indexing="ij")
+    )
+    centers = np.random.default_rng(0).uniform(-1, 1, (num_labels, 3)) * (0.9, 0.5, 0.5)
+    nearest = KDTree(centers + rng.normal(0, 0.02, centers.shape)).query(points.reshape(3, -1).T)[1]
+    radius = np.hypot(points[1], points[2])
+    labels = np.where(radius < 0.7, nearest.reshape(coarse_shape) + 1, 0).astype(np.uint8)
+    hu = np.where(radius < 0.85, 4 * labels.astype(np.int16) - 100, -1000).astype(np.int16)
+
+    def enlarged(array: np.ndarray) -> np.ndarray:
+        return array.repeat(4, 0).repeat(4, 1).repeat(4, 2)[tuple(map(slice, shape))]
+
+    return enlarged(hu) + rng.integers(-20, 20, shape, np.int16), enlarged(labels)
+
+
+def write_folder(folder: Path, shape: Sequence[int], num_labels: int) -> None:
+    """Write the scans into `images` and their label maps into `masks`."""
+    for seed, (name, spacing_mm) in enumerate(SPACINGS_MM.items()):
+        arrays = make_scan(shape, num_labels, seed)
+        for subfolder, array in zip(("images", "masks"), arrays, strict=True):
+            image = sitk.GetImageFromArray(array)
+            image.SetSpacing(spacing_mm)
+            (folder / subfolder).mkdir(parents=True, exist_ok=True)
+            sitk.WriteImage(image, folder / subfolder / f"{name}.nii")
+
+
+def job_name(process: psutil.Process) -> str | None:
+    """Return the rule or the command of `quorum` that a Python process runs, if any."""
+    words = process.cmdline()
+    if len(words) < 2 or "python" not in Path(words[0]).name:
+        return None
+    if words[1:3] == ["-m", "quorum"]:
+        return f"quorum {words[3]}"
+    return Path(words[1]).stem if words[1].endswith(".py") else None
+
+
+def kernel_figure_mb(pid: int, file: str, field: str) -> float:
+    match = re.search(
+        rf"^{field}:\s+(\d+) kB", Path(f"/proc/{pid}/{file}").read_text(), re.MULTILINE
+    )
+    return int(match[1]) * 1024 / 1e6 if match else 0
+
+
+def watch_quorum(folder: Path, *arguments: object) -> pd.DataFrame:
+    """Run this clone's `quorum`, and return each job's peak memory and CPU time.
+
+    A job's memory is the kernel's high-water mark of its process, plus its workers' share.
+    """
+    paths = os.pathsep.join(filter(None, [str(ROOT / "scripts"), os.environ.get("PYTHONPATH")]))
+    command = psutil.Popen(
+        [sys.executable, "-m", "quorum", *map(str, arguments)],
+        cwd=folder,
+        env=os.environ | {"PYTHONPATH": paths},
+    )
+    peak_mb: dict[str, float] = defaultdict(float)
+    cpu_s: dict[str, dict[int, float]] = defaultdict(dict)
+    while command.poll() is None:
+        with suppress(psutil.Error, OSError):
+            for process in [command, *command.children(recursive=True)]:
+                name = job_name(process)
+                if name is None:
+                    continue
+                cpu_s[name][process.pid] = sum(process.cpu_times()[:2])
+                if job_name(process.parent()) != name:
+                    workers = [one.pid for one in process.children() if job_name(one) == name]
+                    total_mb = kernel_figure_mb(process.pid, "status", "VmHWM")
+                    total_mb += sum(kernel_figure_mb(pid, "smaps_rollup", "Pss") for pid in workers)
+                    peak_mb[name] = max(peak_mb[name], total_mb)
+        time.sleep(0.25)
+    if command.returncode:
+        raise subprocess.CalledProcessError(command.returncode, command.args)
+    total_cpu_s = {name: sum(by_process.values()) for name, by_process in cpu_s.items()}
+    return pd.DataFrame({"peak MB": peak_mb, "CPU s": total_cpu_s})
+
+
+def requested_mb(folder: Path) -> dict[str, float]:
+    """Return each rule's `mem_mb` from Snakemake's logs, in MB."""
+    text = "".join(path.read_text() for path in sorted(folder.glob(".snakemake/log/*.log")))
+    pairs = re.findall(r"rule (\w+):\n(?: {4}.*\n)*? {4}resources: .*\bmem_mb=(\d+)", text)
+    return {rule: float(amount) for rule, amount in pairs}
+
+
+def measure_jobs(folder: Path, options: argparse.Namespace) -> pd.DataFrame:
+    data = folder / "scans"
+    splits = folder / "splits.json"
+    if not splits.exists():
+        write_folder(data, options.shape, options.labels)
+        splits.write_text(json.dumps([{"train": ["learned"], "val": ["held_out"]}]))
+    settings = {
+        "source": {"splits": str(splits)},
+        "make_samples": {"spacing_mm": SAMPLE_SPACING_MM},
+        "train_model": TRAINING | json.loads(options.train_model),
+    }
+    flags = [f"{block}={json.dumps(values)}" for block, values in settings.items()]
+    jobs = watch_quorum(folder, "train", "--data", data, "--cores", 1, "--config", *flags)
+    models = folder / "results" / "studies" / data.name
+    scan = data / "images" / "held_out.nii"
+    flags = ["--models", models, "--out-folder", folder / "predicted", "--threads", 1]
+    jobs = pd.concat([jobs, watch_quorum(folder, "predict", scan, *flags)])
+    return jobs.assign(mem_mb=pd.Series(requested_mb(folder), dtype=float))
+
+
+def crop_reading_s(folder: Path, num_labels: int) -> dict[int, float]:
+    """Return the CPU time to read a batch of two crops, with one label and with many."""
+    shape = (192, 192, 192)
+    hu, labels = make_scan(shape, num_labels, seed=0)
+    starts = clip_starts(np.random.default_rng(0).integers(0, 64, (10, 2, 3)), shape, CROP_VOX)
+    seconds = {}
+    for count in (1, num_labels):
+        masks = LabelMap(labels.clip(max=count), np.eye(count + 1, dtype=np.uint8)[:, 1:])
+        path = folder / f"labels{count}.h5"
+        names = [f"label{number}" for number in range(count)]
+        with ShardWriter(path, spacing_mm=(1, 1, 1), structures=names) as writer:
+            writer.add(Sample("scan", "scan", hu[None], masks, num_readers=1))
+        store = StreamedStore(open_shards(path), [0])
+        durations = []
+        for batch_starts in starts:
+            began = time.process_time()
+            read_crops(store, plain_draw([0, 0], batch_starts), CROP_VOX)
+            durations.append(time.process_time() - began)
+        seconds[count] = float(np.median(durations))
+    return seconds
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--shape", type=int, nargs=3, default=(600, 512, 512), help="z, y and x")
+    parser.add_argument("--labels", type=int, default=100)
+    parser.add_argument("--train-model", default="{}", help="more settings, as JSON")
+    parser.add_argument("--only", choices=["jobs", "crops"])
+    parser.add_argument("--work", type=Path, help="keep the run here; one that exists is resumed")
+    options = parser.parse_args()
+    torch.set_num_threads(1)
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = (options.work or Path(temporary)).resolve()
+        folder.mkdir(parents=True, exist_ok=True)
+        if options.only != "crops":
+            jobs = measure_jobs(folder, options)
+            print(f"\n{options.labels} labels in {tuple(options.shape)} voxels")
+            print(jobs.sort_values("peak MB", ascending=False).round().to_string(na_rep=""))
+        if options.only != "jobs":
+            one_s, many_s = crop_reading_s(folder, options.labels).values()
+            print(f"two crops of {CROP_VOX}: {one_s:.3f} s with one label, {many_s:.3f} s with")
+            print(f"{options.labels}; the ratio is {many_s / one_s:.2f}")
+
+
+if __name__ == "__main__":
+    main()
