@@ -1,6 +1,6 @@
 """Peak memory of every job on scans with 100 labels, and the time to read crops of their labels.
 
-    python tests/bench/bench_large_scans.py                        # about 20 CPU minutes, on Linux
+    python tests/bench/bench_large_scans.py                        # about 25 CPU minutes, on Linux
     python tests/bench/bench_large_scans.py --shape 150 128 128    # a trial
 
 It writes two synthetic CTs of 512 x 512 x 600 voxels. `quorum train --data` makes samples of them
@@ -20,14 +20,11 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import defaultdict
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
-import psutil
 import SimpleITK as sitk
 import torch
 from scipy.spatial import KDTree
@@ -45,14 +42,31 @@ CROP_VOX = (128, 128, 128)
 SPACINGS_MM = {"learned": (0.78, 0.78, 1.0), "held_out": (0.82, 0.82, 1.05)}
 SAMPLE_SPACING_MM = (1.025, 0.8, 0.8)
 TRAINING = {
-    "network": {"name": "compact_unet", "channels": [8, 16, 32]},
-    "max_steps": 4,
-    "validate_every_steps": 4,
+    "network": {"name": "dynunet", "channels": [4, 8, 16], "strides": [[1] * 3, [2] * 3, [2] * 3]},
+    "training_crop_vox": [16, 16, 16],
+    "batch_size": 2,
+    "optimizer": {"name": "adamw", "learning_rate": 0.1},
+    "max_steps": 150,
+    "validate_every_steps": 150,
 }
+# At its exit, a process records the kernel's high-water mark of its memory, and its CPU time.
+RECORDER = """
+import atexit, pathlib, re, sys, time
+
+@atexit.register
+def record():
+    program = pathlib.Path(sys.argv[0])
+    name = program.stem
+    if name == "__main__":
+        name = "quorum " + sys.argv[1] if program.parent.name == "quorum" else program.parent.name
+    peak_kib = re.search(r"VmHWM:\\s+(\\d+)", pathlib.Path("/proc/self/status").read_text())[1]
+    with open({path!r}, "a") as table:
+        print(name, int(peak_kib) * 1024 / 1e6, time.process_time(), sep=",", file=table)
+"""
 
 
 def make_scan(shape: Sequence[int], num_labels: int, seed: int) -> tuple[np.ndarray, np.ndarray]:
-    """Return a noisy CT [HU] and its labels: a body in air, two thirds of it in touching organs."""
+    """Return a noisy CT [HU] and its labels: a body in air, half of it in touching organs."""
     rng = np.random.default_rng(seed)
     coarse_shape = -(-np.array(shape) // 4)
     points = np.stack(
@@ -61,7 +75,7 @@ def make_scan(shape: Sequence[int], num_labels: int, seed: int) -> tuple[np.ndar
     centers = np.random.default_rng(0).uniform(-1, 1, (num_labels, 3)) * (0.9, 0.5, 0.5)
     nearest = KDTree(centers + rng.normal(0, 0.02, centers.shape)).query(points.reshape(3, -1).T)[1]
     radius = np.hypot(points[1], points[2])
-    labels = np.where(radius < 0.7, nearest.reshape(coarse_shape) + 1, 0).astype(np.uint8)
+    labels = np.where(radius < 0.6, nearest.reshape(coarse_shape) + 1, 0).astype(np.uint8)
     hu = np.where(radius < 0.85, 4 * labels.astype(np.int16) - 100, -1000).astype(np.int16)
 
     def enlarged(array: np.ndarray) -> np.ndarray:
@@ -81,53 +95,13 @@ def write_folder(folder: Path, shape: Sequence[int], num_labels: int) -> None:
             sitk.WriteImage(image, folder / subfolder / f"{name}.nii")
 
 
-def job_name(process: psutil.Process) -> str | None:
-    """Return the rule or the command of `quorum` that a Python process runs, if any."""
-    words = process.cmdline()
-    if len(words) < 2 or "python" not in Path(words[0]).name:
-        return None
-    if words[1:3] == ["-m", "quorum"]:
-        return f"quorum {words[3]}"
-    return Path(words[1]).stem if words[1].endswith(".py") else None
-
-
-def kernel_figure_mb(pid: int, file: str, field: str) -> float:
-    match = re.search(
-        rf"^{field}:\s+(\d+) kB", Path(f"/proc/{pid}/{file}").read_text(), re.MULTILINE
-    )
-    return int(match[1]) * 1024 / 1e6 if match else 0
-
-
-def watch_quorum(folder: Path, *arguments: object) -> pd.DataFrame:
-    """Run this clone's `quorum`, and return each job's peak memory and CPU time.
-
-    A job's memory is the kernel's high-water mark of its process, plus its workers' share.
-    """
-    paths = os.pathsep.join(filter(None, [str(ROOT / "scripts"), os.environ.get("PYTHONPATH")]))
-    command = psutil.Popen(
-        [sys.executable, "-m", "quorum", *map(str, arguments)],
-        cwd=folder,
-        env=os.environ | {"PYTHONPATH": paths},
-    )
-    peak_mb: dict[str, float] = defaultdict(float)
-    cpu_s: dict[str, dict[int, float]] = defaultdict(dict)
-    while command.poll() is None:
-        with suppress(psutil.Error, OSError):
-            for process in [command, *command.children(recursive=True)]:
-                name = job_name(process)
-                if name is None:
-                    continue
-                cpu_s[name][process.pid] = sum(process.cpu_times()[:2])
-                if job_name(process.parent()) != name:
-                    workers = [one.pid for one in process.children() if job_name(one) == name]
-                    total_mb = kernel_figure_mb(process.pid, "status", "VmHWM")
-                    total_mb += sum(kernel_figure_mb(pid, "smaps_rollup", "Pss") for pid in workers)
-                    peak_mb[name] = max(peak_mb[name], total_mb)
-        time.sleep(0.25)
-    if command.returncode:
-        raise subprocess.CalledProcessError(command.returncode, command.args)
-    total_cpu_s = {name: sum(by_process.values()) for name, by_process in cpu_s.items()}
-    return pd.DataFrame({"peak MB": peak_mb, "CPU s": total_cpu_s})
+def run_quorum(folder: Path, *arguments: object) -> None:
+    """Run this clone's `quorum`. Each of its Python processes adds a line to `usage.csv`."""
+    (folder / "sitecustomize.py").write_text(RECORDER.format(path=str(folder / "usage.csv")))
+    paths = [str(folder), str(ROOT / "scripts"), os.environ.get("PYTHONPATH")]
+    variables = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
+    command = [sys.executable, "-m", "quorum", *map(str, arguments)]
+    subprocess.run(command, cwd=folder, env=variables, check=True)
 
 
 def requested_mb(folder: Path) -> dict[str, float]:
@@ -149,11 +123,16 @@ def measure_jobs(folder: Path, options: argparse.Namespace) -> pd.DataFrame:
         "train_model": TRAINING | json.loads(options.train_model),
     }
     flags = [f"{block}={json.dumps(values)}" for block, values in settings.items()]
-    jobs = watch_quorum(folder, "train", "--data", data, "--cores", 1, "--config", *flags)
+    run_quorum(folder, "train", "--data", data, "--cores", options.cores, "--config", *flags)
     models = folder / "results" / "studies" / data.name
-    scan = data / "images" / "held_out.nii"
-    flags = ["--models", models, "--out-folder", folder / "predicted", "--threads", 1]
-    jobs = pd.concat([jobs, watch_quorum(folder, "predict", scan, *flags)])
+    if not (out := folder / "predicted").exists():
+        scan = data / "images" / "held_out.nii"
+        run_quorum(folder, "predict", scan, "--models", models, "--out-folder", out, "--threads", 1)
+    sizes = pd.read_csv(out / "structures.csv")["num_voxels"]
+    print(f"{(sizes > 0).sum()} labels were predicted, in {sizes.sum():,} voxels")
+
+    usage = pd.read_csv(folder / "usage.csv", names=["job", "peak MB", "CPU s"])
+    jobs = usage.groupby("job").agg({"peak MB": "max", "CPU s": "sum"})
     return jobs.assign(mem_mb=pd.Series(requested_mb(folder), dtype=float))
 
 
@@ -186,6 +165,7 @@ def main() -> None:
     parser.add_argument("--shape", type=int, nargs=3, default=(600, 512, 512), help="z, y and x")
     parser.add_argument("--labels", type=int, default=100)
     parser.add_argument("--train-model", default="{}", help="more settings, as JSON")
+    parser.add_argument("--cores", type=int, default=1)
     parser.add_argument("--only", choices=["jobs", "crops"])
     parser.add_argument("--work", type=Path, help="keep the run here; one that exists is resumed")
     options = parser.parse_args()

@@ -13,11 +13,12 @@ from quorum.images.legend import Legend
 from quorum.planning.fingerprint import extract_fingerprint
 from quorum.prediction.loading import load_predictor
 from quorum.prediction.predict import WholeImageSegmenter
+from quorum.prediction.segmenting import without_softmax
 from quorum.samples.grid import PLACES, marked_places
 from quorum.samples.sample import Sample
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
-from quorum.tasks.segmentation.softmax import softmax_log_odds
+from quorum.tasks.segmentation.softmax import softmax_log_odds, softmax_probabilities
 from quorum.tasks.segmentation.whole_images import validation_starts
 from quorum.training.experiments import complete_experiment
 from quorum.training.fit import open_stores, train
@@ -73,6 +74,8 @@ def test_the_sigmoid_of_the_log_odds_is_a_softmax_with_the_background():
     expected = with_background.softmax(1)[:, 1:]
     torch.testing.assert_close(softmax_log_odds(logits, 3).sigmoid(), expected, atol=1e-5, rtol=0)
     assert softmax_log_odds(100 * logits, 3).isfinite().all()
+    mean_of_heads = expected.unflatten(1, (3, -1)).mean(2)
+    torch.testing.assert_close(softmax_probabilities(logits.clone(), 3), mean_of_heads)
 
 
 @pytest.mark.integration
@@ -82,7 +85,7 @@ def test_a_mirrored_pair_is_learned_with_the_planned_augmentation(tmp_path):
     task, data = planned_run(samples, max_steps=200, batch_size=4, speed={"precision": "fp32"})
     assert task.settings.activation == "softmax"
     model = train(task, data).model
-    segmenter = WholeImageSegmenter([model], [load_predictor(model)], samples)
+    segmenter = WholeImageSegmenter([model], [load_predictor(without_softmax(model))], samples)
     for index in HELD_OUT:
         found = segmenter.segment(index).masks.to_readers() > 0
         truth = samples.readers(index) > 0

@@ -11,6 +11,7 @@ from quorum.jobs.gpus import count_gpus
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.papers import PaperInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
+from quorum.jobs.inputs.resources import JobResources
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.inputs.scans import ScanInputs
 from quorum.jobs.needs import needed_final_models, needed_input, needed_reports
@@ -100,9 +101,14 @@ IMAGE_SHARE = SHARD_SHARE if SOURCE.is_streamed else 0
 # ---- Experiments and their runs ----
 
 # On a workstation, only as many jobs with this share run at once as it has GPUs.
-GPU_SHARE = share_among(count_gpus())
+NUM_GPUS = count_gpus()
+GPU_SHARE = share_among(NUM_GPUS)
 # The resources of a rule that trains or applies a network.
 ON_GPU = {"gpu_share": GPU_SHARE, **SITE.gpu_resources()}
+if workflow.non_local_exec or workflow.remote_exec or SITE.defaults.get("slurm_partition"):
+    RESOURCES = JobResources(STUDY, None, int(SITE.defaults.get("gpus_per_job", 0)))
+else:
+    RESOURCES = JobResources(STUDY, workflow.resource_settings.cores or 1, NUM_GPUS)
 EXPERIMENTS = RUNS.experiments
 SEGMENTATIONS = RUNS.segmentations
 OTHER_TASKS = [name for name in EXPERIMENTS if name not in SEGMENTATIONS]

@@ -50,7 +50,7 @@ rule score_predictions:
         "../../envs/quorum.yaml"
     resources:
         # Measured: 190 MB; 5 s for 113 real nodules.
-        mem_mb=per_attempt(2000),
+        mem_mb=RESOURCES.for_samples(2000, bytes_per_vox=25),
         runtime=SITE.runtime(30),
     params:
         script=script("score_predictions"),

@@ -24,7 +24,7 @@ rule explain_predictions:
     threads: 1
     resources:
         # Measured: 1.1 GB; 17 s of CPU for the tiny run.
-        mem_mb=per_attempt(3000),
+        mem_mb=RESOURCES.for_samples(3000, bytes_per_vox=15),
         runtime=SITE.runtime(30),
         gpu_share=GPU_SHARE,
     params:

@@ -81,11 +81,11 @@ rule train_model:
     conda:
         "../../envs/quorum.yaml"
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
-    threads: RUNS.num_threads
+    threads: RESOURCES.threads
     resources:
         **ON_GPU,
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
-        mem_mb=per_attempt(3500),
+        mem_mb=RESOURCES.for_training(3500),
         runtime=SITE.runtime(240),
     params:
         script=script("train_model"),
@@ -137,11 +137,11 @@ rule predict_samples:
         run=RUN_OR_ENSEMBLE,
     conda:
         "../../envs/quorum.yaml"
-    threads: RUNS.num_threads
+    threads: RESOURCES.threads
     resources:
         **ON_GPU,
         # Measured: 710 MB; 50 s per run for 113 real nodules on 2 cores, a network with 4 flips.
-        mem_mb=per_attempt(3000),
+        mem_mb=RESOURCES.for_prediction(3000),
         runtime=SITE.runtime(120),
     params:
         script=script("predict_samples"),
@@ -185,11 +185,11 @@ rule score_experiment:
         "<benchmarks>/score_experiment/{experiment}.tsv"
     conda:
         "../../envs/quorum.yaml"
-    threads: RUNS.num_threads
+    threads: RESOURCES.threads
     resources:
         **ON_GPU,
         # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
-        mem_mb=per_attempt(4000),
+        mem_mb=RESOURCES.for_samples(4000, bytes_per_vox=15),
         runtime=SITE.runtime(240),
     params:
         script=script("score_experiment"),

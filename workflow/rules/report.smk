@@ -109,7 +109,7 @@ rule write_report:
         "../../envs/quorum.yaml"
     resources:
         # Measured: 230 MB and 18 s for 706 real nodules and six experiments.
-        mem_mb=per_attempt(2000),
+        mem_mb=RESOURCES.for_samples(2000, bytes_per_vox=25),
         runtime=SITE.runtime(20),
     params:
         script=script("write_report"),

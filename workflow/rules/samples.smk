@@ -27,7 +27,7 @@ rule make_samples:
     resources:
         image_share=IMAGE_SHARE,
         # One image at a time. Measured: 400 MB for 706 real cut-outs in one shard.
-        mem_mb=per_attempt(3000),
+        mem_mb=RESOURCES.for_files(3000, bytes_per_vox=30),
         # Measured: 0.1 s of CPU per nodule for full series, 35 ms for cut-outs; half of it is gzip.
         runtime=SITE.runtime(120),
     params:
@@ -120,7 +120,7 @@ rule check_samples:
         "../../envs/quorum.yaml"
     resources:
         # Measured: 420 MB and 9 s for 706 real cubes (256 are held in memory at a time).
-        mem_mb=per_attempt(1200),
+        mem_mb=RESOURCES.for_samples(1200, bytes_per_vox=15),
         runtime=SITE.runtime(20),
     params:
         script=script("check_samples"),

@@ -12,6 +12,7 @@ rule list_samples:
         description="<results>/list_samples/description.json",
         names="<results>/list_samples/names.csv",
         summary="<results>/list_samples/quorum.yaml",
+        size="<results>/list_samples/size.json",
     log:
         "<logs>/list_samples/list_samples.log",
     benchmark:
@@ -42,6 +43,7 @@ rule list_samples:
         " --out-description {output.description:q}"
         " --out-names {output.names:q}"
         " --out-summary {output.summary:q}"
+        " --out-size {output.size:q}"
         " --threads {threads}"
         " {params.flags}"
         " > {log:q} 2>&1"
@@ -73,6 +75,7 @@ checkpoint plan_shards:
         " {params.optional}"
         " --out-shards {output.shards:q}"
         " --out-summary {output.summary:q}"
+        " --out-size {output.size:q}"
         " {params.flags}"
         " > {log:q} 2>&1"
 

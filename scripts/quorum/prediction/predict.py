@@ -122,7 +122,7 @@ class WholeImageSegmenter:
 
     Args:
         models: Runs of one experiment.
-        networks: Their networks.
+        networks: The networks of their `without_softmax`.
         samples: The images.
 
     Attributes:

@@ -1,8 +1,8 @@
 """Segment a whole image with an ensemble, in memory that hardly grows with the structures."""
 
 import itertools
-import math
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -18,17 +18,13 @@ from quorum.images.resampling import interpolate
 from quorum.prediction.loading import LoadedNetwork
 from quorum.prediction.stitching import Tile, Window, stitch
 from quorum.tasks.segmentation.calibration import WholeImageCalibration
-from quorum.tasks.segmentation.whole_images import structure_probabilities
+from quorum.tasks.segmentation.softmax import softmax_probabilities
+from quorum.tasks.segmentation.whole_images import crops_per_batch, structure_probabilities
 from quorum.training.added_inputs import with_clinical
 from quorum.training.batches import plain_draw
 from quorum.training.crops import crop_batch
 from quorum.training.model_files import TrainedModel
 from quorum.training.store import MemoryStore
-
-# ASSUME: a batch of windows has so many values in a layer, which has at least 32 channels (choice:
-# 8 windows of 32 x 64 x 64 voxels, 16 slices of 256 x 256 pixels, or one window of 128^3).
-_BATCH_VALUES = 1 << 25
-_MIN_CHANNELS = 32
 
 
 class Segmentation(NamedTuple):
@@ -74,7 +70,7 @@ class MaskRule(NamedTuple):
             InputError: If one is nan.
         """
         # Of many structures, few come into question in one place. The others aren't interpolated.
-        highest = probabilities.amax((1, 2, 3)).numpy(force=True)
+        highest = probabilities.amax(1).amax(1).amax(1).numpy(force=True)
         if np.isnan(highest).any():
             raise InputError(
                 "the model's output is not a probability (nan)",
@@ -110,6 +106,14 @@ class MaskRule(NamedTuple):
         yield from ((number, winner == number) for number in candidates)
 
 
+def without_softmax(model: TrainedModel) -> TrainedModel:
+    """Return a model whose network gives its plain logits, for `segment_whole_image`.
+
+    With 100 structures, the detour through log-odds would take longer than a small network.
+    """
+    return replace(model, run=model.run.with_settings(activation="sigmoid"))
+
+
 @torch.inference_mode()
 def segment_whole_image(
     models: Sequence[TrainedModel],
@@ -127,7 +131,7 @@ def segment_whole_image(
 
     Args:
         models: Runs of one experiment.
-        networks: Their networks.
+        networks: The networks of their `without_softmax`.
         store: The image as its only sample, on the CPU.
         clinical: The image's columns (1,) that the runs use.
         weights: The `grid_weights` to the target grid; by default, that is the store's.
@@ -188,6 +192,8 @@ class _Ensemble:
         self._settings = models[0].settings
         self._num_structures = len(models[0].run.structures)
         self._networks = networks
+        has_softmax = self._settings.activation == "softmax"
+        self._activate = softmax_probabilities if has_softmax else structure_probabilities
         self._rules = [MaskRule.of([model]) for model in models]
         self._coverage = store.arrays["coverage"][0].numpy()
         on_device = store.to(networks[0].device)
@@ -198,8 +204,7 @@ class _Ensemble:
 
     def predict(self, windows: Sequence[Window]) -> Iterator[Tensor]:
         """Yield the runs' mean probability (structure, z, y, x) in each window."""
-        num_values = math.prod(self._settings.crop_vox) * max(self._num_structures, _MIN_CHANNELS)
-        batch_size = max(_BATCH_VALUES // num_values, 1)
+        batch_size = crops_per_batch(self._settings.crop_vox, self._num_structures)
         for first in range(0, len(windows), batch_size):
             yield from self._predict_batch(windows[first : first + batch_size])
 
@@ -218,7 +223,7 @@ class _Ensemble:
         masks_by_run = []
         for network, store, rule in zip(self._networks, self._stores, self._rules, strict=True):
             inputs = crop_batch(store, draw, self._settings.crop_vox, self._settings).inputs
-            probabilities = structure_probabilities(network.predict(inputs), self._num_structures)
+            probabilities = self._activate(network.predict(inputs), self._num_structures)
             if len(self._networks) == 1:
                 return probabilities
             masks_by_run.append(

@@ -18,9 +18,11 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import Row, write_table
+from quorum.datasets.folder import CaseSource
 from quorum.images.exclusions import no_samples_error
 from quorum.planning.resolution import Resolution, plan_resolution
 from quorum.samples.description import describe_data_set, write_description
+from quorum.samples.expected_size import DataSetSize
 from quorum.samples.listing import write_listing
 from quorum.samples.measuring import measure_listed
 from quorum.samples.pseudonyms import PROJECT_KEY_FILE, dropped_row, pseudonymize
@@ -40,6 +42,7 @@ def list_samples(
     out_description: Path,
     out_names: Path,
     out_summary: Path | None = None,
+    out_size: Path | None = None,
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     config: SamplesConfig,
     budget: float | None = None,
@@ -60,6 +63,7 @@ def list_samples(
         out_description: JSON to write: the source, its structures and fields, and the voxel size.
         out_names: Table `names` to write, which says whose each pseudonym is.
         out_summary: YAML to write: how your own files were understood.
+        out_size: JSON to write: the numbers of voxels, from which later jobs' memory follows.
         source: The configuration's block `source`.
         config: The samples' voxel size.
         budget: The study's `train_model.budget`, which limits the resolution that is chosen.
@@ -82,6 +86,9 @@ def list_samples(
     if config.spacing_mm is None:
         # The voxel size is chosen from the images' sizes. These drops include those above.
         sizes, drops = _measure_all(listed, source, threads)
+    elif isinstance(source, CaseSource) and not (source.downloaded_collection or config.shape_vox):
+        # Only the jobs' memory follows from these.
+        sizes, _ = _measure_all(listed, source, threads)
     usable = [sample for sample in listed if sample.sample_id not in drops]
     dropped_rows = [
         dropped_row(sample, drops[sample.sample_id], source)
@@ -103,6 +110,8 @@ def list_samples(
     write_table(dropped_rows, out_dropped, "dropped_samples")
     write_table(name_rows, out_names, "names")
     write_description(description, out_description)
+    if out_size:
+        write_text(out_size, DataSetSize.of(sizes.values(), description).model_dump_json(indent=1))
     if out_summary:
         write_text(out_summary, source.summary())
 

@@ -23,6 +23,7 @@ from quorum.prediction.predict import (
     num_sampled_masks,
 )
 from quorum.prediction.prediction_files import ENSEMBLE, PredictionAttributes, PredictionsWriter
+from quorum.prediction.segmenting import without_softmax
 from quorum.samples.shards import NODULE, SampleSet, open_shards
 from quorum.splits.split import TEST_PART, fold_name, samples_of
 from quorum.training.ablation import leave_inputs_out
@@ -173,7 +174,7 @@ def _make_segmenter(
 ) -> NoduleSegmenter | WholeImageSegmenter:
     """Return a segmenter of whole images if the models name structures, or else of nodules."""
     if models[0].run.structures:
-        networks = [load_predictor_for(model, samples) for model in models]
+        networks = [load_predictor_for(without_softmax(model), samples) for model in models]
         return WholeImageSegmenter(models, networks, samples)
     return NoduleSegmenter(models, samples, config)
 

@@ -17,7 +17,7 @@ rule infer_membership:
         "<benchmarks>/infer_membership/{experiment}.tsv"
     conda:
         "../../../envs/quorum.yaml"
-    threads: RUNS.num_threads
+    threads: RESOURCES.threads
     resources:
         **ON_GPU,
         mem_mb=per_attempt(3000),

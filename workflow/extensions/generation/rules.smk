@@ -16,7 +16,7 @@ rule generate_nodules:
         run=r"fold\d+_seed\d+",
     conda:
         "../../../envs/quorum.yaml"
-    threads: RUNS.num_threads
+    threads: RESOURCES.threads
     resources:
         **ON_GPU,
         mem_mb=per_attempt(3000),

@@ -119,10 +119,6 @@ class RunInputs:
         """
         return module_code(*self.settings_of(wildcards.experiment).plugin_modules())
 
-    def num_threads(self, wildcards: Wildcards) -> int:
-        """Return the number of threads for an experiment's jobs."""
-        return self._study.num_threads(wildcards.experiment)
-
     def fingerprint(self, wildcards: Wildcards) -> Paths:
         """Return the fingerprint of the samples, if one of an experiment's settings is `auto`."""
         is_planned = bool(self.settings_of(wildcards.experiment).auto)

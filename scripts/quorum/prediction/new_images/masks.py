@@ -26,7 +26,7 @@ from quorum.prediction.loading import load_predictor
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage
 from quorum.prediction.new_images.results import Prediction, lowest
-from quorum.prediction.segmenting import segment_whole_image
+from quorum.prediction.segmenting import segment_whole_image, without_softmax
 
 DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
 
@@ -65,7 +65,7 @@ class EnsembleSegmenter:
     def __init__(self, ensemble: Ensemble, dicom_format: DicomFormat) -> None:
         self.ensemble = ensemble
         self._dicom_format = dicom_format
-        self._networks = [load_predictor(model) for model in ensemble.models]
+        self._networks = [load_predictor(without_softmax(model)) for model in ensemble.models]
         run = ensemble.run
         numbered = (Structure(name, (k,), k) for k, name in enumerate(run.structures, start=1))
         self._legend = replace(run.legend, structures=run.legend.structures or tuple(numbered))

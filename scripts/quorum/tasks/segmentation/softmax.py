@@ -12,6 +12,8 @@ from torch import Tensor, nn
 
 # Keeps the log-odds of a certain structure finite.
 _MAX_PROBABILITY = 1 - 1e-6
+# Far smaller numbers are subnormal, and slow to compute with.
+_MIN_LOG_SHARE = -50
 
 
 def make_structures_compete(network: nn.Module, num_structures: int) -> None:
@@ -30,6 +32,18 @@ def softmax_log_odds(logits: Tensor, num_structures: int) -> Tensor:
     log_rest = torch.log1p(-log_probability.exp().clamp(max=_MAX_PROBABILITY))
     log_odds: Tensor = (log_probability - log_rest).flatten(1, 2)
     return log_odds
+
+
+def softmax_probabilities(logits: Tensor, num_structures: int) -> Tensor:
+    """Return the mean over the heads of what `softmax_log_odds` stands for, without gradients.
+
+    It overwrites the float32 logits, which for 100 structures may take a gigabyte.
+    """
+    by_structure = logits.unflatten(1, (num_structures, -1))
+    highest = by_structure.amax(1, keepdim=True).clamp_(min=0)
+    shares = by_structure.sub_(highest).clamp_(min=_MIN_LOG_SHARE).exp_()
+    shares /= shares.sum(1, keepdim=True) + torch.exp(-highest)
+    return logits if logits.shape[1] == num_structures else shares.mean(2)
 
 
 def _apply_to_outputs(

@@ -25,6 +25,10 @@ _CROPS_PER_FOREGROUND_CROP = 3
 _NEAR_DIVISOR = 4
 # ASSUME: this many crops on each structure are enough to validate with (choice).
 _VALIDATION_CROPS_PER_STRUCTURE = 2
+# ASSUME: a batch to predict has so many values in a layer, which has at least 32 channels (choice:
+# 8 crops of 32 x 64 x 64 voxels, 16 slices of 256 x 256 pixels, or one crop of 128^3).
+_BATCH_VALUES = 1 << 25
+_MIN_CHANNELS = 32
 
 
 def oversample_foreground(
@@ -90,6 +94,11 @@ def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
     return float(dice.nanmean(0).nanmean().nan_to_num())
 
 
+def crops_per_batch(crop_vox: Sequence[int], num_structures: int) -> int:
+    """Return how many crops to predict at once, so that memory doesn't depend on their size."""
+    return max(_BATCH_VALUES // (math.prod(crop_vox) * max(num_structures, _MIN_CHANNELS)), 1)
+
+
 def structure_probabilities(logits: Tensor, num_structures: int) -> Tensor:
     """Return each structure's probability, the mean of its heads: (batch, structure, z, y, x).
 
@@ -108,29 +117,40 @@ def _sample_dice(
     """Return the Dice over all validation crops of one sample: (structure, threshold)."""
     crop_vox = run.settings.crop_vox
     starts = validation_starts(sample, 0, crop_vox)
-    draw = plain_draw(np.zeros(len(starts), int), starts)
-    crops = crop_batch(*read_crops(sample, draw, crop_vox), crop_vox, run.settings)
     table = sample.columns["label_table"][0].numpy()
-    drawn_by = sample.drawn_by[0].expand(table.shape[1])
-    is_drawn = (drawn_by != 0).to(crops.is_valid.device)
-    is_valid = crops.is_valid[:, None] & is_drawn[:, None, None, None]
-
+    num_structures = table.shape[1]
+    drawn_by = sample.drawn_by[0].expand(num_structures)
     staple = sample.columns[STAPLE_TABLE][0].numpy() if STAPLE_TABLE in sample.columns else None
     consensus = torch.from_numpy(consensus_table(table, drawn_by.numpy(), staple, run.consensus))
-    reference = crops.labels.look_up(consensus.expand(len(starts), -1, -1)) & is_valid
-    with torch.inference_mode():
-        logits = predict(crops.inputs)
-        probability = structure_probabilities(logits, reference.shape[1]) * is_valid
 
-    dice = []
-    for threshold in thresholds:
-        predicted = probability >= threshold
-        total = _count_by_structure(predicted) + _count_by_structure(reference)
-        dice.append(2 * _count_by_structure(predicted & reference) / total)
-    return torch.stack(dice, 1).cpu()
+    num_shared = torch.zeros(num_structures, len(thresholds))
+    num_total = torch.zeros_like(num_shared)
+    batch_size = crops_per_batch(crop_vox, num_structures)
+    for first in range(0, len(starts), batch_size):
+        batch_starts = starts[first : first + batch_size]
+        draw = plain_draw([0] * len(batch_starts), batch_starts)
+        crops = crop_batch(*read_crops(sample, draw, crop_vox), crop_vox, run.settings)
+        is_valid = crops.is_valid[:, None]
+        reference = crops.labels.look_up(consensus.expand(len(batch_starts), -1, -1)) & is_valid
+        num_total += _count_by_structure(reference)[:, None]
+        with torch.inference_mode():
+            probability = structure_probabilities(predict(crops.inputs), num_structures)
+        for column, threshold in enumerate(thresholds):
+            predicted = _predicted_masks(probability, threshold, run) & is_valid
+            num_total[:, column] += _count_by_structure(predicted)
+            num_shared[:, column] += _count_by_structure(predicted & reference)
+    return torch.where(drawn_by[:, None] != 0, 2 * num_shared / num_total, torch.nan)
+
+
+def _predicted_masks(probability: Tensor, threshold: float, run: RunSpec) -> Tensor:
+    """Return masks (batch, structure, z, y, x); after a softmax, the most probable structure's."""
+    if run.settings.activation != "softmax":
+        return probability >= threshold
+    background = 1 - probability.sum(1, keepdim=True)
+    return probability >= torch.maximum(probability.amax(1, keepdim=True), background)
 
 
 def _count_by_structure(masks: Tensor) -> Tensor:
     """Return the voxels (structure,) in all of the masks (batch, structure, z, y, x)."""
     # Adding up Booleans as int64, torch's default, takes ten times as long.
-    return masks.sum((0, 2, 3, 4), dtype=torch.int32)
+    return masks.sum((0, 2, 3, 4), dtype=torch.int32).cpu()
