@@ -105,7 +105,8 @@ NUM_GPUS = count_gpus()
 GPU_SHARE = share_among(NUM_GPUS)
 # The resources of a rule that trains or applies a network.
 ON_GPU = {"gpu_share": GPU_SHARE, **SITE.gpu_resources()}
-if workflow.non_local_exec or workflow.remote_exec or SITE.defaults.get("slurm_partition"):
+# Only on a cluster is there a limit on the jobs, `nodes`, besides one on the cores.
+if workflow.resource_settings.nodes or workflow.remote_exec or "slurm_partition" in SITE.defaults:
     RESOURCES = JobResources(STUDY, None, int(SITE.defaults.get("gpus_per_job", 0)))
 else:
     RESOURCES = JobResources(STUDY, workflow.resource_settings.cores or 1, NUM_GPUS)

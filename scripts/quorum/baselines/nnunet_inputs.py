@@ -69,7 +69,7 @@ class Example:
 
 
 class SampleInputs:
-    """The samples as they are stored, without what pads them to a common size or fills a cube."""
+    """The samples as they are stored, without what fills a cube."""
 
     def __init__(self, samples: SampleSet, consensus: Consensus) -> None:
         self.samples = samples

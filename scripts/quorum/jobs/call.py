@@ -15,6 +15,7 @@ import yaml
 from quorum.core.advice import STARTED_BY
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
+from quorum.core.memory import machine_mb
 from quorum.core.paths import CONFIG, PACKAGE, PROJECT
 from quorum.core.yaml_files import Block, merge
 from quorum.jobs.gpus import GPU_SHARE
@@ -175,7 +176,10 @@ class SnakemakeCall:
         """Return the profiles' `resources`. Snakemake would take them from one place only."""
         default = Profile.find(DEFAULT_PROFILE)
         limits = default.entries("resources") if default else []
-        if self.executor != "local":
+        if self.executor == "local":
+            # Only as many jobs run at once as fit into the memory.
+            limits.append(f"mem_mb={machine_mb()}")
+        else:
             limits = [limit for limit in limits if not limit.startswith(GPU_SHARE)]
         profile = self.load_profile()
         return limits + (profile.entries("resources") if profile else [])

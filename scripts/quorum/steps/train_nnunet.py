@@ -239,6 +239,7 @@ class _Targets:
                 attributes,
                 sample_id=samples.sample_id[self.indices].tolist(),
                 cube_vox=samples.shape_vox,
+                size_vox=samples.size_vox[self.indices],
                 structures=samples.structures,
                 offsets_mm=(0.0,) if samples.is_whole else self.prediction.click_offsets_mm,
             ) as writer,

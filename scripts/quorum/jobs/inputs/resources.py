@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
-import psutil
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
+from quorum.core.memory import machine_mb
 from quorum.jobs.study import Study
 from quorum.samples.expected_size import DataSetSize
 
@@ -157,8 +157,3 @@ class JobResources:
     @property
     def _results(self) -> Path:
         return self.study.config.results
-
-
-def machine_mb() -> int:
-    """Return this machine's memory [MB]."""
-    return int(psutil.virtual_memory().total // 1e6)
