@@ -118,12 +118,13 @@ def measure_jobs(folder: Path, options: argparse.Namespace) -> pd.DataFrame:
         write_folder(data, options.shape, options.labels)
         splits.write_text(json.dumps([{"train": ["learned"], "val": ["held_out"]}]))
     settings = {
-        "source": {"splits": str(splits)},
+        "source": {"splits": str(splits), "joins_copies": False},
         "make_samples": {"spacing_mm": SAMPLE_SPACING_MM},
         "train_model": TRAINING | json.loads(options.train_model),
     }
     flags = [f"{block}={json.dumps(values)}" for block, values in settings.items()]
-    run_quorum(folder, "train", "--data", data, "--cores", options.cores, "--config", *flags)
+    cores = ["--cores", options.cores, "--max-threads", 1]
+    run_quorum(folder, "train", "--data", data, *cores, "--config", *flags)
     models = folder / "results" / "studies" / data.name
     if not (out := folder / "predicted").exists():
         scan = data / "images" / "held_out.nii"

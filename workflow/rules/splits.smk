@@ -12,7 +12,7 @@ rule list_samples:
         description="<results>/list_samples/description.json",
         names="<results>/list_samples/names.csv",
         summary="<results>/list_samples/quorum.yaml",
-        size="<results>/list_samples/size.json",
+        data_size="<results>/list_samples/size.json",
     log:
         "<logs>/list_samples/list_samples.log",
     benchmark:
@@ -43,7 +43,7 @@ rule list_samples:
         " --out-description {output.description:q}"
         " --out-names {output.names:q}"
         " --out-summary {output.summary:q}"
-        " --out-size {output.size:q}"
+        " --out-size {output.data_size:q}"
         " --threads {threads}"
         " {params.flags}"
         " > {log:q} 2>&1"
@@ -75,7 +75,6 @@ checkpoint plan_shards:
         " {params.optional}"
         " --out-shards {output.shards:q}"
         " --out-summary {output.summary:q}"
-        " --out-size {output.size:q}"
         " {params.flags}"
         " > {log:q} 2>&1"
 
