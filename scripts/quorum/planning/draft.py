@@ -1,8 +1,10 @@
 """A plan while it is being made."""
 
 from collections.abc import Mapping
+from typing import cast
 
 import numpy as np
+from pydantic import JsonValue
 
 from quorum.config.experiment import Choice
 from quorum.config.network import NetworkConfig
@@ -70,10 +72,10 @@ class Draft:
         return count_cost(network, self.settings.task.input_vox(crop_vox), num_inputs, num_outputs)
 
 
-def _plain(value: object) -> object:
+def _plain(value: object) -> JsonValue:
     """Return a value as YAML holds it: with lists for tuples, and without NumPy's types."""
     if isinstance(value, Mapping):
         return {key: _plain(item) for key, item in value.items()}
     if isinstance(value, list | tuple | np.ndarray):
         return [_plain(item) for item in value]
-    return value.item() if isinstance(value, np.generic) else value
+    return cast(JsonValue, value.item() if isinstance(value, np.generic) else value)

@@ -198,6 +198,7 @@ def _summarize(name: str, rows: Sequence[_Measurement]) -> StructureFingerprint:
     )
 
 
-def _rounded(values: FloatArray) -> list[float]:
+def _rounded(values: FloatArray) -> Triple:
     """Round to significant digits, so that the last bits of a sum never change a plan."""
-    return [float(f"{value:.{_DECIMALS}g}") for value in values]
+    z, y, x = (float(f"{value:.{_DECIMALS}g}") for value in values)
+    return z, y, x

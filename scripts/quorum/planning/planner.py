@@ -59,10 +59,10 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
     # Whatever is still open has no rule for this task, and keeps its default.
     chosen = draft.settings.replace(auto=())
     if cost is None:
-        return chosen, Plan(choices=draft.choices)
+        return chosen, Plan(choices=tuple(draft.choices))
     num_batches = chosen.max_steps * chosen.accumulate_batches
     plan = Plan(
-        choices=draft.choices,
+        choices=tuple(draft.choices),
         num_weights=cost.num_weights,
         work_tflop=round(num_batches * cost.work(chosen.batch_size) / 1e12, 1),
         memory_gb=round(cost.memory_gb(chosen.batch_size), 1),

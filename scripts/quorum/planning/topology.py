@@ -35,8 +35,8 @@ def plan_levels(crop_vox: ArrayLike, spacing_mm: ArrayLike) -> Levels:
     spacing = np.array(spacing_mm, float)
     is_extended = sides_vox > 1
     has_kernel = np.zeros(3, bool)
-    strides = []
-    kernels = []
+    strides: list[Shape] = []
+    kernels: list[Shape] = []
     while True:
         is_long = sides_vox >= 2 * MIN_SIDE_VOX
         is_halved = is_long & (spacing < _MAX_SPACING_RATIO * spacing[is_long].min(initial=np.inf))

@@ -173,7 +173,7 @@ def _keep_largest_components(
             components, _ = scipy.ndimage.label(mask.inside, structure=np.ones((3, 3, 3)))
             is_largest = components == np.bincount(components[mask.inside]).argmax()
             if probabilities is not None:
-                probabilities[number, *mask.box][mask.inside & ~is_largest] = 0
+                probabilities[number][mask.box][mask.inside & ~is_largest] = 0
             mask = Mask(mask.shape, mask.box, is_largest)
         builder.add(mask, number)
     return builder.build()

@@ -4,6 +4,7 @@ The table `splits` puts each patient into one *part*: `test`, `fold0`, `fold1` a
 that the user gives can also have the part `train`, which every run trains on.
 """
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
@@ -175,7 +176,9 @@ def run_samples(
         # if none of these is trained on.
         trained = set(train)
         trained_in_validation_fold = [k for k in validate if k in trained]
-        validate = (trained_in_validation_fold or train)[:MAX_VALIDATION_SAMPLES]
+        candidates = trained_in_validation_fold or train
+        # Spread over all names, since these often begin with the class.
+        validate = candidates[:: math.ceil(len(candidates) / MAX_VALIDATION_SAMPLES)]
     for name, indices in (("score", score), ("validate", validate), ("train", train)):
         if indices:
             LOG.info("%s: %d samples", name, len(indices))

@@ -22,7 +22,7 @@ _POLYNOMIAL_EXPONENT = 0.9
 
 def parameter_groups(network: nn.Module) -> list[dict[str, object]]:
     """Return a network's weights in groups, each with the `rate_factor` of its learning rate."""
-    factors = {}
+    factors: dict[Tensor, float] = {}
     for module in network.modules():
         if isinstance(module, HasRateFactors):
             for layer, factor in module.rate_factors().items():

@@ -1,5 +1,7 @@
 """Networks that were trained at some sites only, scored on the samples of every site."""
 
+import json
+
 import numpy as np
 import pandas as pd
 
@@ -32,18 +34,22 @@ class Sites(Section):
 
     def _training_of(self, experiment: str) -> Record:
         """Return the columns that say where and how an experiment was trained."""
-        settings = self.inputs.settings_of(experiment)
+        runs = self.tables["runs"]
+        run = runs[runs["experiment"] == experiment].iloc[0]
+        # The column `diff` holds the experiment's changes to the block `train_model`.
+        changes = json.loads(run["diff"])
+        settings = self.inputs.study.train_model.with_changes(
+            changes, f"the experiment {experiment}"
+        )
         # The setting is one site, a tuple of several, or missing.
         sites = settings.training_samples.get("site") or "all"
         phrases = [str(site) for site in sites] if isinstance(sites, tuple) else [str(sites)]
         if settings.strategy is not None:
             phrases.append(settings.strategy.describe())
-        runs = self.tables["runs"]
-        num_patients = runs.loc[runs["experiment"] == experiment, "num_patients"].iloc[0]
         return {
             "experiment": experiment,
             "trained_on": ", ".join(filter(None, phrases)),
-            "trained_patients": int(num_patients),
+            "trained_patients": int(run["num_patients"]),
         }
 
     def _of_trained_experiments(self, table: pd.DataFrame) -> pd.DataFrame:
