@@ -36,15 +36,20 @@ class ReaderPairs(Section):
         means = [
             {
                 "structure": self.inputs.structure_label(structure),
-                "readers": f"{first} and {second}",
-                "num_samples": len(rows),
+                "readers": readers,
+                "num_samples": rows["case"].nunique(),
                 **mean_columns(rows, _MEASURES),
             }
-            for (structure, first, second), rows in pairs.groupby(
-                ["structure", "reader_a", "reader_b"]
-            )
+            for (structure, readers), rows in pairs.groupby(["structure", self._label(pairs)])
         ]
         return Content(tables=[self.table("reader-pairs", means)], figures=figures)
+
+    def _label(self, pairs: pd.DataFrame) -> pd.Series:
+        """Return who is compared in each row. Repeated readings count as their reader's."""
+        repeats = self.inputs.require_samples().legend.repeats
+        reader_of = {reading: reader for reading, (reader, _) in repeats.items()}
+        first, second = (pairs[column].replace(reader_of) for column in ("reader_a", "reader_b"))
+        return (first + " and " + second).mask(first == second, "within " + first)
 
     def _draw(self, name: str, pairs: pd.DataFrame) -> list[Figure]:
         samples = self.inputs.require_samples()

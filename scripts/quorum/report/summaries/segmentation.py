@@ -128,7 +128,9 @@ class SegmentationSummary(Summary):
             return ""
         tests = tests[tests["experiment"] == experiment]
         on_test_set = tests[tests["part"] == TEST_PART]
-        return summarize_verdicts(experiment, python_rows(on_test_set) or python_rows(tests))
+        if on_test_set.empty:
+            return summarize_verdicts(experiment, python_rows(tests))
+        return f"Test set: {summarize_verdicts(experiment, python_rows(on_test_set))}"
 
 
 def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
