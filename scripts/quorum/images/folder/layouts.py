@@ -7,11 +7,12 @@ own-images.md lists the same ones. Anything else is left to the user; see `offer
 import os
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple, Self
 
+from quorum.images.folder.declarations import read_dataset_json
 from quorum.images.folder.file_table import FileTable, FolderQuery, match_patterns
 from quorum.images.folder.label_files import looks_like_mask
 from quorum.images.folder.names import MASK_WORD, PART_NAME, SEPARATORS, is_mask_name
@@ -84,18 +85,31 @@ class _Tree:
         return are_masks(self.root, [file.path for file in files])
 
 
-def list_files(query: FolderQuery) -> FileTable | None:
-    """Return the files of the first ordinary layout that explains nearly all images."""
+def list_pairs(query: FolderQuery) -> FileTable | None:
+    """Return the files of an ordinary layout with both images and masks."""
+    layouts = [_folders_of_images_and_masks, _masks_next_to_images, _files_of_each_case]
+    return _first_that_fits(layouts, query)
+
+
+def list_masks_or_classes(query: FolderQuery) -> FileTable | None:
+    """Return the files of an ordinary layout with only masks, or only images."""
+    layouts = [_folder_per_class] if query.needs_images else [_only_masks, _folder_per_class]
+    return _first_that_fits(layouts, query)
+
+
+def _first_that_fits(
+    layouts: Iterable[Callable[[_Tree], FolderSettings | None]], query: FolderQuery
+) -> FileTable | None:
     tree = _Tree.of(query) if query.image_paths else None
     if tree is None:
         return None
-    layouts = [_folders_of_images_and_masks, _masks_next_to_images, _files_of_each_case]
-    layouts += [_folder_per_class] if query.needs_images else [_only_masks, _folder_per_class]
     for layout in layouts:
         if patterns := layout(tree):
             rows = match_patterns(query, patterns, strict=False)
             if len(query.image_paths) - len(rows) <= max(1, _MAX_STRAY_SHARE * len(rows)):
-                return FileTable(rows, "proposed patterns", patterns, is_guessed=True)
+                # The browser page saves its readers' masks with such a file: they are no guess.
+                is_guessed = "start_from" not in read_dataset_json(query.root)
+                return FileTable(rows, "proposed patterns", patterns, is_guessed=is_guessed)
     return None
 
 

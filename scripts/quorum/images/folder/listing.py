@@ -32,8 +32,9 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     nnunet.list_files,
     bids.list_files,
     annotations.list_files,
+    layouts.list_pairs,
     dicom.list_files,
-    layouts.list_files,
+    layouts.list_masks_or_classes,
 )
 """The first that recognises a folder reads it."""
 
