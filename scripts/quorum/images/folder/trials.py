@@ -63,7 +63,12 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
         candidates = [FolderSettings.with_patterns(segments="{structure}")]
     offers = _best_offers(candidates, trial)
     if error.guess and (confirmation := _try_patterns(error.guess, trial)):
-        offers = [offer for offer in offers if not offer.has_warnings] + [confirmation]
+        sound = [offer for offer in offers if not offer.has_warnings]
+        if confirmation.has_warnings:
+            offers = [*sound, confirmation]
+        else:
+            # The guess only left files unread, so an offer is of use if it reads some of these.
+            offers = [confirmation, *(one for one in sound if one.paths - confirmation.paths)]
 
     advice = []
     if groups := folder.group_lines():
@@ -97,6 +102,8 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
             if not question.answers or "{structure" in str(patterns.masks):
                 return None
             answer, *others = question.answers
+            if answer.startswith("masks:"):
+                return None
             lines += [f"# in the cases that were tried, {question.what}, so choose:"]
             lines += [answer, *(f"# or instead: {other}" for other in others)]
             outcome = trial(_parse(lines))
