@@ -14,7 +14,7 @@ from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.logs import LOG
-from quorum.images.folder import matching
+from quorum.images.folder import matching, trials
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.declarations import read_declaration
 from quorum.images.folder.description import FolderDescription, split_segments
@@ -27,7 +27,14 @@ from quorum.images.folder.names import UNSUPPORTED_SUFFIXES, image_stem
 from quorum.images.folder.pairing import case_aliases, find_case
 from quorum.images.folder.reading import known_labels, open_scans, read_grid, read_masks
 from quorum.images.folder.segments import match_segment
-from quorum.images.folder.settings import SETTINGS_FILE, StructureRule, open_question, read_settings
+from quorum.images.folder.settings import (
+    SETTINGS_FILE,
+    FolderSettings,
+    OpenQuestionError,
+    StructureRule,
+    open_question,
+    read_settings,
+)
 from quorum.images.folder.structures import label_name
 from quorum.images.folder.survey import MaskSurveyor, MaskValues
 from quorum.images.legend import Structure
@@ -51,6 +58,21 @@ def add_reader(
     Raises:
         InputError: If the name is taken, no mask is usable, or the model has its own convention.
     """
+
+    def trial(more: FolderSettings) -> trials.Outcome:
+        settings = description.settings.overridden_by(more)
+        added = _add_reader(replace(description, settings=settings), name, folder, threads)
+        return trials.Outcome(added.files.rows, bool(added.cases), added.warnings)
+
+    try:
+        return _add_reader(description, name, folder, threads)
+    except OpenQuestionError as question:
+        raise trials.with_tried_answers(question, trial) from None
+
+
+def _add_reader(
+    description: FolderDescription, name: str, folder: Path, threads: int
+) -> FolderDescription:
     cases = description.cases
     if name in description.readers:
         raise InputError(f"a reader is called {name} already", "a new name", "choose another")
