@@ -117,10 +117,12 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
     if len(verdicts) <= 1:
         return _headline(model, rows[0])
     names = {code: [name for name, own in verdicts.items() if own == code] for code in ANSWERS}
-    passed = f"{len(names.pop('not_inferior'))} of {len(verdicts)} structures"
+    num_passed = len(names.pop("not_inferior"))
+    if num_passed == len(verdicts):
+        return f"{model} is not inferior to these readers on any of the {num_passed} structures."
     labels = {"inferior": "Inferior", "inconclusive": "Inconclusive", "none": "No verdict"}
     rest = [f"{labels[code]}: {', '.join(own)}." for code, own in names.items() if own]
-    return " ".join([f"{model} is not inferior to these readers in {passed}.", *rest])
+    return " ".join([f"{model} passes on {num_passed} of {len(verdicts)} structures.", *rest])
 
 
 def format_value(endpoint: str, value: float | None, *, has_sign: bool = False) -> str:
