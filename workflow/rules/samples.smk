@@ -120,7 +120,7 @@ rule check_samples:
         "../../envs/quorum.yaml"
     resources:
         # Measured: 420 MB and 9 s for 706 real cubes (256 are held in memory at a time).
-        mem_mb=RESOURCES.for_samples(1200, bytes_per_vox=15),
+        mem_mb=RESOURCES.for_samples(1200, bytes_per_vox=7),
         runtime=SITE.runtime(20),
     params:
         script=script("check_samples"),

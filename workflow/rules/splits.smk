@@ -24,7 +24,8 @@ rule list_samples:
     threads: 1 if SERIES_RULE else 2
     resources:
         # Measured: 300 MB and 2 s for the 897 nodules of LIDC-IDRI.
-        mem_mb=per_attempt(2000),
+        # Whole images are read before their size is known; one of 512 x 512 x 600 takes up to 5 GB.
+        mem_mb=per_attempt(2000 if CONFIG.make_samples.shape_vox or COLLECTION else 8000),
         runtime=SITE.runtime(60),
     params:
         script=script("list_samples"),
