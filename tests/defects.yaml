@@ -1,4 +1,4 @@
-# Forty defects that would harm users, in the order of the data flow. plant_defects.py plants each one
+# Defects that would harm users; the first forty follow the data flow. plant_defects.py plants each one
 # alone (replaces `old` by `new` in a file) and runs the tests that should catch it.
 
 # Annotations and cohort
@@ -260,3 +260,124 @@
   old: raise_for_disk_error(error, path)
   new: os.replace(temporary, path)
   tests: [tests/core/test_files.py::test_an_error_leaves_the_old_file_and_nothing_else]
+
+# Twenty defects in what each study's own whole run, or a test on SLURM, would have met.
+- name: "Studies: no network learns, because no optimizer takes a step"
+  file: scripts/quorum/training/loop.py
+  old: self._scaler.step(optimizer)
+  new: pass
+  tests: [tests/workflow/test_tiny_run.py::test_the_network_has_learned]
+
+- name: "Studies: the final model leaves out the last fold"
+  file: scripts/quorum/jobs/study.py
+  old: fold{self.config.split_patients.num_folds}_seed
+  new: fold{self.config.split_patients.num_folds - 1}_seed
+  tests: [tests/workflow/test_dry_runs.py::test_the_default_plans_the_phantom_source]
+
+- name: "Studies: the ensemble on the test set has only its first member"
+  file: scripts/quorum/jobs/inputs/runs.py
+  old: '{run}/model.pt", [wildcards.experiment])'
+  new: '{run}/model.pt", [wildcards.experiment])[:1]'
+  tests: [tests/workflow/test_dry_runs.py::test_the_planned_network_is_scored_on_the_test_set_before_a_baseline]
+
+- name: "Studies: pretrained_lungs lists series that it may not use"
+  file: scripts/quorum/download/idc_index.py
+  old: return series[series["series_uid"].isin(series_list["series_uid"])]
+  new: return series
+  tests: [tests/steps/test_list_dataset.py::test_the_pretrained_models_learn_only_from_series_that_allow_any_use]
+
+- name: "Studies: the whole brain tumour lacks its oedema"
+  file: scripts/quorum/datasets/brain/regions.py
+  old: necro|edema|enhanc
+  new: necro|enhanc
+  tests: [tests/datasets/test_data_sets.py::test_brain_tumours_come_as_dicom_with_a_series_per_channel]
+
+- name: "Studies: nlst501 keeps nodules that only some readers segmented"
+  file: scripts/quorum/datasets/nlst501/nodules.py
+  old: 'if num_reads < NUM_READS:'
+  new: 'if num_reads < 1:'
+  tests: [tests/datasets/test_nlst501.py::test_nodules_without_one_mask_per_read_are_dropped_with_their_reason]
+
+- name: "Studies: streamed images are never deleted"
+  file: scripts/quorum/jobs/inputs/data.py
+  old: else temp(path)
+  new: else path
+  tests: [tests/workflow/test_scheduling.py::test_streaming_keeps_two_shards_on_disk_and_needs_no_solver]
+
+- name: "Studies: MedMNIST's published test set is trained on"
+  file: scripts/quorum/datasets/medmnist/__init__.py
+  old: published_part=part,
+  new: published_part=None,
+  tests: [tests/datasets/test_medmnist.py::test_each_kind_of_set_is_downloaded_and_read]
+
+- name: "Studies: LUNA16's subsets aren't its folds"
+  file: scripts/quorum/datasets/luna16/scans.py
+  old: published_part=path.parent.name.replace("subset", "fold"),
+  new: published_part=None,
+  tests: [tests/workflow/test_paper_studies.py::test_the_subsets_of_luna16_are_its_folds]
+
+- name: "Studies: a baseline occupies a GPU of the cluster"
+  file: workflow/rules/models.smk
+  old: '# Measured: 680 MB and 22 s for 476 real nodules.'
+  new: '**ON_GPU,'
+  tests: [tests/slurm/test_profile.py::test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_request]
+
+- name: "Studies: a detector is scored without the cluster's GPU"
+  file: workflow/rules/models.smk
+  old: "**ON_GPU,\n        # Measured: 2.0 GB and 14 minutes"
+  new: '# Measured: 2.0 GB and 14 minutes'
+  tests: [tests/slurm/test_profile.py::test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one]
+
+- name: "Studies: a cancelled job on SLURM is never submitted again"
+  file: workflow/profiles/slurm/config.yaml
+  old: 'retries: 2'
+  new: 'retries: 0'
+  tests: [tests/cli/test_doctor.py::test_the_rules_own_times_must_fit_the_partitions]
+
+- name: "Studies: a rule passes a flag that its step doesn't have"
+  file: workflow/rules/models.smk
+  old: ' --judges '
+  new: ' --judge-models '
+  tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
+
+- name: "Studies: the ladder names an experiment that doesn't exist"
+  file: config/studies/ladder.yaml
+  old: '- encoder_masked'
+  new: '- encoder_masks'
+  tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
+
+- name: "Studies: the ladder's crop doesn't fit its networks"
+  file: config/studies/ladder.yaml
+  old: 'crop_vox: [32, 32, 32]'
+  new: 'crop_vox: [30, 30, 30]'
+  tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
+
+- name: "Studies: from_pretrained is scored on patients that its start has learned from"
+  file: config/studies/from_pretrained.yaml
+  old: 'held_out_in: results/studies/pretrained/split_patients/splits.csv'
+  new: 'held_out_in: null'
+  tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[from_pretrained]"]
+
+- name: "Studies: the digits' hidden units learn a thousand times too slowly"
+  file: workflow/extensions/textbook/config/experiments/hidden_units.yaml
+  old: 'learning_rate: 0.3,'
+  new: 'learning_rate: 0.0003,'
+  tests: [tests/workflow/test_studies.py::test_an_extensions_rules_and_sections_reach_the_report]
+
+- name: "Studies: SegNet's encoder never learns"
+  file: scripts/quorum/networks/segnet/model.py
+  old: self.pool(stage(features))
+  new: self.pool(stage(features).detach())
+  tests: ["tests/networks/test_network_catalogue.py::test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient[segnet-(1, 64, 96)]"]
+
+- name: "Studies: an exported classifier pools over the wrong cells"
+  file: scripts/quorum/export/onnx.py
+  old: start = cell * side // self.num_cells
+  new: start = cell * (side // self.num_cells)
+  tests: [tests/export/test_onnx.py::test_pooling_to_a_grid_that_divides_no_side_is_pytorchs]
+
+- name: "Studies: predictions fail on a GPU"
+  file: scripts/quorum/prediction/predict.py
+  old: probabilities.cpu().numpy()
+  new: probabilities.numpy()
+  tests: [tests/training/test_gpu_jobs.py::test_a_gpu_trains_and_predicts_like_the_cpu]

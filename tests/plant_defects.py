@@ -19,7 +19,7 @@ from workflow_copy import ROOT, call, copy_project
 from quorum.core.yaml_files import load_yaml
 
 # Hypothesis' profile `ci` draws the same examples each time and has no deadline.
-PYTEST = ("-m", "pytest", "-xq", "-m", "not slow", "--timeout=300", "--hypothesis-profile=ci")
+PYTEST = ("-m", "pytest", "-xq", "--timeout=900", "--hypothesis-profile=ci")
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,8 @@ class Outcome:
 
 def copy_with_tests(folder: Path) -> None:
     copy_project(folder)
-    shutil.copytree(ROOT / "tests", folder / "tests")
+    for name in ("tests", "docs"):
+        shutil.copytree(ROOT / name, folder / name)
     for name in ("pyproject.toml", "conftest.py"):
         shutil.copy2(ROOT / name, folder / name)
 

@@ -83,7 +83,9 @@ def assert_only_declared_parameters_lack_a_gradient(name, network):
     assert set(unused) == declared
 
 
-@pytest.mark.parametrize(("name", "crop_vox"), quick_only(IN_2D + IN_3D, (QUICK, VOLUME), *IN_2D))
+@pytest.mark.parametrize(
+    ("name", "crop_vox"), quick_only(IN_2D + IN_3D, (QUICK, VOLUME), *IN_2D), ids=str
+)
 def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, crop_vox):
     """With one channel in 3D; in 2D for colour images and two classes."""
     num_channels = 3 if crop_vox == SLICE else 1
