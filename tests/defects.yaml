@@ -272,13 +272,13 @@
   file: scripts/quorum/jobs/study.py
   old: fold{self.config.split_patients.num_folds}_seed
   new: fold{self.config.split_patients.num_folds - 1}_seed
-  tests: [tests/workflow/test_dry_runs.py::test_the_default_plans_the_phantom_source]
+  tests: [tests/workflow/test_dry_runs.py::test_the_final_model_holds_out_no_fold]
 
 - name: "Studies: the ensemble on the test set has only its first member"
   file: scripts/quorum/jobs/inputs/runs.py
   old: '{run}/model.pt", [wildcards.experiment])'
   new: '{run}/model.pt", [wildcards.experiment])[:1]'
-  tests: [tests/workflow/test_dry_runs.py::test_the_planned_network_is_scored_on_the_test_set_before_a_baseline]
+  tests: [tests/workflow/test_dry_runs.py::test_the_ensemble_has_the_models_of_all_folds_and_seeds]
 
 - name: "Studies: pretrained_lungs lists series that it may not use"
   file: scripts/quorum/download/idc_index.py
@@ -356,13 +356,13 @@
   file: config/studies/from_pretrained.yaml
   old: 'held_out_in: results/studies/pretrained/split_patients/splits.csv'
   new: 'held_out_in: null'
-  tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[from_pretrained]"]
+  tests: [tests/workflow/test_studies.py::test_from_pretrained_uses_only_patients_that_its_starting_weights_held_out]
 
 - name: "Studies: the digits' hidden units learn a thousand times too slowly"
   file: workflow/extensions/textbook/config/experiments/hidden_units.yaml
   old: 'learning_rate: 0.3,'
   new: 'learning_rate: 0.0003,'
-  tests: [tests/workflow/test_studies.py::test_an_extensions_rules_and_sections_reach_the_report]
+  tests: [tests/workflow/test_studies.py::test_digits_are_classified_about_as_well_as_by_scikit_learn_and_reported]
 
 - name: "Studies: SegNet's encoder never learns"
   file: scripts/quorum/networks/segnet/model.py

@@ -3,6 +3,8 @@
 import re
 
 import pytest
+from rule_steps import parse_command
+from steps_in_process import planned_commands
 from workflow_copy import planned_jobs, snakemake
 
 RULES_OF_EVERY_SOURCE = {
@@ -56,6 +58,27 @@ def test_the_planned_network_is_scored_on_the_test_set_before_a_baseline(project
     result = snakemake(project, "-n", "results/score_predictions/ball/ensemble.csv")
     scored = re.findall(r"output: results/score_predictions/(.*?)\.csv", result.stdout)
     assert scored == ["unet/ensemble", "ball/ensemble"]
+
+
+def arguments_of(rule: str, project, *flags) -> list[dict]:
+    """Return the arguments with which each planned job of a rule would call its step."""
+    commands = planned_commands(snakemake(project, "-n", "-p", *flags))
+    return [parse_command(command) for command in commands if command.rule == rule]
+
+
+def test_the_final_model_holds_out_no_fold(project):
+    settings = ("experiments=[unet]", "final_models=[unet]", "run_folds=[0]")
+    trainings = arguments_of("train_model", project, "--config", *settings)
+    # The folds are numbered 0 to 4, so the final model's fold 5 has no patient.
+    assert {(job["fold"], job["num_folds"]) for job in trainings} == {(0, 5), (5, 5)}
+
+
+def test_the_ensemble_has_the_models_of_all_folds_and_seeds(project):
+    target = "results/predict_samples/unet/ensemble.h5"
+    settings = ("run_folds=[0, 1]", "seeds=[0, 1]")
+    (prediction,) = arguments_of("predict_samples", project, target, "--config", *settings)
+    runs = {path.parent.name for path in prediction["models"]}
+    assert runs == {"fold0_seed0", "fold0_seed1", "fold1_seed0", "fold1_seed1"}
 
 
 @pytest.mark.slow

@@ -99,6 +99,12 @@ def test_a_study_has_a_results_folder_of_its_own(name):
     assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
 
 
+def test_from_pretrained_uses_only_patients_that_its_starting_weights_held_out():
+    study = load_yaml(study_paths()["from_pretrained"])
+    results = load_yaml(study_paths()["pretrained"])["pathvars"]["results"]
+    assert study["select_nodules"]["held_out_in"] == f"{results}/split_patients/splits.csv"
+
+
 @pytest.mark.slow
 def test_samples_are_made_outside_the_clone_without_an_activated_environment(project, tmp_path):
     """The results are behind a symbolic link, and PATH has only the system's folders."""
@@ -139,10 +145,20 @@ def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other
 
 
 @pytest.mark.slow
-def test_an_extensions_rules_and_sections_reach_the_report(project):
-    experiments = ["perceptron", "dbm"]
-    change(study_file(project, "digits"), QUICK | {"experiments": experiments})
-    for name in experiments:
-        change(experiment_file(project, name), FEW_STEPS)
+def test_digits_are_classified_about_as_well_as_by_scikit_learn_and_reported(project):
+    """The classifiers have their full training, on one fold."""
+    # Measured with scikit-learn's own estimators on the same digits, in five folds.
+    known = {"perceptron": 0.934, "hidden_units": 0.978}
+    change(study_file(project, "digits"), {"experiments": [*known, "dbm"], "run_folds": [0]})
+    change(experiment_file(project, "dbm"), FEW_STEPS)
     call_steps(project, "--study", "digits", with_report=True)
-    assert "logic gates, but not XOR" in report_text(project / "results/studies/digits")
+
+    results = project / "results/studies/digits"
+    for name, expected in known.items():
+        path = results / "score_experiment" / name / "classifier_summary.csv"
+        rows = read_table(path, "classifier_summary")
+        pooled = rows[rows["fold"].isna() & (rows["class"] == "all")]
+        (accuracy,) = pooled.loc[pooled["measure"] == "accuracy", "value"]
+        # A fold has 360 digits: an accuracy of 0.95 has a standard error of 0.012. Allow four.
+        assert accuracy > expected - 0.048, name
+    assert "logic gates, but not XOR" in report_text(results)
