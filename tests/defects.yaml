@@ -284,7 +284,7 @@
   file: scripts/quorum/download/idc_index.py
   old: return series[series["series_uid"].isin(series_list["series_uid"])]
   new: return series
-  tests: [tests/steps/test_list_dataset.py::test_the_pretrained_models_learn_only_from_series_that_allow_any_use]
+  tests: [tests/steps/test_list_dataset.py::test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule]
 
 - name: "Studies: the whole brain tumour lacks its oedema"
   file: scripts/quorum/datasets/brain/regions.py
@@ -350,7 +350,7 @@
   file: config/studies/ladder.yaml
   old: 'crop_vox: [32, 32, 32]'
   new: 'crop_vox: [30, 30, 30]'
-  tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
+  tests: ["tests/workflow/test_studies.py::test_a_studys_networks_fit_its_crops[ladder]"]
 
 - name: "Studies: from_pretrained is scored on patients that its start has learned from"
   file: config/studies/from_pretrained.yaml

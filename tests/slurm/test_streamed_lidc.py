@@ -10,10 +10,9 @@ from learning import assert_segmenter_learned
 from s3_server import s3_server
 from simulated_series import annotated_series, write_simulated_series
 from slurm_cluster import free_port
-from slurm_runs import shards_on_disk, submissions, submitting, wait_for_success
+from slurm_runs import shards_on_disk, submitting, wait_for_success
 from workflow_copy import (
     ON_SIMULATED_GPU,
-    TINY_TRAINING,
     assert_trained_on_gpu,
     change,
     report_text,
@@ -23,11 +22,23 @@ from workflow_copy import (
 from quorum.core.tables import read_table
 
 NUM_PATIENTS = 6
+# The study's own kind of network, but narrow.
+TRAINING = {
+    "network": {"channels": [4, 8, 16], "strides": [2, 2]},
+    "crop_vox": [24, 40, 40],
+    "max_shift_vox": [2, 3, 3],
+    "batch_size": 2,
+    "max_steps": 120,
+    "validate_every_steps": 60,
+    "checkpoint_every_steps": 60,
+    "optimizer": {"name": "muon", "learning_rate": 0.02},
+    "schedule": {"warmup_steps": 5},
+}
 SHORTER = {
     "pathvars": {"results": "results"},
     "plan_shards": {"num_shards": 2},
     "split_patients": {"test_fraction": 0.0, "num_folds": 3},
-    "train_model": TINY_TRAINING,
+    "train_model": TRAINING,
     "predict_samples": {"click_offsets_mm": [0], "flips": False},
     "explain_predictions": {"methods": []},
     "compare_experiments": {"bootstrap_resamples": 100},
@@ -62,6 +73,7 @@ def test_a_network_learns_from_series_that_are_on_the_disk_one_shard_at_a_time(
     change(config, SHORTER | {"select_nodules": {"patients": patients}})
 
     shard_counts = set()
+    partitions = {}  # by job; SLURM forgets a job soon after its end
     with s3_server(free_port()) as endpoint:
         fake_series.move_to_server(endpoint, folders)
         source = {"endpoint": endpoint, "index": str(index), "concurrent_shards": 1}
@@ -71,7 +83,8 @@ def test_a_network_learns_from_series_that_are_on_the_disk_one_shard_at_a_time(
         with submitting(project, **variables) as process:
             while process.poll() is None:
                 shard_counts.add(len(shards_on_disk(project)))
-                time.sleep(0.1)
+                partitions |= {job.id: job.partition for job in cluster.jobs()}
+                time.sleep(0.5)
             wait_for_success(process, project)
 
     results = project / "results"
@@ -83,7 +96,5 @@ def test_a_network_learns_from_series_that_are_on_the_disk_one_shard_at_a_time(
     assert not list(results.rglob("*.dcm"))
     # Only the head node needs a network, and only the network's jobs get a GPU.
     assert "localrule download_images:" in (project / "submit.txt").read_text()
-    jobs = [job for job in cluster.jobs() if job.id in submissions(project)]
-    partitions = [job.partition for job in jobs]
-    assert set(partitions) == {"cpu", "gpu"}
-    assert partitions.count("gpu") <= 2, "training and prediction"
+    assert set(partitions.values()) == {"cpu", "gpu"}
+    assert list(partitions.values()).count("gpu") == 2, "training and prediction"

@@ -30,6 +30,8 @@ from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import study_paths
 from quorum.jobs.needs import ASSUME_NEEDED_FILES
 from quorum.samples.shards import open_shards
+from quorum.study_config import StudyConfig
+from quorum.training.experiments import complete_experiment
 
 
 def paths_to_provide(name: str) -> list[str]:
@@ -97,6 +99,15 @@ def test_a_study_plans_the_training_of_the_study_that_it_needs(project, name):
 @pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", "full"}))
 def test_a_study_has_a_results_folder_of_its_own(name):
     assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
+
+
+@pytest.mark.parametrize("name", study_paths())
+def test_a_studys_networks_fit_its_crops(name):
+    """Settings that the planner chooses from the samples can't be checked without them."""
+    study = StudyConfig.read(study_paths()[name])
+    for experiment in map(study.experiment, study.experiments):
+        if not experiment.settings.auto:
+            complete_experiment(experiment)  # raises if the settings contradict each other
 
 
 def test_from_pretrained_uses_only_patients_that_its_starting_weights_held_out():
