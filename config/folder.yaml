@@ -14,3 +14,7 @@ split_patients:
 train_model:
   has_validation_fold: false
   budget: 1
+
+# Occlusion would take a pretrained classifier a minute. To get it too, add it to this list.
+explain_predictions:
+  methods: [grad_cam, cam, intrinsic]
