@@ -70,3 +70,25 @@ def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
     surface = sum(np.count_nonzero(np.diff(padded, axis=axis)) / spacing_mm[axis] for axis in axes)
     thickness_mm = 2 * len(axes) * np.count_nonzero(inside) / surface
     return float((inside.shape * spacing_mm)[axes].max() / thickness_mm)
+
+
+def largest_missed(
+    lesions: IntArray, readers: list[BoolArray], models: list[BoolArray]
+) -> BoolArray | None:
+    """Return the largest lesion that a model missed, or else that any mask lacks; or None.
+
+    `lesions` is the `label_lesions` of the union of all masks. All arrays are (z, y, x).
+    """
+    sizes = np.bincount(lesions.ravel())
+    covered = np.array(
+        [np.bincount(lesions[mask], minlength=len(sizes)) for mask in readers + models]
+    )
+    is_lacking = covered < MIN_COVERED_SHARE * covered.max(axis=0)
+    is_lacking[:, 0] = False
+    of_readers, of_models = np.split(is_lacking, [len(readers)])
+    is_missed = of_models.any(axis=0) & (of_readers.mean(axis=0) <= 0.5)
+    for is_candidate in (is_missed, is_lacking.any(axis=0)):
+        if is_candidate.any():
+            largest: BoolArray = lesions == (sizes * is_candidate).argmax()
+            return largest
+    return None

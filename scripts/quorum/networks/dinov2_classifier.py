@@ -18,7 +18,7 @@ class Dinov2ClassifierConfig(Dinov2Config):
     Start it from `facebook/dinov2-small`.
     """
 
-    title = "DINOv2"
+    title = "DINOv2 classifier"
     kind = "classifier"
 
     @override

@@ -5,7 +5,8 @@ from typing import NamedTuple
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
-from quorum.core.arrays import ReaderBits
+from quorum.agreement.lesions import label_lesions, largest_missed
+from quorum.core.arrays import BoolArray, ReaderBits
 from quorum.images.label_map import LabelMap
 from quorum.pages.pictures import (
     Contour,
@@ -46,7 +47,7 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     sample_id = str(samples.sample_id[index])
     readers = samples.label_map(index).union()
     consensus = inputs.consensus_masks(index)
-    view = choose_view(readers > 0, consensus.union() > 0)
+    view = _choose_view(inputs, index, readers > 0, consensus.union() > 0)
     levels = display_levels(samples.image(index), is_hu=samples.is_hu)
     return Picture(
         title=inputs.picture_title(sample_id),
@@ -101,6 +102,21 @@ def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
     no_class = f"not {classes[0]}" if len(classes) == 1 else "none"
     joined = scores[scores[column]].groupby("sample_id")["class"].agg(", ".join)
     return joined.reindex(scores["sample_id"].unique(), fill_value=no_class)
+
+
+def _choose_view(inputs: ReportInputs, index: int, drawn: BoolArray, consensus: BoolArray) -> View:
+    """Return the planes to show. In a whole scan, they cut a lesion that was missed or invented."""
+    samples = inputs.require_samples()
+    sample_id = str(samples.sample_id[index])
+    is_whole_scan = samples.is_whole and drawn.shape[0] > 1
+    run = None
+    if is_whole_scan and inputs.predictions:
+        run = inputs.drawn_run(inputs.shown_experiment, sample_id)
+    if run is None:
+        return choose_view(drawn, consensus)
+    predicted = run.label_map(sample_id).values > 0
+    wrong = largest_missed(label_lesions(consensus | predicted), [consensus], [predicted])
+    return choose_view(drawn | predicted, consensus if wrong is None else wrong)
 
 
 def _reference_contours(

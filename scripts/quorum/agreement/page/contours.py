@@ -11,7 +11,7 @@ from matplotlib.colors import to_hex
 from PIL import Image
 from scipy import ndimage
 
-from quorum.agreement.lesions import MIN_COVERED_SHARE, label_lesions
+from quorum.agreement.lesions import label_lesions, largest_missed
 from quorum.agreement.structure import DrawnStructure
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
 from quorum.images.geometry import flip_array, tight_box
@@ -78,7 +78,7 @@ def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
     if not disputed.any():
         disputed = union
     lesions = label_lesions(union)
-    missed = _largest_missed(lesions, masks[: len(drawn.readers)], masks[len(drawn.readers) :])
+    missed = largest_missed(lesions, masks[: len(drawn.readers)], masks[len(drawn.readers) :])
     if missed is not None:
         disputed = missed
     if drawn.is_2d:
@@ -117,25 +117,6 @@ def vote_colors(num_readers: int) -> list[str]:
     """Return the colours of 1 to `num_readers` votes: warm if disputed, grey if unanimous."""
     disputed = matplotlib.colormaps["plasma"](np.linspace(0.55, 0.95, num_readers - 1))
     return [*map(to_hex, disputed), "#c9d2dc"]
-
-
-def _largest_missed(
-    lesions: IntArray, readers: list[BoolArray], models: list[BoolArray]
-) -> BoolArray | None:
-    """Return the largest lesion that a model missed, or else that any mask lacks; or None."""
-    sizes = np.bincount(lesions.ravel())
-    covered = np.array(
-        [np.bincount(lesions[mask], minlength=len(sizes)) for mask in readers + models]
-    )
-    is_lacking = covered < MIN_COVERED_SHARE * covered.max(axis=0)
-    is_lacking[:, 0] = False
-    of_readers, of_models = np.split(is_lacking, [len(readers)])
-    is_missed = of_models.any(axis=0) & (of_readers.mean(axis=0) <= 0.5)
-    for is_candidate in (is_missed, is_lacking.any(axis=0)):
-        if is_candidate.any():
-            largest: BoolArray = lesions == (sizes * is_candidate).argmax()
-            return largest
-    return None
 
 
 class _Window(NamedTuple):

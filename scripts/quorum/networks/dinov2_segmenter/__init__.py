@@ -11,4 +11,4 @@ class Dinov2SegmenterConfig(Dinov2Config):
     Start it from `facebook/dinov2-small`. It segments on a grid of 3.5 pixels, and interpolates.
     """
 
-    title = "DINOv2 with a decoder"
+    title = "DINOv2 segmenter"
