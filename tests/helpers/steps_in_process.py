@@ -19,6 +19,7 @@ from typing import NamedTuple
 from quorum.jobs.hooks import JOB_VARIABLES
 
 REPORT_RULES = ("explain_predictions", "write_cards", "write_report")
+_MAX_CHECKPOINTS = 2
 # Such as `python scripts/split_patients.py --seed 0 > split_patients.log 2>&1`.
 _COMMAND = re.compile(r"python (\S*scripts/\w+\.py) (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$", re.M)
 
@@ -46,7 +47,7 @@ def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
     argv = [sys.executable, "-m", "quorum", "train", *flags, "--dry-run", "--printshellcmds"]
     triggers = []
     os.environ.update(JOB_VARIABLES | dict(os.environ))
-    while True:
+    for _ in range(_MAX_CHECKPOINTS + 1):
         dry_run = subprocess.run(
             [*argv, *triggers], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
         )
@@ -62,6 +63,7 @@ def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
             return
         # Snakemake has no record of the steps that were called, so only the files' times count.
         triggers = ["--rerun-triggers", "mtime"]
+    sys.exit("error: a checkpoint is planned again and again")
 
 
 def _call(command: Command) -> None:
