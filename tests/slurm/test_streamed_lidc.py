@@ -79,7 +79,7 @@ def test_a_network_learns_from_series_that_are_on_the_disk_one_shard_at_a_time(
         source = {"endpoint": endpoint, "index": str(index), "concurrent_shards": 1}
         change(config, {"source": source})
         # The profile alone decides which jobs get the GPU.
-        variables = {"QUORUM_DEVICE": "auto", "PYTHONPATH": ON_SIMULATED_GPU["PYTHONPATH"]}
+        variables = {"QUORUM_DEVICE": "", "PYTHONPATH": ON_SIMULATED_GPU["PYTHONPATH"]}
         with submitting(project, **variables) as process:
             while process.poll() is None:
                 shard_counts.add(len(shards_on_disk(project)))
