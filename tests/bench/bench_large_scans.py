@@ -43,6 +43,7 @@ SPACINGS_MM = {"learned": (0.78, 0.78, 1.0), "held_out": (0.82, 0.82, 1.05)}
 SAMPLE_SPACING_MM = (1.025, 0.8, 0.8)
 TRAINING = {
     "network": {"name": "dynunet", "channels": [4, 8, 16], "strides": [[1] * 3, [2] * 3, [2] * 3]},
+    "crop_vox": [64, 64, 64],
     "training_crop_vox": [16, 16, 16],
     "batch_size": 2,
     "optimizer": {"name": "adamw", "learning_rate": 0.1},
