@@ -3,7 +3,7 @@
 Snakemake asks for a job's resources again just before it starts. Until the rules list_samples and
 plan_experiment have run, as in a dry run, only the base amounts are known.
 
-The factors were measured with tests/bench/bench_large_scans.py.
+tests/bench/bench_large_scans.py compares these estimates with what the jobs take.
 """
 
 import contextlib
