@@ -13,6 +13,7 @@ from labelled_folders import (
     ct,
     declare,
     describe,
+    follow_advice,
     made,
     offers_for,
     paste_offer,
@@ -83,6 +84,66 @@ def test_the_first_offer_for_a_common_layout_is_right(tmp_path, files, sizes):
     save_cases(tmp_path, files)
     paste_offer(tmp_path)
     assert sizes_in(tmp_path) == [{name: mask.sum() for name, mask in sizes.items()}] * 3
+
+
+def test_kits21s_instances_are_offered_merged_for_each_reader(tmp_path):
+    instances = {
+        "kidney_instance-1": CORE,
+        "kidney_instance-2": ALMOST_ORGAN,
+        "tumor_instance-1": LESION,
+    }
+    files = {
+        f"case_{{}}/segmentations/{name}_annotation-{reader}.nii": mask
+        for name, mask in instances.items()
+        for reader in "123"
+    }
+    save_cases(tmp_path, {"case_{}/imaging.nii": None, **files}, ("11", "12", "13", "14"))
+    paste_offer(tmp_path)
+    description = describe(tmp_path)
+    assert description.readers == ("1", "2", "3")
+    assert {source.structure for source in description.cases[0].masks} == {"kidney", "tumor"}
+
+
+def test_a_large_lesion_of_some_images_is_not_offered_as_a_field_of_view(tmp_path):
+    """As in IDRiD."""
+    save_cases(tmp_path, {"images/c{}.png": None, "masks/cup/c{}.png": CORE})
+    save_cases(tmp_path, {"masks/exudates/c{}.png": ORGAN}, ("11", "12"))
+    assert not any("field_of_view" in offer for offer in offers_for(tmp_path))
+
+
+def test_readers_votes_in_a_file_per_structure_are_offered_to_be_cut_at_half(tmp_path):
+    """As in Drishti-GS's soft maps, where 255 is what all readers marked."""
+    for seed, case in enumerate("123"):
+        save(tmp_path / f"images/{case}.png", photo(seed))
+        for name, mask in (("disc", CORE), ("fovea", LESION)):
+            votes = np.where(mask, 255, 64 * np.roll(mask, 2, axis=2))[SLICE]
+            save(tmp_path / f"gt/{case}/{case}_{name}.png", np.uint8(votes))
+    paste_offer(tmp_path)
+    assert sizes_in(tmp_path) == [{"disc": CORE[SLICE].sum(), "fovea": LESION[SLICE].sum()}] * 3
+
+
+def test_white_among_greys_is_first_offered_as_a_structure(tmp_path):
+    for seed, case in enumerate("123"):
+        save(tmp_path / f"images/{case}.png", photo(seed))
+        save(tmp_path / f"masks/{case}.png", np.uint8([0, 128, 255])[LABELS][SLICE])
+    follow_advice(tmp_path, "255 beside 128")
+    assert len(describe(tmp_path).structures) == 2
+
+
+def test_folders_of_structures_are_offered_together_beside_a_merged_label_map(tmp_path):
+    """As in Gerhard's sections of a fly's nerve cord."""
+    masks = {"cells/{}.png": ORGAN, "spots/{}.png": LESION, "labels/all000{}.png": ORGAN | LESION}
+    save_cases(tmp_path, {"raw/{}.tif": None, **masks})
+    assert any("structures: cells, spots" in offer for offer in offers_for(tmp_path))
+
+
+def test_tables_of_two_parts_may_use_the_same_names(tmp_path):
+    """As in IDRiD's grades."""
+    for seed, (part, grade) in enumerate((("Training", "mild"), ("Testing", "severe"))):
+        save(tmp_path / f"images/{part} Set/eye_1.png", photo(seed))
+        (tmp_path / f"{part} Labels.csv").write_text(f"image,class\neye_1,{grade}\n")
+    grades = {case.published_part: case.labels["class"] for case in describe(tmp_path).cases}
+    assert grades == {"train": "mild", "test": "severe"}
 
 
 @pytest.mark.parametrize("other", ["masks_old/{}.nii", "masks/{}_fixed.nii", "labels_pred/{}.nii"])

@@ -7,6 +7,7 @@ Nothing here is ever used without the user. `description` tries each offer befor
 3. Variables that images and masks share tell the cases; the others are channels, readers and so on.
 """
 
+import operator
 import os
 import re
 from collections import defaultdict
@@ -34,6 +35,9 @@ _MAX_SHOWN_GROUPS = 12
 _MAX_ALTERNATIVES = 4
 _MAX_LISTED_VALUES = 6
 _ID = "\0"
+_WORD = re.compile(r"[^\W\d_]+")
+# What the masks' own variables may mean, in their order. `*` numbers instances, which are merged.
+_MEANINGS = (["reader", "structure"], ["structure", "reader"], ["structure", "*", "reader"])
 
 
 @dataclass(frozen=True, eq=False)
@@ -92,7 +96,10 @@ class FolderOffers:
         masks = [group for group in self._groups if group.is_mask]
         widest = self._widest(masks) if images and len(masks) > 1 else masks
         for chosen in _choices([group for group in masks if group not in widest])[:1]:
-            yield from _settings(_nearest(images, chosen)[0], chosen, widest)
+            chosen_images = _nearest(images, chosen)[0]
+            # Unlike a large lesion, a field of view comes with every image.
+            if _num_files(widest) >= _num_files(chosen_images):
+                yield from _settings(chosen_images, chosen, widest)
         for chosen in _choices(masks) or [[]]:
             for chosen_images in _nearest(images, chosen):
                 yield from _settings(chosen_images, chosen, [])
@@ -113,9 +120,14 @@ def _covered_share(path: Path) -> float:
 
 def _find_groups(query: FolderQuery) -> list[_Group]:
     """Return the groups, the largest first."""
+    # The largest group of a form leads: beside kidney_1 and kidney_2, the 1 of tumor_1 is an ID.
+    ids_by_form: dict[str, list[bool]] = {}
     paths_by_template = defaultdict(list)
     for paths in group_like_paths(query.image_paths):
-        are_ids = _find_ids(paths)
+        own_ids = _find_ids(paths)
+        form = _WORD.sub("a", NUMBER.sub("0", paths[0]))
+        largest_ids = ids_by_form.setdefault(form, own_ids)
+        are_ids = list(map(operator.or_, own_ids, largest_ids))
         for path in paths:
             pieces = _split(path, are_ids)
             template = tuple(_ID if piece.startswith(_ID) else piece for piece in pieces)
@@ -140,7 +152,7 @@ def _find_ids(paths: Sequence[str]) -> list[bool]:
     are_ids: list[bool] = []
     for values, number in zip(columns, NUMBER.finditer(paths[0]), strict=True):
         around = paths[0][max(number.start() - 1, 0) : number.end() + 1]
-        is_in_word = max(map(len, values)) == 1 and re.search(r"[^\W\d_]", around)
+        is_in_word = max(map(len, values)) == 1 and _WORD.search(around)
         is_widest = len(values) == most > 1 and (most > 2 or not any(are_ids))
         is_constant = len(values) == 1 < len(paths)
         are_ids.append(is_widest or not (is_in_word or is_constant))
@@ -166,13 +178,16 @@ def _without_parts(group: _Group) -> str:
 
 
 def _choices(groups: Sequence[_Group]) -> list[list[_Group]]:
-    """Return the sets of groups that one pattern can cover: each family, and then each kind."""
+    """Return the sets of groups that one pattern can cover: families, kinds, and namesakes."""
     families = defaultdict(list)
     kinds = defaultdict(list)
+    namesakes = defaultdict(list)
     for group in groups:
         families[group.shape].append(group)
         kinds[_without_parts(group)].append(group)
+        namesakes[group.shape, Path(group.example).name].append(group)
     choices = [*families.values(), *kinds.values()]
+    choices += [chosen for chosen in namesakes.values() if len(chosen) > 1]
     distinct = [one for index, one in enumerate(choices) if one not in choices[:index]]
     distinct.sort(key=lambda chosen: -sum(len(group.pieces) for group in chosen))
     return distinct[:_MAX_ALTERNATIVES]
@@ -221,7 +236,7 @@ def _settings(
     images: Sequence[_Group], masks: Sequence[_Group], fields: Sequence[_Group]
 ) -> Iterator[FolderSettings]:
     """Yield the patterns of some groups, once for each meaning that the masks' names may have."""
-    for spare in (["reader", "structure"], ["structure", "reader"]):
+    for spare in _MEANINGS:
         image_family, mask_family, field_family = map(_family, (images, masks, fields))
         of_masks = _variables(mask_family)
         leaders = _variables(image_family) if images else [one for one in of_masks if one.is_id]
@@ -229,6 +244,8 @@ def _settings(
         _name_followers(of_masks, leaders, spare)
         _name_followers(_variables(field_family), leaders, [])
         if _count_distinct(_named(leaders)) < _num_files(images) and masks:
+            return
+        if "*" in spare and "reader" not in _names(of_masks):
             return
         entry = _pattern(mask_family)
         is_told_apart = _count_distinct(_named(of_masks)) >= _num_files(masks)

@@ -1,12 +1,13 @@
 """Decide the structures of label maps, whose values have no names of their own."""
 
+import json
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from quorum.core.errors import Dropped, check_name
-from quorum.images.folder.cases import Case, MaskSource
+from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
 from quorum.images.folder.cuts import WHITE
 from quorum.images.folder.reading import require_known_labels
 from quorum.images.folder.settings import StructureRule, open_question
@@ -25,6 +26,8 @@ _MANY_OBJECTS = 16
 _MIN_HABIT = 5
 # ASSUME: labels that at most a tenth of the masks have, next to 255, may be slips (choice).
 _MAX_RARE_SHARE = 0.1
+# ASSUME: labels from 20 to 255 were spread to be seen as greys, so white is one of them (choice).
+_MIN_GREY = 20
 _MAX_STRUCTURES = 255
 _MAX_NAMED = 6
 
@@ -87,13 +90,15 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
             others = ", ".join(str(other) for other in labels[:_MAX_NAMED] if other != label)
             num_with_others = sum(bool(found - {label}) for found in labels_of.values())
             are_others_rare = num_with_others <= _MAX_RARE_SHARE * len(labels_of)
+            answers = [f"ignore: {label}", separate]
+            if are_others_rare:
+                answers[0] = f"structures: {{{UNNAMED_STRUCTURE}: {label}}}"
+            elif _are_greys(labels):
+                answers.reverse()
             raise open_question(
                 f"the masks have {label} beside {others}, for example {example}",
                 f"to be told whether {label} is a structure, or marks voxels to ignore",
-                f"structures: {{{UNNAMED_STRUCTURE}: {label}}}"
-                if are_others_rare
-                else f"ignore: {label}",
-                separate,
+                *answers,
             )
     return tuple(Structure(label_name(label), (label,), label) for label in labels)
 
@@ -157,12 +162,16 @@ def require_binary_files(
         labels = sorted(_foreground(files[source.path], legend)) if source.values is None else []
         if len(labels) > 1:
             merged = ", ".join(dict.fromkeys(f"{one.structure}: null" for one in named))
+            answers = [f"structures: {{{merged}}}", f"ignore: {yaml_label(labels[-1])}"]
+            if _are_greys(labels):
+                # Such as the share of readers who marked each pixel.
+                scales = {one.reader or ONLY_READER: WHITE for one in named}
+                answers.insert(0, f"scale_of: {json.dumps(scales)}")
             raise open_question(
                 f"{Path(source.path).name} of {source.structure} has the labels "
                 f"{', '.join(map(format_label, labels[:_MAX_NAMED]))}",
-                "a file per structure, or to be told to merge or ignore labels",
-                f"structures: {{{merged}}}",
-                f"ignore: {yaml_label(labels[-1])}",
+                "a file per structure, or to be told what its labels mean",
+                *answers,
             )
 
 
@@ -246,6 +255,10 @@ def _settling_lines(labels: Sequence[int]) -> tuple[str, str]:
     each = ", ".join(f"{label_name(label)}: {yaml_label(label)}" for label in labels)
     separate = f"structures: {{{each}}}"
     return merged, separate
+
+
+def _are_greys(labels: Sequence[int]) -> bool:
+    return labels[0] >= _MIN_GREY and labels[-1] == WHITE
 
 
 def _foreground(file: MaskValues, legend: Legend) -> set[int]:

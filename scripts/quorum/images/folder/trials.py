@@ -31,6 +31,10 @@ Trial: TypeAlias = Callable[[FolderSettings], Outcome]
 _MAX_OFFERS = 4
 _MAX_TRIALS = 12
 _MAX_NAMED = 5
+_CSV_ADVICE = (
+    "If a CSV has the images' classes, put it directly into the folder, "
+    "and call its columns image and class."
+)
 
 
 class _Offer(NamedTuple):
@@ -38,6 +42,7 @@ class _Offer(NamedTuple):
     paths: set[str]
     """The files that it uses."""
     has_warnings: bool
+    has_question: bool
 
 
 def with_tried_answers(question: OpenQuestionError, trial: Trial) -> OpenQuestionError:
@@ -77,17 +82,22 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
         advice += ["", "Each of these blocks was tried on the folder. Paste the one that is right:"]
         advice += [line for offer in offers for line in ("", *offer.lines)]
     elif groups:
-        advice += ["", "If a CSV has the images' classes, call its columns image and class."]
+        advice += ["", _CSV_ADVICE]
     return UnclearRolesError(error.what, error.guess, advice)
 
 
 def _best_offers(candidates: Iterable[FolderSettings], trial: Trial) -> list[_Offer]:
-    """Return the offers that work. One with a warning only counts if no other uses its files."""
+    """Return the offers that work. One with a warning only counts if its files have no better."""
     distinct = {tuple(pattern_lines(patterns)): patterns for patterns in candidates}
     tried = (_try_patterns(patterns, trial) for patterns in islice(distinct.values(), _MAX_TRIALS))
     offers = list(islice(filter(None, tried), _MAX_OFFERS + 1))
     sound = [offer for offer in offers if not offer.has_warnings]
-    doubtful = [one for one in offers if not any(one.paths <= other.paths for other in sound)]
+    settled = [offer for offer in sound if not offer.has_question]
+    doubtful = [
+        one
+        for one in offers
+        if one.has_warnings and not any(one.paths <= other.paths for other in settled)
+    ]
     return (sound + doubtful[:1])[:_MAX_OFFERS]
 
 
@@ -98,11 +108,12 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
         try:
             outcome = trial(patterns)
         except OpenQuestionError as question:
-            # A file that is named after a structure and has several labels isn't that structure.
-            if not question.answers or "{structure" in str(patterns.masks):
+            if not question.answers:
                 return None
             answer, *others = question.answers
-            if answer.startswith("masks:"):
+            # A file that is named after a structure and has several labels isn't that structure.
+            is_misnamed = "{structure" in str(patterns.masks) and not answer.startswith("scale_of:")
+            if is_misnamed or answer.startswith("masks:"):
                 return None
             lines += [f"# in the cases that were tried, {question.what}, so choose:"]
             lines += [answer, *(f"# or instead: {other}" for other in others)]
@@ -112,9 +123,10 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
     rows = [row for row in outcome.rows if row.role != "unused" and not row.reason]
     if not rows:
         return None
+    has_question = lines != pattern_lines(patterns)
     comments = [_summarize(rows), *(f"but {warning}" for warning in outcome.warnings)]
     lines = [*(f"# {comment}" for comment in comments), *lines]
-    return _Offer(lines, {row.path for row in rows}, bool(outcome.warnings))
+    return _Offer(lines, {row.path for row in rows}, bool(outcome.warnings), has_question)
 
 
 def _parse(lines: Iterable[str]) -> FolderSettings:

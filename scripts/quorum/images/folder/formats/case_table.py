@@ -43,7 +43,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     tables = _find_tables(query.root, files)
     if not tables:
         return None
-    table = _join_tables(tables)
+    table = _join_tables(tables, files)
     file = next(iter(tables))
     labels = parse_labels(table[_other_columns(table.columns)], file.delimiter)
     images = [files.find(cell) for cell in table["image"]]
@@ -157,7 +157,7 @@ def _with_standard_columns(table: pd.DataFrame) -> pd.DataFrame:
     return table
 
 
-def _join_tables(tables: dict[CsvFile, pd.DataFrame]) -> pd.DataFrame:
+def _join_tables(tables: dict[CsvFile, pd.DataFrame], index: "_FileIndex") -> pd.DataFrame:
     """Return the only table, or train.csv and test.csv as one, indexed by their lines."""
     file, *other_files = tables
     table = tables[file]
@@ -167,6 +167,8 @@ def _join_tables(tables: dict[CsvFile, pd.DataFrame]) -> pd.DataFrame:
             names = f"{file.path} and {other_files[0].path.name}"
             raise InputError(f"there are two tables of images, {names}", "one", "merge them")
         table = pd.concat(tables[one].assign(part=part) for one, part in parts.items()).fillna("")
+    if "part" in table:
+        table["image"] = list(map(index.find_in_part, table["image"], table["part"]))
     _require_one_row_per_image(table, file.path)
     if {"patient", "part"} <= set(table):
         known = table[table["patient"] != ""]
@@ -218,6 +220,12 @@ class _FileIndex:
                 for name in (file.name, image_stem(file) or file.stem):
                     self._by_role_and_name[is_mask_name(path), name].append(path)
         self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
+
+    def find_in_part(self, cell: str, part: str) -> str:
+        """Return the path in a part's folder, if several images have a name; else the cell."""
+        namesakes = self._by_role_and_name.get((False, cell), [])
+        in_part = [path for path in namesakes if part.lower() in PART_NAME.findall(path.lower())]
+        return in_part[0] if len(namesakes) > 1 and len(in_part) == 1 else cell
 
     def find(self, cell: str, mask_of: str | None = None) -> str:
         """Return the path of an image, or of an image's mask; the cell itself if there is none.
