@@ -5,10 +5,10 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
-from quorum.core.memory import machine_mb
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.inputs import resources as resources_module
 from quorum.jobs.inputs.resources import JobResources
+from quorum.jobs.machine import machine_mb
 from quorum.samples.expected_size import DataSetSize
 
 UNET = SimpleNamespace(experiment="unet")

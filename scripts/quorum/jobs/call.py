@@ -15,10 +15,10 @@ import yaml
 from quorum.core.advice import STARTED_BY
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
-from quorum.core.memory import machine_mb
 from quorum.core.paths import CONFIG, PACKAGE, PROJECT
 from quorum.core.yaml_files import Block, merge
 from quorum.jobs.gpus import GPU_SHARE
+from quorum.jobs.machine import machine_mb
 from quorum.jobs.needs import ASSUME_NEEDED_FILES, find_prerequisites
 from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file

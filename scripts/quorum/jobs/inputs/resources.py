@@ -17,7 +17,7 @@ from snakemake.iocontainers import Wildcards
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
-from quorum.core.memory import machine_mb
+from quorum.jobs.machine import machine_mb
 from quorum.jobs.study import Study
 from quorum.samples.expected_size import DataSetSize
 
