@@ -129,6 +129,7 @@ dependencies:
       - SQLAlchemy==2.0.58
       - sqlmodel==0.0.37
       - statsmodels==0.15.0
+      - surface-distance==0.1
       - sympy==1.14.0
       - tabulate==0.10.0
       - tenacity==9.2.1

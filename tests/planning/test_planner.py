@@ -96,6 +96,13 @@ def test_a_plan_spends_its_budget(fingerprint, budget):
     assert work == pytest.approx(budget * WORK_PER_BUDGET, rel=0.06)
 
 
+def test_a_pretrained_classifier_fits_the_gpu_and_isnt_trained_for_ever():
+    experiment = plan(data((1, 518, 518), structures=[]), budget=50000, **CLASSES)
+    assert experiment.plan.memory_gb <= 8
+    num_seen = experiment.settings.max_steps * experiment.settings.batch_size
+    assert num_seen == pytest.approx(100 * 200, rel=0.05)
+
+
 def test_a_few_small_images_get_fewer_steps_than_the_budget_affords():
     settings = plan(data((16, 32, 32), num_cases=40)).settings
     assert settings.max_steps * settings.batch_size == pytest.approx(100 * 40, rel=0.05)

@@ -56,12 +56,12 @@ def count_segmented_voxels(shards) -> int:
     return num_voxels
 
 
-def test_the_study_full_trains_both_masks_and_classes_for_its_many_steps(tmp_path):
+def test_the_study_full_trains_both_masks_and_classes_with_its_budget(tmp_path):
     table_of_two_readers(tmp_path)
     full = load_yaml(ROOT / "config/studies/full.yaml")
     study = Study.from_config(full | {"source": {"kind": "folder", "root": str(tmp_path)}})
-    num_steps = {each.name: each.settings.max_steps for each in study.experiments()}
-    assert num_steps == dict.fromkeys(("unet", "classes"), full["train_model"]["max_steps"])
+    budgets = {each.name: each.settings.budget for each in study.experiments()}
+    assert budgets == dict.fromkeys(("unet", "classes"), full["train_model"]["budget"])
 
 
 @pytest.mark.slow

@@ -94,6 +94,8 @@ def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:
     size = min(int(batch_voxels * draft.budget**GROWTH_EXPONENT / crop_voxels), _MAX_BATCH_SIZE)
     if cost:
         size = min(size, int(draft.total_work / _WANTED_STEPS / cost.work(batch_size=1)))
+        while size > 1 and cost.memory_gb(size) > settings.gpu_memory_gb:
+            size -= 1
     has_3d_masks = settings.task.predicts_masks and settings.train_crop_vox[0] > 1
     draft.choose(
         {"batch_size": max(size, MIN_BATCH_SIZE if has_3d_masks else _MIN_SMALL_CROPS)},
@@ -112,6 +114,9 @@ def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
     step_work = cost.work(settings.batch_size) * settings.accumulate_batches
     crops_per_step = settings.batch_size * settings.accumulate_batches
     num_epochs = _MAX_EPOCHS * draft.budget
+    if settings.start_from.weights or not settings.task.predicts_masks:
+        # A pretrained network forgets, and a classifier overfits, whatever the budget.
+        num_epochs = min(num_epochs, _MAX_EPOCHS)
     limits = {
         f"what a budget of {draft.budget:g} affords": draft.total_work / step_work,
         f"enough to see every image {num_epochs:g} times": (
