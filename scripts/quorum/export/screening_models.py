@@ -260,12 +260,11 @@ def _postprocessing_fields(model: TrainedModel) -> dict[str, object]:
 
 
 def _whole_image_fields(model: TrainedModel) -> dict[str, object]:
-    # After a softmax, a structure with more than one half is the most probable.
-    halves = (0.5,) * len(model.run.structures)
     return {
         "spacing_tolerance": SPACING_TOLERANCE,
         "structures": model.run.structures,
-        "thresholds": model.calibration_as(WholeImageCalibration).thresholds or halves,
+        "thresholds": model.calibration_as(WholeImageCalibration).thresholds,
+        "largest_component": model.settings.largest_component,
         "is_hu": model.run.image_unit == "HU",
         "window": model.settings.hu_window,
         "scaling_percentiles": SCALING_PERCENTILES,

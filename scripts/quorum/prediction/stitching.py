@@ -99,7 +99,7 @@ class _Axis:
         if spare > 0:
             # As in nnU-Net, the windows are spread evenly.
             num_steps = math.ceil(spare / max(int(size * (1 - overlap)), 1))
-            self.starts = np.linspace(0, spare, num_steps + 1).round().astype(int).tolist()
+            self.starts = [int(k * spare / num_steps + 0.5) for k in range(num_steps + 1)]
         self.shares = self._shares()
         self.spans = self._spans()
 

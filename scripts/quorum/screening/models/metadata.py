@@ -121,8 +121,10 @@ class WholeImageMetadata(Metadata):
     """An image whose spacing differs by less than this share isn't resampled."""
     structures: tuple[str, ...]
     """The names of its outputs."""
-    thresholds: tuple[_Probability, ...]
-    """For each structure, the lowest probability of a voxel in its mask."""
+    thresholds: tuple[_Probability, ...] | None
+    """For each structure, the lowest probability of a voxel in its mask; None after a softmax."""
+    largest_component: tuple[str, ...] = ()
+    """The structures of which only the largest connected component is kept."""
     is_hu: bool
     """Whether it reads CT; otherwise MR or PET."""
     window: tuple[float, float]

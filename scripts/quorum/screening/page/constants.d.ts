@@ -46,8 +46,10 @@ export interface RatingModel extends Model {
 export interface WholeImageModel extends Model {
   spacingMm: Zyx;
   structures: string[];
-  /** One per structure. */
-  thresholds: number[];
+  /** One per structure; null after a softmax, where the most probable structure wins. */
+  thresholds: number[] | null;
+  /** The structures of which only the largest connected component is kept. */
+  largestComponent: string[];
   /** Whether it reads CT; otherwise MR or PET. */
   isHu: boolean;
   /** Spacings that differ by at most this fraction are the same. */

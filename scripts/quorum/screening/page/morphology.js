@@ -13,8 +13,8 @@ import { squaredDistance } from "./numbers.js";
  * Label the connected components of a mask, by flood fill.
  * @param {Uint8Array} mask
  * @param {Zyx} shape
- * @param {"faces" | "inSlice"} connectivity Voxels touch at their 6 faces, or at their 8
- *   neighbours in an axial slice.
+ * @param {"faces" | "inSlice" | "corners"} connectivity Voxels touch at their 6 faces, at their 8
+ *   neighbours in an axial slice, or at all 26 neighbours.
  * @returns {Components}
  */
 export function labelComponents(mask, shape, connectivity = "faces") {
@@ -57,12 +57,24 @@ export function labelComponents(mask, shape, connectivity = "faces") {
     }
   }
 
+  /** @param {number} offset */
+  function visitAdjacentSlices(offset) {
+    for (const other of [offset - sliceSize, offset + sliceSize]) {
+      if (other < 0 || other >= mask.length) continue;
+      visit(other);
+      visitNeighbours(other);
+    }
+  }
+
   for (let seed = 0; seed < mask.length; seed++) {
     if (!mask[seed] || labels[seed]) continue;
     label++;
     sizes.push(0);
     visit(seed);
-    for (let next = stack.pop(); next !== undefined; next = stack.pop()) visitNeighbours(next);
+    for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+      visitNeighbours(next);
+      if (connectivity === "corners") visitAdjacentSlices(next);
+    }
   }
   return { labels, sizes };
 }

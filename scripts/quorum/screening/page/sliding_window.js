@@ -6,17 +6,17 @@ import { AXES, cropWithEdgePadding, maskWhere, split, unravelIndex } from "./arr
 import { LARGE_IMAGE_NUM_CROPS, LARGE_IMAGE_WINDOW_OVERLAP, WINDOW_OVERLAP } from "./constants.js";
 import { indexToLps, subgrid } from "./geometry.js";
 import { trimMask } from "./masks.js";
+import { labelComponents } from "./morphology.js";
 import { product, range, sigmoid } from "./numbers.js";
 import { interpolate } from "./resampling.js";
 
 // The Gaussian that weights a window's voxels, as in MONAI's `sliding_window_inference`.
 const SIGMA_PER_SIDE = 0.125;
-const MIN_WINDOW_WEIGHT = 1e-3;
 /** Enough to keep all workers busy; more would only take memory. */
 const WINDOWS_AT_ONCE = 6;
 
 /**
- * Return each structure's mask, or null where it is empty. Where two overlap, the later one counts.
+ * Return each structure's mask, or null where it is empty. No two masks overlap.
  * @param {Volume} scan
  * @param {WholeImageModel} model
  * @param {Networks} networks
@@ -25,23 +25,46 @@ const WINDOWS_AT_ONCE = 6;
  */
 export async function segmentWholeImage(scan, model, networks, reportProgress) {
   const image = padToCrop(resampleToSpacing(scan, model), model.cropVox);
-  const logits = await predictLogits(image, model.cropVox, networks, reportProgress);
+  const outputs = await predictProbabilities(image, model.cropVox, networks, reportProgress);
 
   // A structure can have several outputs, one per reader.
-  const outputsPerStructure = logits.length / model.structures.length;
+  const outputsPerStructure = outputs.length / model.structures.length;
+  const probabilities = model.structures.map((_, structure) => {
+    const first = structure * outputsPerStructure;
+    return meanOf(outputs.slice(first, first + outputsPerStructure));
+  });
+  /** @param {Float32Array} data */
+  const toScan = (data) => interpolate({ ...image, data }, scan);
+
+  // After a softmax, a structure must beat the background and all structures before it.
+  const toBeat = model.thresholds ? null : toScan(backgroundOf(probabilities));
   const labelMap = new Uint8Array(scan.data.length);
-  for (const [structure, threshold] of model.thresholds.entries()) {
-    const firstOutput = structure * outputsPerStructure;
-    const data = meanProbability(logits.slice(firstOutput, firstOutput + outputsPerStructure));
-    const probability = interpolate({ ...image, data }, scan);
+  for (const [structure, data] of probabilities.entries()) {
+    const probability = toScan(data);
+    const threshold = model.thresholds?.[structure] ?? 0;
     for (let offset = 0; offset < labelMap.length; offset++) {
-      if (probability[offset] >= threshold) labelMap[offset] = structure + 1;
+      if (probability[offset] < threshold) continue;
+      if (toBeat && probability[offset] <= toBeat[offset]) continue;
+      if (toBeat) toBeat[offset] = probability[offset];
+      labelMap[offset] = structure + 1;
     }
   }
-  return model.structures.map((_, structure) => {
-    const data = maskWhere(labelMap, (label) => label === structure + 1);
+  return model.structures.map((name, structure) => {
+    const mask = maskWhere(labelMap, (label) => label === structure + 1);
+    const data = model.largestComponent.includes(name) ? largestComponent(mask, scan.shape) : mask;
     return trimMask({ start: [0, 0, 0], shape: scan.shape, data });
   });
+}
+
+/**
+ * Return the largest connected component of a mask; an empty mask stays empty.
+ * @param {Uint8Array} mask
+ * @param {Zyx} shape
+ */
+function largestComponent(mask, shape) {
+  const { labels, sizes } = labelComponents(mask, shape, "corners");
+  const largest = sizes.reduce((best, size, label) => (size > sizes[best] ? label : best), 0);
+  return maskWhere(mask, (isInside, offset) => isInside > 0 && labels[offset] === largest);
 }
 
 /**
@@ -75,13 +98,13 @@ function resampleToSpacing(scan, { spacingMm, spacingTolerance }) {
  */
 function padToCrop(image, cropVox) {
   const shape = AXES.map((axis) => Math.max(image.shape[axis], cropVox[axis]));
-  const start = AXES.map((axis) => -Math.floor((shape[axis] - image.shape[axis]) / 2));
+  const start = AXES.map((axis) => Math.floor((image.shape[axis] - shape[axis]) / 2));
   const box = { start, shape };
   return { ...subgrid(image, box), data: cropWithEdgePadding(image.data, image.shape, box) };
 }
 
 /**
- * Return the first voxel of each window. The last along an axis ends where the image does.
+ * Return the first voxel of each window. Along each axis, they are spread evenly.
  * @param {Zyx} shape
  * @param {Zyx} cropVox
  * @returns {Zyx[]}
@@ -92,7 +115,10 @@ function windowStarts(shape, cropVox) {
   const [alongZ, alongY, alongX] = AXES.map((axis) => {
     const step = Math.max(1, Math.floor(cropVox[axis] * (1 - overlap)));
     const lastStart = shape[axis] - cropVox[axis];
-    return range(Math.ceil(lastStart / step) + 1).map((i) => Math.min(i * step, lastStart));
+    const numSteps = Math.ceil(lastStart / step);
+    return range(numSteps + 1).map((i) =>
+      Math.floor((i * lastStart) / Math.max(numSteps, 1) + 0.5),
+    );
   });
   return alongZ.flatMap((z) => alongY.flatMap((y) => alongX.map((x) => [z, y, x])));
 }
@@ -110,25 +136,25 @@ function gaussianWeights(cropVox) {
   );
   return new Float64Array(product(cropVox)).map((_, offset) => {
     const [z, y, x] = unravelIndex(offset, cropVox);
-    return Math.max(MIN_WINDOW_WEIGHT, alongZ[z] * alongY[y] * alongX[x]);
+    return alongZ[z] * alongY[y] * alongX[x];
   });
 }
 
 /**
- * Return each of the network's outputs for a whole image: the weighted mean over all windows.
+ * Return each output's probability in a whole image: the weighted mean over all windows.
  * @param {Volume<Int16Array | Float32Array>} image
  * @param {Zyx} cropVox
  * @param {Networks} networks
  * @param {ReportProgress} reportProgress
  * @returns {Promise<Float32Array[]>}
  */
-async function predictLogits(image, cropVox, networks, reportProgress) {
+async function predictProbabilities(image, cropVox, networks, reportProgress) {
   const [, height, width] = image.shape;
   const weights = gaussianWeights(cropVox);
   const ones = new Float32Array(weights.length).fill(1);
   const weightSums = new Float32Array(image.data.length);
   /** @type {Float32Array[]} */
-  const logitSums = [];
+  const outputSums = [];
 
   /**
    * Add a window's values, times their Gaussian weights, to the sums at the window's place.
@@ -150,7 +176,7 @@ async function predictLogits(image, cropVox, networks, reportProgress) {
   }
 
   /**
-   * Run the network on one window, and add its result to `logitSums` and `weightSums`.
+   * Run the network on one window, and add its result to `outputSums` and `weightSums`.
    * @param {Zyx} start
    */
   async function addWindow(start) {
@@ -159,8 +185,8 @@ async function predictLogits(image, cropVox, networks, reportProgress) {
     const output = await networks.run({ network: "wholeImage", data, shape: cropVox });
     addWeighted(weightSums, ones, start);
     for (const [channel, logits] of split(output, weights.length).entries()) {
-      logitSums[channel] ??= new Float32Array(weightSums.length);
-      addWeighted(logitSums[channel], logits, start);
+      outputSums[channel] ??= new Float32Array(weightSums.length);
+      addWeighted(outputSums[channel], logits.map(sigmoid), start);
     }
   }
 
@@ -169,17 +195,23 @@ async function predictLogits(image, cropVox, networks, reportProgress) {
     reportProgress(`Segmenting: ${Math.round((100 * numDone) / starts.length)} %.`);
     await Promise.all(starts.slice(numDone, numDone + WINDOWS_AT_ONCE).map(addWindow));
   }
-  for (const sums of logitSums) {
+  for (const sums of outputSums) {
     for (let offset = 0; offset < sums.length; offset++) sums[offset] /= weightSums[offset];
   }
-  return logitSums;
+  return outputSums;
 }
 
-/** @param {Float32Array[]} logitMaps */
-function meanProbability(logitMaps) {
-  return logitMaps[0].map((_, offset) => {
-    let total = 0;
-    for (const logits of logitMaps) total += sigmoid(logits[offset]);
-    return total / logitMaps.length;
-  });
+/** @param {Float32Array[]} maps */
+function sumOf(maps) {
+  return maps[0].map((_, offset) => maps.reduce((total, map) => total + map[offset], 0));
+}
+
+/** @param {Float32Array[]} maps */
+function meanOf(maps) {
+  return sumOf(maps).map((total) => total / maps.length);
+}
+
+/** @param {Float32Array[]} probabilities Of all structures. */
+function backgroundOf(probabilities) {
+  return sumOf(probabilities).map((total) => 1 - total);
 }
