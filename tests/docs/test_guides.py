@@ -114,12 +114,13 @@ def test_the_guide_to_runs_works(finished_clone):
 
 
 @pytest.mark.slow
-def test_the_guide_to_classifiers_works(finished_clone):
+def test_the_guide_to_classifiers_works(clone):
+    change(clone / "config/config.yaml", yaml.safe_load(TINY))
     # Each of these has a suspicious nodule and an unsuspicious one; the default four don't.
     patients = ["LIDC-IDRI-0052", "LIDC-IDRI-0031", "LIDC-IDRI-0067", "LIDC-IDRI-0188"]
-    change(finished_clone / "config/config.yaml", {"select_nodules": {"patients": patients}})
-    change(finished_clone / "config/experiments/classification/suspicion.yaml", FEW_STEPS)
-    run_page(DOCS / "guides/classifier.md", finished_clone)
+    change(clone / "config/config.yaml", {"select_nodules": {"patients": patients}})
+    change(clone / "config/experiments/classification/suspicion.yaml", FEW_STEPS)
+    run_page(DOCS / "guides/classifier.md", clone)
 
 
 @pytest.mark.slow
