@@ -103,7 +103,7 @@ def real_data() -> RealData:
 @pytest.fixture(scope="session")
 def real_cubes(real_data: RealData) -> Path:
     """The folder of NODE21's cubes in QUORUM_REAL_DATA. It may hold only some patients."""
-    return real_data / "node21"
+    return real_data.optional("node21")
 
 
 @pytest.fixture(scope="session")

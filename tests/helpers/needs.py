@@ -30,6 +30,12 @@ class RealData:
         require(path.exists(), f"QUORUM_REAL_DATA has no {name}")
         return path
 
+    def optional(self, name: str) -> Path:
+        """Return a path that even CI may lack, as its files can't be passed on or are too large."""
+        if not (self.folder / name).exists():
+            pytest.skip(f"QUORUM_REAL_DATA has no {name}")
+        return self.folder / name
+
     def holding(self, name: str) -> Path:
         """Return the folder itself, and require that it has `name`."""
         return (self / name).parent

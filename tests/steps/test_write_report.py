@@ -12,6 +12,7 @@ import pytest
 from report_inputs import make_digits, make_inputs, save, settings_for, write_flat_shard
 
 from quorum.core.errors import InputError
+from quorum.images.label_map import LabelMap
 from quorum.samples.sample import Sample
 from quorum.steps.write_report import write_report
 
@@ -120,8 +121,9 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
     """Photographs with masks by one person, and a table without its own section."""
     mask = np.zeros((1, 1, 30, 40), np.uint8)
     mask[0, 0, 10:20, 10:20] = 1
+    masks = LabelMap.from_readers(mask)
     photographs = [
-        Sample(f"eye{k}", f"person{k}", np.full((3, 1, 30, 40), 60 * k + 50, np.uint8), mask, 1)
+        Sample(f"eye{k}", f"person{k}", np.full((3, 1, 30, 40), 60 * k + 50, np.uint8), masks, 1)
         for k in range(3)
     ]
     shard = write_flat_shard(tmp_path / "shard.h5", photographs, structures=["vessels"])

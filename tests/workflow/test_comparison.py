@@ -23,10 +23,10 @@ VOLUMES_ML = {"AB": 80.2, "DR": 69.8, "JB": 69.5, "LB": 79.3, "RW": 103.9}
 @pytest.fixture
 def interobs5(real_data, tmp_path):
     """A folder with the patient's CT and RTSTRUCT."""
-    if not (real_data.folder / "scans/interobs5").is_dir():
-        pytest.skip("QUORUM_REAL_DATA has no folder scans/interobs5")
     for name in ("interobs5", "interobs5_outlines"):
-        shutil.copytree(real_data / "scans" / name, tmp_path / "patient" / name.replace("_", "-"))
+        shutil.copytree(
+            real_data.optional(f"scans/{name}"), tmp_path / "patient" / name.replace("_", "-")
+        )
     return tmp_path / "patient"
 
 

@@ -65,9 +65,7 @@ REFUSED = {
 
 
 def describe(real_data, name, lines=""):
-    root = real_data / "folders" / name
-    if not root.is_dir():
-        pytest.skip(f"there is no {root}")
+    root = real_data.optional(f"folders/{name}")
     settings = FolderSettings(**yaml.safe_load(lines) or {})
     return describe_folder(root, settings, needs_images=None)
 
