@@ -3,6 +3,7 @@
 import logging
 import shutil
 from pathlib import Path
+from unittest import mock
 
 import check_gpu
 import h5py
@@ -21,6 +22,7 @@ from quorum.core.errors import Preempted
 from quorum.core.tables import read_table
 from quorum.prediction.explanations.heat_maps import check_sanity
 from quorum.steps.explain_predictions import explain_predictions
+from quorum.training import fit
 from quorum.training.devices import CPU
 from quorum.training.hardware import Hardware
 from quorum.training.workers import map_in_workers
@@ -76,17 +78,19 @@ def cpu_predictions(cohort, experiment, cpu_run) -> Path:
     return cpu_run / "predictions.h5"
 
 
-@pytest.mark.parametrize(("gpu_mb", "loading"), [(16_000, "memory"), (1, "workers")])
+@pytest.mark.parametrize(("gpu_mb", "are_on_gpu"), [(16_000, True), (1, False)])
 def test_a_gpu_trains_and_predicts_like_the_cpu(
-    cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog, gpu_mb, loading
+    cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog, gpu_mb, are_on_gpu
 ):
-    """The samples don't fit into a GPU of 1 MB, so workers stream them."""
+    """The samples don't fit into a GPU of 1 MB, so they stay in the host's memory."""
     caplog.set_level(logging.INFO)
-    with simulated_gpu(gpu_mb):
+    opening = mock.patch.object(fit, "open_stores", wraps=fit.open_stores)
+    with simulated_gpu(gpu_mb), opening as open_stores:
         cohort.train(experiment, tmp_path)
         cohort.predict(experiment, tmp_path)
     assert "device: cuda (simulated GPU" in caplog.text
-    assert f"loading: {loading}" in caplog.text
+    assert "loading: memory" in caplog.text
+    assert open_stores.call_args.kwargs["may_stack"] == are_on_gpu
     assert_same_losses(tmp_path, cpu_run)
     with h5py.File(tmp_path / "predictions.h5") as gpu, h5py.File(cpu_predictions) as cpu:
         np.testing.assert_allclose(gpu["probability"][()], cpu["probability"][()], atol=0.02)
