@@ -108,6 +108,7 @@ class ScanShards:
     def __init__(self, store: Store) -> None:
         self.sample_id = store.sample_id
         self.shape_vox = store.shape_vox
+        self.size_vox = store.columns["size_vox"].numpy()
         self.columns = {name: values.numpy() for name, values in store.columns.items()}
         self._arrays = {name: values.numpy() for name, values in store.arrays.items()}
 
