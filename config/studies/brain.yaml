@@ -12,9 +12,8 @@ source:
 plan_shards:
   num_shards: 40
 
-# Images are deleted as they arrive, so their voxel size must be known before any is measured.
 make_samples:
-  spacing_mm: [2, 2, 2]
+  spacing_mm: null
   shape_vox: null
 
 train_model:

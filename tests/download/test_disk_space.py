@@ -21,7 +21,8 @@ from quorum.download.disk_space import (
 )
 from quorum.download.shard_download import ShardPaths, check_disk
 from quorum.jobs.call import SnakemakeCall
-from quorum.samples.expected_size import expected_voxels, stored_mb
+from quorum.planning.costs import expected_voxels
+from quorum.samples.expected_size import stored_mb
 from quorum.steps.plan_shards import shard_of
 
 GB = 1_000_000_000
@@ -67,7 +68,8 @@ def test_all_cubes_count_towards_the_peak_but_finished_shards_need_no_more_space
 
 def sample_mb_of(study: str) -> float:
     config = SnakemakeCall.build([], study=study).load_study().config
-    return stored_mb(config.source, expected_voxels(config.source, config.make_samples))
+    num_voxels = expected_voxels(config.source, config.make_samples, config.train_model.budget)
+    return stored_mb(config.source, num_voxels)
 
 
 def test_a_nodules_cube_is_booked_at_one_megabyte():

@@ -8,11 +8,13 @@ from quorum.config.network import NETWORKS
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.planning.costs import count_cost
+from quorum.jobs.call import SnakemakeCall
+from quorum.planning.costs import count_cost, expected_voxels
 from quorum.planning.fingerprint import measure_structures
-from quorum.planning.resolution import choose_resolution
+from quorum.planning.resolution import choose_resolution, plan_resolution
 from quorum.samples.grid import intensity_window, nominal_geometry, shape_on_grid
-from quorum.samples.sample import ImageSize, Sample
+from quorum.samples.measuring import measure_listed
+from quorum.samples.sample import ImageSize, ListedSample, Sample
 
 CHEST = ImageSize((400, 512, 512), (0.8, 0.7, 0.7))
 
@@ -49,6 +51,30 @@ def test_a_small_structure_stays_five_voxels_thick():
 @pytest.mark.parametrize("budget", [None, 20000])
 def test_a_gpu_and_a_study_without_a_budget_keep_the_resolution(budget):
     assert choose_resolution([CHEST], cube_of(100), budget).spacing_mm == CHEST.spacing_mm
+
+
+@pytest.mark.parametrize("study", ["brain", "lung_tumours"])
+@pytest.mark.parametrize("budget", [1, 6, 50000])
+def test_a_download_is_planned_from_its_typical_image_and_booked_at_that_size(study, budget):
+    config = SnakemakeCall.build([], study=study).load_study().config
+    listed = ListedSample("scan", patient_id="patient")
+    size = measure_listed(config.source, listed)
+    spacing_mm = plan_resolution(config.source, [listed], {"scan": size}, budget).spacing_mm
+    assert (spacing_mm == size.spacing_mm) == (budget**0.5 * 128**3 > np.prod(size.shape_vox))
+    booked_voxels = expected_voxels(config.source, config.make_samples, budget)
+    assert np.prod(shape_on_grid(*size, spacing_mm)) == pytest.approx(booked_voxels, rel=0.03)
+
+
+@pytest.mark.parametrize(
+    ("parts", "is_measured"),
+    [(["train", "test"], False), (["train", "fold0"], False), (["fold1", "fold0"], True)],
+)
+def test_cases_that_no_run_trains_on_have_no_part_in_the_resolution(parts, is_measured):
+    source = SnakemakeCall.build([], study="brain").load_study().config.source
+    listed = [ListedSample(part, patient_id=part, published_part=part) for part in parts]
+    sizes = {parts[0]: ImageSize((9, 9, 9), (1, 1, 1)), parts[1]: ImageSize((9, 9, 9), (3, 3, 3))}
+    spacing_mm = plan_resolution(source, listed, sizes, budget=1).spacing_mm
+    assert spacing_mm == ((2, 2, 2) if is_measured else (1, 1, 1))
 
 
 def test_slices_are_coarsened_until_a_crop_holds_an_organ_with_its_surroundings():

@@ -9,6 +9,7 @@ import pytest
 from quorum.config.experiment import Experiment
 from quorum.config.training import PLANNED_KEYS, TrainingConfig
 from quorum.core.errors import InputError
+from quorum.networks.blocks.settings import DINOV2_WEIGHTS
 from quorum.planning.costs import WORK_PER_BUDGET
 from quorum.planning.fingerprint import Fingerprint, StructureFingerprint
 from quorum.training.experiments import complete_experiment
@@ -51,8 +52,8 @@ VOLUMES = data((128, 128, 128), (2, 2, 2))
 @pytest.mark.parametrize(
     ("fingerprint", "changes", "network", "dimensions", "weights"),
     [
-        (PICTURES, {}, "dinov2_segmenter", 2, "facebook/dinov2-small"),
-        (PICTURES, CLASSES, "dinov2_classifier", 2, "facebook/dinov2-small"),
+        (PICTURES, {}, "dinov2_segmenter", 2, DINOV2_WEIGHTS),
+        (PICTURES, CLASSES, "dinov2_classifier", 2, DINOV2_WEIGHTS),
         (
             PICTURES,
             {"start_from": {"weights": "my.safetensors"}},
@@ -77,6 +78,9 @@ def test_the_network_follows_from_the_data(fingerprint, changes, network, dimens
     settings = plan(fingerprint, **changes).settings
     assert (settings.network.name, settings.network.dimensions) == (network, dimensions)
     assert settings.start_from.weights == weights
+    unplanned = TrainingConfig.parse({"budget": 1}, "a study").with_changes(changes, "a test")
+    watched = unplanned.plugin_modules()
+    assert set(settings.plugin_modules()) <= set(watched), "editing these must repeat the training"
 
 
 def test_every_setting_is_chosen_once_with_a_reason_and_the_file_reads_back():

@@ -103,6 +103,10 @@ def test_the_hubs_cache_is_used_and_a_truncated_file_is_refused(tmp_path, monkey
 
     download_weights(weights="lab/net.v1", out_weights=tmp_path / "whole")
     assert transfer.read_weights(tmp_path / "whole")["bias"].tolist() == [1, 1, 1]
+    (model / "refs" / "main").write_text("1" * 40)
+    download_weights(weights=f"lab/net.v1@{commit}", out_weights=tmp_path / "pinned")
+    assert (tmp_path / "pinned").read_bytes() == cached.read_bytes(), "though main has moved on"
+    (model / "refs" / "main").write_text(commit)
     cached.write_bytes(cached.read_bytes()[:-4])
     with pytest.raises(InputError, match="can't be read"):
         download_weights(weights="lab/net.v1", out_weights=tmp_path / "truncated")

@@ -73,6 +73,8 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
         if is_new:
             source |= {"kind": "collection", "collection": "new_ct", "structures": {"lesion": "."}}
         settings = {"source": source, "plan_shards": {"num_shards": 3}}
+        if is_new:
+            settings["make_samples"] = {"spacing_mm": [3, 2, 2]}
         (project / "config" / "new.yaml").write_text(yaml.safe_dump(settings))
         files = ("config/studies/lung_tumours.yaml", "config/new.yaml")
         call_steps(project, "samples", "--configfile", *files)

@@ -6,7 +6,8 @@ from quorum.config.published import PUBLISHED
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import THEME, WORKLIST_TEMPLATES
-from quorum.samples.expected_size import expected_voxels, stored_mb
+from quorum.planning.costs import expected_voxels
+from quorum.samples.expected_size import stored_mb
 from quorum.jobs.gpus import count_gpus
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.papers import PaperInputs
@@ -91,7 +92,8 @@ else:
     IMAGE_FILES = "<results>/find_images/files.csv"
 
 # The samples stay when their images are deleted, so a download's budget has to hold them too.
-SAMPLE_MB = stored_mb(SOURCE, expected_voxels(SOURCE, CONFIG.make_samples)) if SERIES_RULE else 0
+SAMPLE_VOXELS = expected_voxels(SOURCE, CONFIG.make_samples, CONFIG.train_model.budget)
+SAMPLE_MB = stored_mb(SOURCE, SAMPLE_VOXELS) if SERIES_RULE else 0
 
 SHARD_SHARE = share_among(SOURCE.concurrent_shards)
 # A streamed shard holds its `image_share` from its download until its samples are

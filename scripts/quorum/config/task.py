@@ -25,6 +25,8 @@ class TaskConfig(Settings):
     """The publication of its method."""
     predicts_masks: ClassVar[bool] = False
     """Whether predict_samples and score_predictions score it, instead of score_experiment."""
+    is_planned: ClassVar[bool] = False
+    """Whether a budget chooses its steps, optimizer and augmentation, and not only its crops."""
     is_explainable: ClassVar[bool] = False
     """Whether explain_predictions can make heat maps of its predictions."""
     unsuited_augmentations: ClassVar[tuple[AugmentationName, ...]] = ()

@@ -93,7 +93,7 @@ _PLANNED_NETWORKS = (
     "dynunet",
 )
 _DEFAULT_LOSSES = {"cross_entropy": 1.0, "dice": 1.0}
-_HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")
+_HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*(@\w[\w.-]*)?")
 _WEIGHT_SUFFIXES = (".safetensors", ".pt", ".pth", ".pth.tar", ".bin", ".ckpt", ".model")
 
 
@@ -105,7 +105,8 @@ class PretrainedConfig(Settings):
 
     - `pretrained`: Quorum's own models. A run that would be scored on their patients is refused.
     - `experiment:<name>`: that experiment's run of the same fold and seed.
-    - A name on the Hugging Face hub, such as `timm/resnet18.a1_in1k`.
+    - A name on the Hugging Face hub, such as `timm/resnet18.a1_in1k`. To pin a commit or a tag, add
+      `@<revision>`.
     - A safetensors or PyTorch file, or its URL. Make sure that it never saw the held-out patients.
     """
     sha256: str | None = Field(default=None, pattern="^[0-9a-f]{64}$")

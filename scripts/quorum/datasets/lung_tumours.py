@@ -24,6 +24,9 @@ class LungTumoursSource(CaseSource):
     )
     sample_noun = "scan"
     public_collection = "nsclc_radiomics"
+    # Scans for planning radiotherapy: about 130 slices of 512 x 512 pixels.
+    typical_extent_mm = (390, 500, 500)
+    typical_spacing_mm = (3, 0.9766, 0.9766)
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per scan."""

@@ -23,6 +23,7 @@ _HEADER_OFFSET = 8
 def fetch_from_hub(name: str, sha256: str | None, path: Path) -> None:
     """Copy a model's weights from the user's Hugging Face cache, which downloads them if it must.
 
+    The name is `owner/model`, or `owner/model@revision`.
     The hub's own variables apply, such as `HF_HOME`, `HF_ENDPOINT` and `HF_HUB_OFFLINE`.
 
     Raises:
@@ -31,16 +32,18 @@ def fetch_from_hub(name: str, sha256: str | None, path: Path) -> None:
     import httpx2
     import huggingface_hub as hub
 
-    cached = hub.try_to_load_from_cache(name, _HUB_FILE)
+    repository, _, pinned = name.partition("@")
+    revision = pinned or "main"
+    cached = hub.try_to_load_from_cache(repository, _HUB_FILE, revision=revision)
     if not isinstance(cached, str):
-        url = hub.hf_hub_url(name, _HUB_FILE)
+        url = hub.hf_hub_url(repository, _HUB_FILE, revision=revision)
         try:
             # Without a network, this fails at once, whereas a download would keep retrying.
             hub.get_hf_file_metadata(url, timeout=_HUB_TIMEOUT_S)
-            cached = hub.hf_hub_download(name, _HUB_FILE)
+            cached = hub.hf_hub_download(repository, _HUB_FILE, revision=revision)
         except (OSError, httpx2.HTTPError) as error:
             raise InputError(
-                f"the pretrained weights {name} can't be downloaded ({type(error).__name__})",
+                f"the pretrained weights {repository} can't be downloaded ({type(error).__name__})",
                 "access to the Hugging Face hub, to a mirror in HF_ENDPOINT, or a copy in HF_HOME",
                 f"get {url} on another machine, and add --config "
                 "'train_model={start_from: {weights: path/to/model.safetensors}}'; or train from "

@@ -23,8 +23,9 @@ from quorum.jobs.events import JobStarted
 from quorum.jobs.repeats import repeat_lines
 from quorum.jobs.status import format_duration
 from quorum.jobs.study import Study
+from quorum.planning.costs import expected_voxels
 from quorum.planning.resolution import choose_resolution
-from quorum.samples.expected_size import expected_voxels, stored_mb
+from quorum.samples.expected_size import stored_mb
 from quorum.samples.grid import shape_on_grid
 from quorum.samples.listing import read_listing
 from quorum.samples.measuring import measure_listed
@@ -264,6 +265,7 @@ def _mean_stored_voxels(config: StudyConfig, samples: list[ListedSample]) -> flo
     Images that aren't on this machine have the size that their data set expects.
     """
     grid = config.make_samples
+    budget = config.train_model.budget
     is_measurable = not grid.shape_vox and config.source.series_rule != _DOWNLOAD_RULE
     stride = max(1, math.ceil(len(samples) / _NUM_MEASURED_IMAGES))
     sizes = []
@@ -271,9 +273,11 @@ def _mean_stored_voxels(config: StudyConfig, samples: list[ListedSample]) -> flo
         with contextlib.suppress(InputError, Dropped):
             sizes.append(measure_listed(config.source, sample))
     if not sizes:
-        return expected_voxels(config.source, grid) or _CHEST_CT_VOXELS
+        return expected_voxels(config.source, grid, budget) or _CHEST_CT_VOXELS
 
     spacing_mm: tuple[float, ...] | None = grid.spacing_mm
     if spacing_mm is None:
-        spacing_mm = choose_resolution(sizes, budget=config.train_model.budget).spacing_mm
+        # Reading the masks would take long, so their structures are not measured.
+        structures = () if config.source.structure_names() else None
+        spacing_mm = choose_resolution(sizes, structures, budget).spacing_mm
     return float(np.mean([math.prod(shape_on_grid(*size, spacing_mm)) for size in sizes]))

@@ -22,10 +22,15 @@ from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
 from quorum.core.yaml_files import Block
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
-from quorum.planning.costs import GROWTH_EXPONENT, NetworkCost
+from quorum.planning.costs import (
+    GROWTH_EXPONENT,
+    NetworkCost,
+    affordable_crop_voxels,
+    affordable_voxels,
+)
 from quorum.planning.draft import Draft
 from quorum.planning.fingerprint import Fingerprint
-from quorum.planning.resolution import affordable_crop_voxels, affordable_voxels, are_slices_thick
+from quorum.planning.resolution import are_slices_thick
 from quorum.planning.topology import (
     MIN_SIDE_VOX,
     Levels,

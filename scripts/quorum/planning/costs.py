@@ -1,14 +1,26 @@
-"""Count the work and the memory of a training step, without running it on any device."""
+"""What a budget affords, and what a training step costs. Nothing runs on any device."""
 
+import math
 from typing import NamedTuple
 
 from quorum.config.network import NetworkConfig
+from quorum.config.samples import SamplesConfig
 from quorum.config.types import Shape
+from quorum.samples.source import SourceConfig
 
 WORK_PER_BUDGET = 1.6e13
 """The operations that a budget of 1 buys: a few minutes of one laptop core."""
 GROWTH_EXPONENT = 0.2
 """A network's width, its crops and its batches each grow with this power of the budget."""
+
+# ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
+_CROP_VOXELS = 1 << 17
+_CROP_PIXELS = 128 * 128
+_VOLUME_VOXELS = 128**3
+_CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
+_PICTURE_SIDE_PX = 168
+# ASSUME: DINOv2 was last trained on this size (Oquab 2024, arXiv 2304.07193).
+_MAX_PICTURE_SIDE_PX = 518
 
 # ASSUME: on a CPU, moving a number through memory takes as long as this many operations. These
 # are for a stored activation, for a voxel of a crop's channel or output, and for a weight's update.
@@ -24,6 +36,34 @@ _BYTES_PER_OUTPUT_VALUE = 40
 # A weight, its gradient, its moving average, and two moments of the optimizer.
 _BYTES_PER_WEIGHT = 20
 _RUNTIME_BYTES = 1e9
+
+
+def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> float:
+    """Return the number of voxels in an image that a budget can learn from."""
+    if is_2d:
+        return float(min(_PICTURE_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
+    return (_VOLUME_VOXELS if is_segmented else _CLASSIFIED_VOLUME_VOXELS) * math.sqrt(budget)
+
+
+def affordable_crop_voxels(budget: float, *, is_2d: bool) -> float:
+    """Return the number of voxels in the crops of a U-Net that a budget can train."""
+    return (_CROP_PIXELS if is_2d else _CROP_VOXELS) * math.pow(budget, GROWTH_EXPONENT)
+
+
+def expected_voxels(source: SourceConfig, grid: SamplesConfig, budget: float | None) -> float:
+    """Return how many voxels to expect of a sample before its image is there.
+
+    That is 0 for a whole image whose voxel size will be chosen from the images themselves.
+    """
+    if grid.shape_vox:
+        return math.prod(grid.shape_vox)
+    volume_mm3 = math.prod(source.typical_extent_mm)
+    if grid.spacing_mm:
+        return volume_mm3 / math.prod(grid.spacing_mm)
+    if source.typical_spacing_mm is None:
+        return 0
+    max_voxels = affordable_voxels(budget, is_2d=False, is_segmented=True) if budget else math.inf
+    return min(volume_mm3 / math.prod(source.typical_spacing_mm), max_voxels)
 
 
 class NetworkCost(NamedTuple):

@@ -10,9 +10,6 @@ from quorum.planning.costs import GROWTH_EXPONENT, NetworkCost
 from quorum.planning.draft import Draft
 from quorum.planning.fingerprint import Fingerprint
 
-_PLANNED_TASKS = ("segmentation", "classification")
-"""Other tasks only get their crops, intensities and batch size from the planner."""
-
 # ASSUME: at a budget of 1, a batch has this many voxels: two crops in 3D, or eight in 2D.
 _BATCH_VOXELS = 1 << 17
 _CLASSIFIER_BATCH_VOXELS = 1 << 18
@@ -46,7 +43,7 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
     choose_intensities(draft)
 
     cost = None
-    if settings.budget and settings.method == "network" and settings.task.name in _PLANNED_TASKS:
+    if settings.budget and settings.method == "network" and settings.task.is_planned:
         choose_spatial_augmentation(draft)
         cost = _count_cost(draft)
     _choose_batch_size(draft, cost)

@@ -12,24 +12,17 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.images.label_map import LabelMap
 from quorum.networks.blocks.settings import DINOV2_PATCH_PX
-from quorum.planning.costs import GROWTH_EXPONENT
+from quorum.planning.costs import affordable_crop_voxels, affordable_voxels
 from quorum.planning.fingerprint import StructureFingerprint, measure_structures, spread_out
 from quorum.samples.context import ReadContext
 from quorum.samples.sample import ImageSize, ListedSample
 from quorum.samples.source import SourceConfig
+from quorum.splits.split import never_trained_parts
 
 # ASSUME: slices are thick if they are this many times as thick as their pixels are wide (nnU-Net).
 _ANISOTROPY = 3
 # ASSUME: across thick slices, the spacing is this percentile of the images' (nnU-Net).
 _THICK_SLICES_PERCENTILE = 10
-# ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
-_CROP_VOXELS = 1 << 17
-_CROP_PIXELS = 128 * 128
-_VOLUME_VOXELS = 128**3
-_CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
-_PICTURE_SIDE_PX = 168
-# ASSUME: DINOv2 was last trained on this size (Oquab 2024, arXiv 2304.07193).
-_MAX_PICTURE_SIDE_PX = 518
 # ASSUME: a structure must stay this many voxels thick to be outlined well.
 _MIN_THICKNESS_VOX = 5
 # ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
@@ -64,9 +57,10 @@ def plan_resolution(
     sizes: Mapping[str, ImageSize],
     budget: float | None,
 ) -> Resolution:
-    """Return `choose_resolution` for the samples of a data set, apart from its published test set.
+    """Return `choose_resolution` for the samples that the data set's own split doesn't hold out.
 
-    It reads some of the segmented samples to measure their structures.
+    It reads some of the segmented samples to measure their structures, unless they are yet to be
+    downloaded.
 
     Args:
         source: The data set.
@@ -74,17 +68,22 @@ def plan_resolution(
         sizes: Their sizes, by their ids.
         budget: As in `TrainingConfig`.
     """
-    training = [sample for sample in listed if sample.published_part != "test"] or listed
+    held_out = never_trained_parts(sample.published_part for sample in listed)
+    training = [sample for sample in listed if sample.published_part not in held_out] or listed
+    training_sizes = [sizes[sample.sample_id] for sample in training]
+    if source.downloaded_collection:
+        chosen = choose_resolution(training_sizes, (), budget)
+        return chosen._replace(reason=f"{chosen.reason}, as far as is known before the download")
     segmented = [sample for sample in training if not sample.is_unsegmented]
     masks = _read_masks(source, spread_out(segmented, _NUM_READ_CASES))
     structures = measure_structures(masks, source.structure_names())
-    return choose_resolution([sizes[sample.sample_id] for sample in training], structures, budget)
+    return choose_resolution(training_sizes, structures or None, budget)
 
 
 def choose_resolution(
     sizes: Sequence[ImageSize],
-    structures: Sequence[StructureFingerprint] = (),
-    budget: float | None = None,
+    structures: Sequence[StructureFingerprint] | None,
+    budget: float | None,
 ) -> Resolution:
     """Choose one voxel size for all images of a data set.
 
@@ -94,7 +93,8 @@ def choose_resolution(
 
     Args:
         sizes: The size and spacing of each training image. Pictures have a spacing of 1.
-        structures: Their fingerprints; none if the images are only classified.
+        structures: The fingerprints of those that were measured; None if the images are only
+            classified.
         budget: As in `TrainingConfig`; None to keep the resolution of segmented images.
     """
     shapes_vox = np.array([size.shape_vox for size in sizes])
@@ -106,7 +106,9 @@ def choose_resolution(
     is_2d = bool((shapes_vox[:, 0] == 1).all())
     originals = f"the images have {_spacing_range(spacings_mm)}"
 
-    wanted_voxels = affordable_voxels(budget or 1, is_2d=is_2d, is_segmented=bool(structures))
+    is_segmented = structures is not None
+    structures = structures or ()
+    wanted_voxels = affordable_voxels(budget or 1, is_2d=is_2d, is_segmented=is_segmented)
     affordable_mm = _coarsened(finest_mm, extent_mm, wanted_voxels)
     why_coarse = "coarsened to fit the budget"
     if budget is not None and budget < GPU_BUDGET and not is_2d:
@@ -114,7 +116,7 @@ def choose_resolution(
         if context_mm > affordable_mm.min():
             affordable_mm = np.maximum(affordable_mm, context_mm)
             why_coarse = "coarsened until a crop holds the largest organ"
-    if (budget is None and structures) or np.array_equal(affordable_mm, finest_mm):
+    if (budget is None and is_segmented) or np.array_equal(affordable_mm, finest_mm):
         return Resolution(_rounded(finest_mm), f"the median, as in nnU-Net; {originals}")
 
     is_coarsened = affordable_mm > finest_mm
@@ -135,18 +137,6 @@ def choose_resolution(
     if are_pictures and _are_alike(shapes_vox):
         return _common_size(extent_mm, affordable_mm)
     return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
-
-
-def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> float:
-    """Return the number of voxels in an image that a budget can learn from."""
-    if is_2d:
-        return float(min(_PICTURE_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
-    return (_VOLUME_VOXELS if is_segmented else _CLASSIFIED_VOLUME_VOXELS) * math.sqrt(budget)
-
-
-def affordable_crop_voxels(budget: float, *, is_2d: bool) -> float:
-    """Return the number of voxels in the crops of a U-Net that a budget can train."""
-    return (_CROP_PIXELS if is_2d else _CROP_VOXELS) * math.pow(budget, GROWTH_EXPONENT)
 
 
 def are_slices_thick(spacing_mm: ArrayLike) -> bool:

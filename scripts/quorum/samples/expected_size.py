@@ -4,7 +4,6 @@ import math
 from collections.abc import Collection
 from pathlib import Path
 
-from quorum.config.samples import SamplesConfig
 from quorum.core.settings import Settings
 from quorum.download.disk_space import CUBE_MB, CUBE_VOXELS
 from quorum.samples.description import DataSetDescription
@@ -15,7 +14,7 @@ from quorum.samples.source import SourceConfig
 class DataSetSize(Settings):
     """What the memory of jobs follows from: `size.json` of the rule list_samples.
 
-    The numbers of voxels are 0 for cut-out samples, and for images that are yet to be downloaded.
+    The numbers of voxels are 0 for cut-out samples, and for downloads of an unknown size.
     """
 
     largest_file_vox: int = 0
@@ -52,18 +51,6 @@ class DataSetSize(Settings):
             return DataSetSize.model_validate_json(path.read_bytes())
         except (OSError, ValueError):
             return DataSetSize()
-
-
-def expected_voxels(source: SourceConfig, grid: SamplesConfig) -> float:
-    """Return how many voxels to expect of a sample before its image is there.
-
-    That is 0 for a whole image whose voxel size is yet to be chosen.
-    """
-    if grid.shape_vox:
-        return math.prod(grid.shape_vox)
-    if grid.spacing_mm is None:
-        return 0
-    return math.prod(source.typical_extent_mm) / math.prod(grid.spacing_mm)
 
 
 def stored_mb(source: SourceConfig, num_voxels: float) -> float:

@@ -62,6 +62,8 @@ class SourceConfig(Settings):
     """Whether the samples are LIDC-IDRI's nodules, each cut out of its series."""
     typical_extent_mm: ClassVar[tuple[float, float, float]] = (300, 360, 360)
     """Size along z, y and x of a whole image that isn't there yet [mm]; by default a chest's."""
+    typical_spacing_mm: ClassVar[tuple[float, float, float] | None] = None
+    """Its voxel size [mm], if a collection has a usual one. Then no study needs to set one."""
     stored_bytes_per_voxel: ClassVar[float | None] = None
     """Disk space of a sample's voxel, with all channels and masks; None for as much as a cube's."""
 

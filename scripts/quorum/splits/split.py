@@ -5,7 +5,7 @@ that the user gives can also have the part `train`, which every run trains on.
 """
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
@@ -50,6 +50,13 @@ class RunSamples:
 def fold_name(fold: int) -> str:
     """Return the name of a fold in the table `splits`."""
     return f"fold{fold}"
+
+
+def never_trained_parts(parts: Iterable[str | None]) -> set[str]:
+    """Return those parts of a split that no scored run trains on: the test set, and a lone fold."""
+    names = set(parts)
+    has_one_fold = TRAINING_PART in names and fold_name(1) not in names
+    return {TEST_PART, fold_name(0)} if has_one_fold else {TEST_PART}
 
 
 def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunParts:

@@ -22,7 +22,7 @@ from quorum.samples.alignment import judge_alignment
 from quorum.samples.checks import Check, MaskSizes
 from quorum.samples.description import DataSetDescription, read_description
 from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import TEST_PART
+from quorum.splits.split import never_trained_parts
 
 # From a large set, some evenly spaced nodules are enough, and take less memory.
 _MAX_ALIGNED_NODULES = 256
@@ -70,7 +70,7 @@ def check_samples(
         out_structure_agreement: Table `structure_agreement` to write, for all shards.
         out_dropped: Table `dropped_samples` to write, for the list and all shards.
         out_grid: Table `grid` to write: the samples' spacing, size and range of intensities.
-        out_fingerprint: YAML to write: what the planner knows of the samples outside the test set.
+        out_fingerprint: YAML to write: what the planner knows of the samples that runs train on.
 
     Raises:
         InputError: If a shard or a table can't be read, or every case was excluded.
@@ -212,11 +212,12 @@ def _grid_rows(samples: pd.DataFrame, description: DataSetDescription) -> list[R
 def _write_fingerprint(
     samples: SampleSet, sample_table: pd.DataFrame, splits: Path | None, path: Path
 ) -> None:
-    """Write the fingerprint of the samples outside the test set, or an empty file without any."""
+    """Write the fingerprint of the samples that runs train on, or an empty file without any."""
     rows = _by_sample_id(sample_table)
     if splits is not None:
         parts = read_table(splits, "splits")
-        rows = rows[~rows["patient_id"].isin(parts.loc[parts["part"] == TEST_PART, "patient_id"])]
+        held_out = parts[parts["part"].isin(never_trained_parts(parts["part"]))]
+        rows = rows[~rows["patient_id"].isin(held_out["patient_id"])]
     if rows.empty:
         write_text(path, "")
         return

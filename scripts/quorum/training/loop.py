@@ -340,9 +340,11 @@ class Trainer:
         return dict(zip(metrics, means, strict=True))
 
     def _move_average(
-        self, averages: Sequence[Tensor], weights: Sequence[Tensor], num_averaged: Tensor | int
+        self, averages: Sequence[Tensor], weights: Sequence[Tensor], _: Tensor | int
     ) -> None:
         """Move the averaged weights towards the current ones, in place; faster in early steps."""
+        # The count that torch passes is on the GPU, and reading it would wait for the whole step.
+        num_averaged = self.average.n_averaged
         warmup_decay = float(num_averaged / (_AVERAGE_WARMUP + num_averaged))
         decay = min(self.settings.ema_decay, warmup_decay)
         torch._foreach_lerp_(list(averages), list(weights), 1 - decay)

@@ -21,6 +21,7 @@ class BrainSource(CaseSource):
     public_collection = "upenn_gbm"
     # Not measured: a head, and four channels of 16 bits that don't compress at all.
     typical_extent_mm = (192, 256, 192)
+    typical_spacing_mm = (1, 1, 1)
     stored_bytes_per_voxel = 8
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:

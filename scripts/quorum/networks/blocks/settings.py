@@ -17,7 +17,7 @@ Stride: TypeAlias = PositiveInt | Shape
 """One stride for all axes, or one per axis (z, y, x)."""
 Activation: TypeAlias = Literal["sigmoid", "tanh", "relu", "leaky", "noisy"]
 
-DINOV2_WEIGHTS = "facebook/dinov2-small"
+DINOV2_WEIGHTS = "facebook/dinov2-small@ed25f3a31f01632728cabb09d1542f84ab7b0056"
 DINOV2_SHA256 = "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"
 DINOV2_PATCH_PX = 14
 DINOV2_NUM_BLOCKS = 12

@@ -33,6 +33,7 @@ class ClassificationConfig(ImageLevelTaskConfig):
     """The loss: the `cross_entropy` or the `squared` error of the probabilities."""
 
     source = "Zhou 2016, class activation maps (arXiv 1512.04150), for pooling and head"
+    is_planned = True
     is_explainable = True
 
     @model_validator(mode="after")

@@ -18,6 +18,7 @@ class SegmentationConfig(TaskConfig):
         "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
     )
     predicts_masks = True
+    is_planned = True
 
     @property
     def oversampling(self) -> list[str]:
