@@ -432,7 +432,7 @@ def test_tables_from_spreadsheets_and_windows_are_read(tmp_path, lines, encoding
 
 def test_an_image_in_two_rows_is_refused(tmp_path):
     write_table(tmp_path, ["image,mask", *(f"scans/a.nii.gz,drawn/{name}.nii.gz" for name in "ab")])
-    with pytest.raises(InputError, match="1 with that of an earlier row"):
+    with pytest.raises(InputError, match="1 repeat an earlier row"):
         read(tmp_path)
 
 

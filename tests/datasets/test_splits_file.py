@@ -89,5 +89,5 @@ def test_a_file_that_divides_a_patient_is_refused(data, tmp_path):
     rows = [f"images/{name}.nii.gz,masks/{name}.nii.gz,p{k // 2}" for k, name in enumerate(NAMES)]
     (data / "images.csv").write_text("\n".join(["image,mask,patient", *rows]))
     write_splits(data / "splits_final.json", ["c0"])
-    with pytest.raises(InputError, match="one patient's"):
+    with pytest.raises(InputError, match="share a patient"):
         cases_of_run(data, tmp_path / "out", fold=0)

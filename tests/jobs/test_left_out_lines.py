@@ -33,7 +33,9 @@ def test_a_case_that_was_dropped_since_the_last_full_run_is_counted(tmp_path):
     for path in earlier:
         os.utime(path, (100, 100))
     dropped = write_csv(tmp_path / "list_samples" / "dropped.csv", "sample_id", "c")
-    assert outcome_lines(tmp_path) == [f"2 of 3 cases used; 1 left out: see {dropped}"]
+    assert outcome_lines(tmp_path) == [
+        f"2 of 3 cases used; 1 excluded, for the reasons in {dropped}"
+    ]
 
 
 def test_cases_without_a_label_are_counted_if_others_have_one(tmp_path):
@@ -44,8 +46,8 @@ def test_cases_without_a_label_are_counted_if_others_have_one(tmp_path):
     write_csv(path, header, "a,ill,1", "b,,0", "c,,1")
     assert outcome_lines(tmp_path) == [
         "3 of 3 cases used",
-        "without a mask: 1; a task that needs one leaves these out",
-        "without a class: 2; a task that needs one leaves these out",
+        "cases without a mask: 1; tasks that need a mask skip them",
+        "cases without a class: 2; tasks that need a class skip them",
     ]
 
 

@@ -103,7 +103,7 @@ def test_the_last_lines_say_what_other_studies_left_out(monkeypatch, capsys):
 
     assert run_workflow(call, wait_s=0) == 0
     printed = capsys.readouterr().out
-    assert "the paper luna16 is not run: LUNA16 isn't in data/luna16" in printed
-    assert "results/studies/pretrained_lungs: 2 of 3 cases used; 1 left out" in printed
-    assert "results/studies/recipe2021: 2 of 3 cases used; 1 left out" in printed
+    assert "the paper luna16 is skipped: LUNA16 isn't in data/luna16" in printed
+    assert "results/studies/pretrained_lungs: 2 of 3 cases used; 1 excluded" in printed
+    assert "results/studies/recipe2021: 2 of 3 cases used; 1 excluded" in printed
     assert finish_run(call.load_study()) == printed.splitlines()[2:]  # after the studies' names

@@ -347,7 +347,7 @@ def test_a_step_that_crashes_names_its_log(folder):
 @pytest.mark.slow
 def test_a_step_ended_by_sigkill_is_reported_as_perhaps_out_of_memory(folder):
     (folder / "scripts" / "step.py").write_text("import os\nos.kill(os.getpid(), 9)\n")
-    assert "killed for lack of memory" in train(folder).stdout.splitlines()[-1]
+    assert "ran out of memory" in train(folder).stdout.splitlines()[-1]
 
 
 @pytest.mark.slow
@@ -416,7 +416,9 @@ def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tm
         rows = ["sample_id,detail", *(f'a{k},"two\nlines"' for k in range(count))]
         (tmp_path / "check_samples" / f"{name}.csv").write_text("\n".join(rows) + "\n")
     table = tmp_path / "check_samples" / "dropped.csv"
-    assert outcome_lines(tmp_path) == [f"312 of 319 cases used; 7 left out: see {table}"]
+    assert outcome_lines(tmp_path) == [
+        f"312 of 319 cases used; 7 excluded, for the reasons in {table}"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -460,11 +462,13 @@ def test_a_run_that_ends_with_the_samples_also_says_what_was_left_out(tmp_path, 
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     dropped = tmp_path / "make_samples/shard00.dropped.csv"
-    assert outcome_lines(tmp_path) == [f"{used}; 1 left out: see {dropped}"]
+    assert outcome_lines(tmp_path) == [f"{used}; 1 excluded, for the reasons in {dropped}"]
 
 
 def test_a_run_that_only_lists_the_samples_says_what_was_left_out(tmp_path):
     dropped = tmp_path / "list_samples" / "dropped.csv"
     dropped.parent.mkdir()
     dropped.write_text("sample_id\na\n")
-    assert outcome_lines(tmp_path) == [f"no samples are made yet; 1 left out: see {dropped}"]
+    assert outcome_lines(tmp_path) == [
+        f"no samples have been made yet; 1 excluded, for the reasons in {dropped}"
+    ]

@@ -78,8 +78,8 @@ def predict(
     cases = with_clinical_data(list_images(images, ensembles[0].run), root, clinical_names)
     if point_lps_mm and (len(cases) > 1 or not is_for_nodules(ensembles[0].models[0])):
         raise InputError(
-            "the points can't be used",
-            "one scan, and models for nodules",
+            "--point-lps-mm was given for several scans, or for a model of whole images",
+            "a single scan, and models that segment nodules",
             "name a single scan, or remove --point-lps-mm",
         )
     predictor = _load_predictor(ensembles, point_lps_mm, dicom, max(threads, 1))

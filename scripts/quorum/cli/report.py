@@ -107,7 +107,10 @@ def _read_series_until(results: Path, patient_id: str, last_uid: str) -> list[st
             "choose another patient or series",
         )
     if patient.is_order_unknown:
-        LOG.warning("the order of this patient's visits is unknown; --series-uid chooses another")
+        LOG.warning(
+            "the order of this patient's visits is unknown; to report another scan as the latest, "
+            "pass --series-uid"
+        )
     return [series.series_uid for series in patient.series_until(choices[0])]
 
 

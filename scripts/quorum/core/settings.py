@@ -150,7 +150,7 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
     return InputError(
         f"{origin} has {problem['input']!r} at {key_path}",
         f"{meaning} ({reason})",
-        f"correct it ({_reference(owner)} lists every key with its values)",
+        f"correct the value ({_reference(owner)} lists every key with its values)",
     )
 
 

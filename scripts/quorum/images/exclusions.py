@@ -33,7 +33,7 @@ def no_samples_error(dropped: pd.DataFrame) -> InputError:
     example = cases.iloc[0]
     return InputError(
         f"0 of {len(dropped)} cases can be used; the commonest reason, in {len(cases)} of them, "
-        f"is {reason!r} ({example['sample_id']}: {example['detail']})",
+        f"is {reason!r} (for example, {example['sample_id']}: {example['detail']})",
         "at least one usable case",
         _REMEDY_BY_REASON.get(reason, "correct this in the files, or in the block source"),
     )

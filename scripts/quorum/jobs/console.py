@@ -110,7 +110,7 @@ def other_study_lines(study: Study, folder: Path) -> list[str]:
     lines = []
     for each in [study, *study.other_studies()]:
         for name, reason in each.paper_studies.left_out.items():
-            lines.append(f"the paper {name} is not run: {reason}")
+            lines.append(f"the paper {name} is skipped: {reason}")
         lines += outdated_sample_lines(each, folder)
         if each is not study:
             results = each.config.results
@@ -124,7 +124,7 @@ def description_lines(results: Path) -> list[str]:
     text = path.read_text(encoding="utf-8") if path.is_file() else ""
     # The facts are the comments at the file's top.
     facts = [line.removeprefix("# ") for line in text.partition("\n\n")[0].splitlines()]
-    return [*facts, f"to correct any of this, see {path}"] if facts else []
+    return [*facts, f"if any of this is wrong, {path} shows how to correct it"] if facts else []
 
 
 def outcome_lines(results: Path) -> list[str]:
@@ -221,20 +221,20 @@ def _case_lines(results: Path) -> list[str]:
 
     line = f"{len(samples)} of {len(samples) + total_dropped} cases used"
     if not samples_tables:
-        line = "no samples are made yet"
+        line = "no samples have been made yet"
     elif samples_tables != all_samples_tables:
         line += f" so far, in {len(samples_tables)} of {len(all_samples_tables)} shards"
     if total_dropped:
         tables = ", ".join(str(path) for path, count in num_dropped.items() if count)
-        line += f"; {total_dropped} left out: see {tables}"
+        line += f"; {total_dropped} excluded, for the reasons in {tables}"
     lines = [line, *_unlabelled_lines(samples)]
     if num_repaired := sum(1 for sample in samples if sample.get("repairs")):
-        others = " and the tables beside it" if len(samples_tables) > 1 else ""
+        others = " and the tables next to it" if len(samples_tables) > 1 else ""
         table = f"{samples_tables[0]}{others}"
-        lines.append(f"{num_repaired} used after repairs: see column repairs in {table}")
+        lines.append(f"{num_repaired} had to be repaired: see the column repairs in {table}")
     names_table = results / "list_samples" / "names.csv"
     if names_table.is_file() and _read_rows(names_table):
-        lines.append(f"patients have pseudonyms; who is who: {names_table} (don't share it)")
+        lines.append(f"patients have pseudonyms; keep their real IDs private: {names_table}")
     return lines
 
 
@@ -245,7 +245,7 @@ def _unlabelled_lines(samples: list[dict[str, str]]) -> list[str]:
         "class": sum(not sample.get("class") for sample in samples),
     }
     return [
-        f"without a {label}: {count}; a task that needs one leaves these out"
+        f"cases without a {label}: {count}; tasks that need a {label} skip them"
         for label, count in num_without.items()
         if 0 < count < len(samples)
     ]
@@ -299,7 +299,8 @@ def _next_study_lines(results: Path) -> list[str]:
     rows = _read_rows(table) if table.is_file() else []
     if not any(label_of(row["data_kind"]).is_simulated for row in rows):
         return []
-    return ["next, real CT from 0.2 GB: " + advice.command("train", "--study nodules")]
+    command = advice.command("train", "--study nodules")
+    return [f"next, train on real CT (a download of 0.2 GB): {command}"]
 
 
 def _verdict_lines(results: Path) -> list[str]:
@@ -328,8 +329,8 @@ def _verdict_lines(results: Path) -> list[str]:
     if folds_row is None or int(folds_row["num_seeds"]) < plan["min_seeds"]:
         return []
     return [
-        f"no verdict yet, because the test set is locked; only the first use counts, so once "
-        f"{network} is final, run again with: "
+        "there is no verdict yet, because the test set is locked. Only its first use gets a "
+        f"verdict, so wait until the experiment {network} is final, and then run again with: "
         + advice.flags("--config 'compare_with_readers={opens_test_set: true}'")
     ]
 
@@ -364,6 +365,6 @@ def _error_of(job: Job) -> str:
     if has_traceback:
         return error
     return (
-        f"{error} If it was killed for lack of memory, give it more, or run fewer steps at a time "
+        f"{error} If the job ran out of memory, give it more, or run fewer jobs at a time "
         f"with {advice.flags('--cores 1')}."
     )

@@ -129,7 +129,7 @@ def refuse_live_run(folder: Path = Path()) -> None:
         raise InputError(
             f"a run on the machine {owner.host} holds the lock of {real_folder}",
             "one run at a time per folder",
-            f"wait until it has ended; if it is dead, remove {lock}",
+            f"wait until that run has ended; if it has crashed, remove {lock}",
         )
 
 
@@ -174,7 +174,7 @@ def lock_results(results: Path) -> None:
             raise InputError(
                 f"another run writes to {results}: on {owner['host']}, in {owner['folder']}",
                 "one run at a time per results folder",
-                f"wait until it has ended; if it is dead, remove {lock}",
+                f"wait until that run has ended; if it has crashed, remove {lock}",
             )
     ours = {"host": socket.gethostname(), "folder": os.getcwd(), "slurm_job": slurm.OWN_JOB_ID}
     write_text(lock, json.dumps(ours) + "\n")

@@ -12,7 +12,7 @@ from quorum.jobs.params import CODE_LABEL
 from quorum.jobs.study import Study
 
 _NEW_CODE = "will be repeated, because their code has changed"
-_FOLLOWING = "may be repeated, because steps before them run"
+_FOLLOWING = "may be repeated, because their inputs will be made again"
 
 
 def repeat_lines(planned: Sequence[JobStarted], folder: Path) -> list[str]:

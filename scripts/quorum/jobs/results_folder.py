@@ -42,8 +42,8 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
     if owner.number and not _history_file(owner.number, marker).is_file():
         raise InputError(
             f"the folder {results} was moved or copied here without the folder .snakemake, "
-            "which knows the settings that each file was made with",
-            "both, or neither",
+            "which records the settings that each file was made with",
+            "the two folders together",
             "copy .snakemake too, or choose another folder: --config 'pathvars={results: other}'",
         )
     if owner.patient and not ours.patient:

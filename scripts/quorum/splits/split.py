@@ -78,8 +78,8 @@ def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunP
     min_folds = 3 if has_validation else 1
     if num_folds < min_folds or not 0 <= fold < num_folds:
         raise InputError(
-            f"the fold is {fold} and the number of folds {num_folds}",
-            f"at least {min_folds} folds, counted from 0",
+            f"fold {fold} can't be run in a split with {num_folds} folds",
+            f"at least {min_folds} folds, which are numbered from 0",
             "correct run_folds, split_patients.num_folds or train_model.has_validation_fold",
         )
     validation_fold = (fold + 1) % num_folds

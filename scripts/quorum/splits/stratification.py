@@ -70,7 +70,8 @@ def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -
     part_names = list(shares)
     if len(counts) < len(part_names):
         raise InputError(
-            f"{len(counts)} patients can't fill {len(part_names)} parts ({', '.join(part_names)})",
+            f"{len(counts)} patients are too few to be split into {len(part_names)} parts "
+            f"({', '.join(part_names)})",
             f"at least {len(part_names)} patients",
             "select more patients, or lower split_patients.num_folds",
         )

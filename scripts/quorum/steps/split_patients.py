@@ -55,7 +55,9 @@ def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> N
         joined = unassigned.groupby(first_of).sum()
         if num_joined := len(unassigned) - len(joined):
             LOG.warning(
-                "warning: patients with a copy of another's image share its part: %d", num_joined
+                "warning: patients who have a copy of another patient's image, and so are put into "
+                "the same fold: %d",
+                num_joined,
             )
         # If any part is published, no test set is drawn: the other patients all go to folds.
         test_fraction = 0.0 if part_of else _feasible_test_fraction(config, len(joined))

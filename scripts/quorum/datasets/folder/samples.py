@@ -33,9 +33,9 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
     readers = description.readers
     if len(readers) > MAX_NAMED_READERS:
         raise InputError(
-            f"the masks are of {len(readers)} readers",
+            f"the masks come from {len(readers)} readers",
             f"at most {MAX_NAMED_READERS} to train on",
-            "choose some in the pattern of the masks, as with {reader,ann|bob}",
+            "select some readers in the masks' pattern, as in {reader,ann|bob}",
         )
     copies = () if description.settings.joins_copies is False else description.copies
     group_of = {name: number for number, names in enumerate(copies) for name in names}

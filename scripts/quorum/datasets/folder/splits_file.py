@@ -15,7 +15,7 @@ from quorum.samples.sample import ListedSample
 
 SPLITS_FILE = "splits_final.json"
 
-_FIX = "correct the file, or have the patients split here: --config 'source={splits: null}'"
+_FIX = "correct the file, or let Quorum split the patients: --config 'source={splits: null}'"
 
 
 class _Fold(BaseModel):
@@ -105,7 +105,7 @@ class SplitsFile:
             if first.published_part != sample.published_part:
                 raise InputError(
                     f"{self.path} puts {first.sample_id} into {first.published_part} and "
-                    f"{sample.sample_id} into {sample.published_part}, but they are one patient's",
+                    f"{sample.sample_id} into {sample.published_part}, but they share a patient",
                     "each patient in one part, so that no model is scored on a patient that it saw",
                     _FIX,
                 )

@@ -75,7 +75,9 @@ def _add_reader(
 ) -> FolderDescription:
     cases = description.cases
     if name in description.readers:
-        raise InputError(f"a reader is called {name} already", "a new name", "choose another")
+        raise InputError(
+            f"there is already a reader called {name}", "a new name", "rename the model"
+        )
     found = _find_masks(description, folder) if folder.is_dir() else {}
 
     model = _Model(name, folder, description)
@@ -247,8 +249,8 @@ class _Model:
         if unusable := [file for case in self.own.values() for file in case.unusable]:
             raise InputError(
                 f"none of the {len(unusable)} masks of {self.name} is usable: {unusable[0].detail}",
-                "masks of the readers' cases, each with its image's size or a true header",
-                "save them on the images' grids, with the images' headers",
+                "masks of the readers' cases, each with its image's size or with valid geometry",
+                "save the masks on the images' grids, with the images' headers",
             )
         query = FolderQuery(self.folder)
         annotations.refuse_foreign_format(query)
@@ -416,7 +418,7 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         named = _without_lookalikes(named, description)
         is_only_mask = len(cases) == len(paths) == 1 and not named
         if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):
-            LOG.warning("warning: %s is taken for a mask of the only case", paths[0])
+            LOG.warning("warning: %s is assumed to be the mask of the only case", paths[0])
             named = {paths[0]: (cases[0].name, "")}
     for path, (name, structure) in named.items():
         found[name].append(MaskSource(str(folder / path), structure=structure))

@@ -176,7 +176,7 @@ def _join(
             first, second = (groups[one][0].path for one in candidates[:2])
             raise InputError(
                 f"{row.path} may belong to {first} or to {second}",
-                "wildcards that say which image a mask is of",
+                "wildcards that say which image each mask belongs to",
                 "use the same wildcards in both patterns, or {channel} for the files of one image",
             )
         if candidates:

@@ -58,7 +58,7 @@ def find_roles(query: FolderQuery) -> FileTable:
         if has_patterns:
             raise InputError(
                 f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}",
-                "one of the two",
+                "either patterns or a table",
                 "remove the table, or the settings images and masks",
             )
         return table
@@ -87,7 +87,7 @@ def list_files(query: FolderQuery) -> FileTable:
         raise InputError(
             f"{query.root} has masks, but no images ({table.origin})",
             "images to learn from",
-            "add them, or say where they are with the setting images",
+            "add the images, or give the pattern of their paths with --images",
         )
     rows_by_case = grouping.assign_cases(table)
     patients.assign_patients(rows_by_case, table, query)

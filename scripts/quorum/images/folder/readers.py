@@ -111,7 +111,7 @@ def _require_a_match(segments: Sequence[FileRow], entries: Sequence[PatternEntry
         raise InputError(
             f"the pattern {entries[0]} matches no segment",
             f"a pattern for names such as {names}",
-            "correct the setting segments",
+            "correct the setting `segments`",
         )
 
 

@@ -66,7 +66,7 @@ def to_yaml(description: FolderDescription) -> str:
     lines = [f"# {' '.join(line.split())}" for line in summarize(description)]
     lines += [
         "",
-        f"# To correct any of this, save it as {SETTINGS_FILE} in the folder, and edit it.",
+        f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",
     ]
     lines += pattern_lines(description.files.patterns or settings)
     given = settings.model_dump(include=_GIVEN_KEYS, exclude_none=True)

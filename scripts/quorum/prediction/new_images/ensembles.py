@@ -81,9 +81,9 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
     if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
         names = [ensemble.name for ensemble in ensembles]
         raise InputError(
-            f"the models are of {len(ensembles)} experiments ({', '.join(names)})",
-            "one for each task, all for whole images or all for nodules",
-            "give --models the folders of those that you want, which are in train_model",
+            f"the models come from {len(ensembles)} experiments ({', '.join(names)})",
+            "one experiment per task, and either all for whole images or all for nodules",
+            "choose the experiments with --models, as in results/train_model/unet",
         )
     return ensembles
 
@@ -101,11 +101,13 @@ def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
         for other in ensemble.models:
             is_alike = is_same_experiment(model.run, other.run)
             if other.run == model.run or not is_alike:
-                fault = "include one twice" if is_alike else "have different settings or data"
+                fault = (
+                    "include the same run twice" if is_alike else "have different settings or data"
+                )
                 raise InputError(
                     f"the runs of {name} {fault}",
                     "the folds and seeds of one study, each once",
-                    "name one study's results, or single model.pt files",
+                    "pass the results folder of one study, or individual model.pt files",
                 )
         ensemble.models.append(model)
         ensemble.files.append(path)
@@ -172,7 +174,7 @@ def _model_files(location: Path) -> list[Path]:
     paths = sorted((trained if trained.is_dir() else location).rglob("model.pt"))
     if not paths:
         raise InputError(
-            f"{location} holds no model.pt",
+            f"there is no model.pt in {location}",
             "the results of a study, such as results/studies/my_folder",
             "correct --models, or train first",
         )

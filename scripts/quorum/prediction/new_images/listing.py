@@ -60,7 +60,7 @@ def list_images(location: Path, run: RunSpec) -> list[Case]:
     else:
         cases = _cases_of_dicom_file(location, run)
     if not cases:
-        raise InputError(f"{location} holds no images", _EXPECTED, _FIX)
+        raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
 
     names = [case.name for case in cases]
     if len(set(names)) < len(names):

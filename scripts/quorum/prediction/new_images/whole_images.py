@@ -50,7 +50,7 @@ def _load_predictor(
 ) -> EnsembleClassifier | EnsembleSegmenter:
     if not ensemble.run.legend.channels:
         LOG.warning(
-            "warning: if the data set of %s resizes or filters its images, do the same to yours",
+            "warning: if %s was trained on resized or filtered images, treat yours the same way",
             ensemble.name,
         )
     if ensemble.kind == "classes":

@@ -165,7 +165,9 @@ def _join_tables(tables: dict[CsvFile, pd.DataFrame], index: "_FileIndex") -> pd
         parts = {one: found[0] for one in tables if (found := PART_NAME.search(one.path.stem))}
         if len(parts) < len(tables):
             names = f"{file.path} and {other_files[0].path.name}"
-            raise InputError(f"there are two tables of images, {names}", "one", "merge them")
+            raise InputError(
+                f"there are two tables of images, {names}", "a single table", "merge the tables"
+            )
         table = pd.concat(tables[one].assign(part=part) for one, part in parts.items()).fillna("")
     if "part" in table:
         table["image"] = list(map(index.find_in_part, table["image"], table["part"]))
@@ -187,10 +189,10 @@ def _require_one_row_per_image(table: pd.DataFrame, path: Path) -> None:
     num_repeated = table["image"].duplicated().sum()
     if table.empty or num_without_image or num_repeated:
         raise InputError(
-            f"{path} has {len(table)} rows, {num_without_image} without an image, "
-            f"{num_repeated} with that of an earlier row",
+            f"{path} has {len(table)} rows, of which {num_without_image} name no image and "
+            f"{num_repeated} repeat an earlier row's image",
             "one row per image, with a column mask_<reader> for each of several masks",
-            "correct it",
+            "correct the table",
         )
 
 

@@ -68,9 +68,9 @@ def _find_table(query: FolderQuery) -> CsvFile | None:
     file = sniff_csv(path)
     if file is None or not _lists_files(file):
         raise InputError(
-            f"{path} is no table of files",
+            f"{path} is not a table of files",
             "a CSV with the columns path and role, as `quorum inspect` writes it",
-            "correct the setting files",
+            "correct the setting `files`",
         )
     return file
 
