@@ -77,6 +77,12 @@ def test_the_model_card_has_the_results_of_these_weights_on_real_tumours():
     assert sha256_file(PRETRAINED / "masses.onnx")[:16] in section
 
 
+@pytest.mark.parametrize("task", ["detection", "masses", "segmentation"])
+def test_the_model_card_begins_with_the_results_of_these_weights_on_new_patients(task):
+    first_section = CARD.split("\n## ")[1]
+    assert sha256_file(PRETRAINED / f"{task}.onnx")[:16] in first_section
+
+
 def test_the_network_for_masses_learned_from_no_patient_of_the_known_tumours(patients):
     tumours = pd.read_csv(PROJECT / "tests" / "bench" / "known_tumours.csv")
     trained = set(patients.query("part == 'masses'")["patient_id"])
