@@ -1,12 +1,13 @@
 """Peak memory of every job on scans with 100 labels, and the time to read crops of their labels.
 
-    python tests/bench/bench_large_scans.py                        # about 25 CPU minutes, on Linux
+    python tests/bench/bench_large_scans.py                        # about 40 CPU minutes, on Linux
     python tests/bench/bench_large_scans.py --shape 150 128 128    # a trial
 
 It writes two synthetic CTs of 512 x 512 x 600 voxels. `quorum train --data` makes samples of them
 at full resolution, trains a small network on one for a few steps, and predicts, scores and reports
 the other, which then goes through `quorum predict`. The two differ in spacing, so both are
-resampled.
+resampled. That network learns too little to mark many labels, so its masks are then replaced by the
+true ones, shifted, and are scored and reported again.
 
 No job should take more than 8 GB, nor more than the `mem_mb` that its rule requests. A batch of
 crops with 100 labels should take at most twice as long to read as one with a single label.
@@ -23,6 +24,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
+import h5py
 import numpy as np
 import pandas as pd
 import SimpleITK as sitk
@@ -112,6 +114,16 @@ def requested_mb(folder: Path) -> dict[str, float]:
     return {rule: float(amount) for rule, amount in pairs}
 
 
+def replace_predictions(results: Path) -> None:
+    """Replace the predicted masks by the true ones, shifted by two voxels."""
+    samples = open_shards(sorted(results.glob("make_samples/*.h5")))
+    truth = samples.label_map(list(samples.sample_id).index("held_out"))
+    with h5py.File(results / "predict_samples/unet/fold0_seed0.h5", "r+") as predictions:
+        predictions["label_map/0"][...] = np.roll(truth.values, 2, axis=-1)
+        del predictions["label_table/0"]
+        predictions["label_table/0"] = truth.table
+
+
 def measure_jobs(folder: Path, options: argparse.Namespace) -> pd.DataFrame:
     data = folder / "scans"
     splits = folder / "splits.json"
@@ -125,13 +137,16 @@ def measure_jobs(folder: Path, options: argparse.Namespace) -> pd.DataFrame:
     }
     flags = [f"{block}={json.dumps(values)}" for block, values in settings.items()]
     cores = ["--cores", options.cores, "--max-threads", 1]
-    run_quorum(folder, "train", "--data", data, *cores, "--config", *flags)
+    train = ["train", "--data", data, *cores, "--config", *flags]
+    run_quorum(folder, *train)
     models = folder / "results" / "studies" / data.name
     if not (out := folder / "predicted").exists():
         scan = data / "images" / "held_out.nii"
         run_quorum(folder, "predict", scan, "--models", models, "--out-folder", out, "--threads", 1)
     sizes = pd.read_csv(out / "structures.csv")["num_voxels"]
     print(f"{(sizes > 0).sum()} labels were predicted, in {sizes.sum():,} voxels")
+    replace_predictions(models)
+    run_quorum(folder, *train)
 
     usage = pd.read_csv(folder / "usage.csv", names=["job", "peak MB", "CPU s"])
     jobs = usage.groupby("job").agg({"peak MB": "max", "CPU s": "sum"})
