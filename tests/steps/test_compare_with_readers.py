@@ -239,7 +239,7 @@ def test_phantoms_and_cut_outs_get_no_verdict(study, kind):
 def test_too_few_seeds_get_no_verdict(study):
     fifth, *_ = study(make_runs("scan", lift=0.1, seeds=(0, 1)), [make_ensemble("scan", lift=0.1)])
     of_test = fifth[fifth["part"] == "test"]
-    assert of_test["no_verdict_reason"].str.contains("2 seeds, the plan requires 3").all()
+    assert of_test["no_verdict_reason"].str.contains("2 seeds, but the plan requires 3").all()
 
 
 def test_an_improper_access_to_the_test_set_gets_no_verdict():

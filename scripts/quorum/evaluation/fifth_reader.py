@@ -126,12 +126,12 @@ class Trial:
         if self.data_kind in NO_CLAIM:
             return NO_CLAIM[self.data_kind]
         if self.part != TEST_PART:
-            return "cross-validation: the plan requires the locked test set"
+            return "this is cross-validation, and the plan requires the locked test set"
         if reason := self._improper_access():
             return reason
         if self.num_seeds < plan.min_seeds:
             seeds = format_count(self.num_seeds, "seed")
-            return f"trained with {seeds}, the plan requires {plan.min_seeds}"
+            return f"it was trained with {seeds}, but the plan requires {plan.min_seeds}"
         return None
 
     def as_row(self) -> Row:

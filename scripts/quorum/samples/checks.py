@@ -139,7 +139,9 @@ def check_copies(fingerprints: Mapping[str, Fingerprint], part_of: Mapping[str, 
     ]
     if leaks:
         LOG.warning(
-            "warning: %d images are in several parts of the split, such as %s", len(leaks), leaks[0]
+            "warning: images with copies in several parts of the split: %d, such as %s",
+            len(leaks),
+            leaks[0],
         )
     detail = "; ".join(leaks[:_MAX_NAMED_COPIES]) or "no image is in two parts of the split"
     return Check("copies in several parts", ALL_SHARDS, True, float(len(leaks)), None, detail)
