@@ -2,8 +2,9 @@
 #
 # Those with a `collection` are downloaded from the Imaging Data Commons. To add another one, write an
 # entry. If its `modality` includes SEG or RTSTRUCT, train on it, with a regular expression for each
-# structure:
-#   quorum train --study lung_tumours --config 'source={kind: collection, collection: my_entry, structures: {tumour: gtv}}'
+# structure, and a voxel size:
+#   quorum train --study lung_tumours --config 'make_samples={spacing_mm: [3, 2, 2]}' \
+#     'source={kind: collection, collection: my_entry, structures: {tumour: gtv}}'
 #
 # Those with `ask_at` must be downloaded manually, some after registration.
 lidc_idri:

@@ -12,10 +12,9 @@ from pathlib import Path
 
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.core.paths import PRETRAINED
-from quorum.core.tables import make_table, read_table, read_tables
+from quorum.core.tables import read_table, read_tables
 from quorum.evaluation.analysis_plan import read_frozen_plan
 from quorum.evaluation.fifth_reader import StructureTest
-from quorum.pages.formatting import python_rows
 from quorum.splits.split import TEST_PART
 
 NO_VERDICT = "this subgroup is not part of the analysis plan"

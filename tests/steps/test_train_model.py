@@ -139,7 +139,7 @@ def test_the_ball_baseline_fits_one_diameter_without_training_steps(cohort, tmp_
 
 def test_an_unknown_fold_empty_folds_and_a_patient_without_a_fold_are_refused(cohort, tmp_path):
     experiment = cohort.write_experiment()
-    with pytest.raises(InputError, match="the fold is 7"):
+    with pytest.raises(InputError, match="fold 7 can't be run"):
         cohort.train(experiment, tmp_path, fold=7)
 
     splits = pd.read_csv(cohort.splits)

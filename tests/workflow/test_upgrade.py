@@ -12,6 +12,7 @@ from public_collections import public_collection
 from workflow_copy import call, change, failed_logs, quorum, snakemake
 
 from quorum import __version__
+from quorum.samples.shards import open_shards
 
 pytestmark = pytest.mark.slow
 
@@ -36,6 +37,7 @@ def make_samples(project, source, *flags) -> str:
     """Run the target `samples` on the served collection, and return what was printed."""
     collection = {"kind": "collection", "collection": "rider_lung_ct", "structures": {"spot": "."}}
     settings = {"source": source | collection, "plan_shards": {"num_shards": 1}}
+    settings["make_samples"] = {"spacing_mm": [3, 2, 2]}
     (project / "served.yaml").write_text(yaml.safe_dump(settings))
     study = ("--study", "lung_tumours", "--configfile", "served.yaml")
     result = quorum(project, "train", "samples", *study, *flags)
@@ -89,6 +91,21 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
     printed = make_samples(project, source)
     assert printed.startswith("will be repeated, because their code has changed: list_dataset\n")
     assert "--forcerun check_images" in printed
+
+
+def test_streamed_samples_are_made_again_if_a_budget_changes_their_voxel_size(project, server):
+    title = "    title = "
+    typical = "    typical_spacing_mm = (1, 1, 1)\n"
+    edit(project, "datasets/collection/__init__.py", title, typical + title)
+    shard = project / "results/studies/lung_tumours/make_samples/shard00.h5"
+
+    def spacing_mm(source, budget):
+        planned = ("make_samples={spacing_mm: null}", f"train_model={{budget: {budget}}}")
+        make_samples(project, source, "--config", *planned)
+        return open_shards(shard).spacing_mm
+
+    with server as source:
+        assert spacing_mm(source, budget=1) > spacing_mm(source, budget=6) > 1
 
 
 def test_a_repeated_download_keeps_its_verified_files(project, server):

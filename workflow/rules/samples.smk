@@ -35,6 +35,8 @@ rule make_samples:
         code=DATA.code_unless_streamed("make_samples", SOURCE_MODULE),
         optional=optional_inputs("folder", "issues", "slices"),
         flags=as_flags(**CONFIG.make_samples.non_defaults(), root=ROOT),
+        # A streamed shard ignores a newer description, but must follow the planned voxel size.
+        num_voxels=round(SAMPLE_VOXELS) if SOURCE.is_streamed else None,
     shell:
         DATA.command_unless_streamed(
             "make_samples",

@@ -24,7 +24,8 @@ class SamplesConfig(Settings):
     """Voxel size of all samples, along z, y and x [mm]; empty to choose it from the images.
 
     It is then their median. With a `train_model.budget`, large images are coarsened as far as the
-    budget needs and their structures allow.
+    budget needs and their structures allow. Before a download, only a collection's typical image
+    is known, and not its structures.
 
     Source: the choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
     """

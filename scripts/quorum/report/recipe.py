@@ -56,10 +56,10 @@ def describe_start(settings: TrainingConfig) -> str:
     start = settings.start_from
     if not start.weights:
         return "randomly initialised weights"
-    origin = (
-        f"the experiment {start.experiment}" if start.experiment else PurePath(start.weights).name
-    )
-    return f"weights that started from {origin}"
+    if start.experiment:
+        return f"weights that started from the experiment {start.experiment}"
+    name = start.weights.partition("@")[0] if start.is_hub_name else start.weights
+    return f"weights that started from {PurePath(name).name}"
 
 
 def describe_losses(settings: TrainingConfig) -> str:
