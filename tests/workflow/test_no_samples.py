@@ -13,7 +13,7 @@ def test_the_error_has_the_commonest_reason_and_its_remedy():
     reasons = ["empty image", "other size", "other size"]
     dropped = pd.DataFrame({"sample_id": ["a", "b", "c"], "reason": reasons, "detail": "8 x 8"})
     error = no_samples_error(dropped)
-    assert "in 2 of them, is 'other size' (b: 8 x 8)" in error.what
+    assert "in 2 of them, is 'other size' (for example, b: 8 x 8)" in error.what
     assert "grid of its image" in error.fix
 
 
