@@ -79,7 +79,7 @@ def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunP
     if num_folds < min_folds or not 0 <= fold < num_folds:
         raise InputError(
             f"fold {fold} can't be run in a split with {num_folds} folds",
-            f"a fold from 0 to {num_folds - 1}, of at least {min_folds}",
+            f"at least {min_folds} folds, and one of 0 to {num_folds - 1} to run",
             "correct run_folds, split_patients.num_folds or train_model.has_validation_fold",
         )
     validation_fold = (fold + 1) % num_folds
