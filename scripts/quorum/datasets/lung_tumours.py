@@ -24,7 +24,7 @@ class LungTumoursSource(CaseSource):
     )
     sample_noun = "scan"
     public_collection = "nsclc_radiomics"
-    # Scans for planning radiotherapy: about 130 slices of 512 x 512 pixels.
+    # Not measured: scans for planning radiotherapy, of about 130 slices of 512 x 512 pixels.
     typical_extent_mm = (390, 500, 500)
     typical_spacing_mm = (3, 0.9766, 0.9766)
 
