@@ -6,11 +6,13 @@ import shutil
 import h5py
 import numpy as np
 import pytest
+import torch
 from model_factory import tiny_task
 from scored_runs import CLASSIFIER, assert_scored_on_held_out_folds, train_classifier, train_runs
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.prediction.loading import load_predictor, load_predictor_for
 from quorum.samples.shards import open_shards
 from quorum.tasks.classification.calibration import choose_threshold, fit_diameter
 from quorum.training.model_files import load_model
@@ -64,6 +66,16 @@ def test_runs_are_scored_on_their_held_out_folds_and_compared_with_the_diameter(
     assert len(scores) == 8
     assert scores["probability"].between(0, 1).all()
     assert_compared_with_the_diameter(tables)
+
+
+def test_a_classifier_that_was_trained_in_bf16_is_scored_in_fp32(runs, tmp_path):
+    in_bf16 = CLASSIFIER | {"speed": {"precision": "bf16"}}
+    experiment = runs.cohort.write_experiment("in_bf16", **in_bf16)
+    model = load_model(runs.cohort.train(experiment, tmp_path))
+    crops = torch.rand(2, 1, *model.settings.crop_vox)
+    scored = load_predictor_for(model, open_shards(runs.cohort.shards)).predict(crops)
+    assert torch.equal(scored, load_predictor(model, "fp32").predict(crops))
+    assert not torch.equal(scored, load_predictor(model, "bf16").predict(crops))
 
 
 def test_models_that_are_not_runs_of_the_experiment_are_refused(runs, tmp_path):

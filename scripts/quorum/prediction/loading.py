@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 import torch
 
+from quorum.config.task import ImageLevelTaskConfig
 from quorum.samples.shards import SampleSet
 from quorum.training.added_inputs import add_clinical
 from quorum.training.crops import check_size
@@ -33,7 +34,10 @@ def load_predictor(model: TrainedModel, precision: str = "fp32") -> LoadedNetwor
 
 
 def load_predictor_for(model: TrainedModel, samples: SampleSet) -> LoadedNetwork:
-    """Load a model's network, in the precision of its experiment, to apply it to a study's samples.
+    """Load a model's network, to apply it to a study's samples.
+
+    It runs in the precision of its experiment. A task with one answer per image runs in fp32, as in
+    `quorum predict`, because rounding changes the class of borderline images.
 
     The clinical data that it uses are added to `samples`, and so to every store made of them later.
 
@@ -42,4 +46,6 @@ def load_predictor_for(model: TrainedModel, samples: SampleSet) -> LoadedNetwork
     """
     check_size(model.settings, samples)
     add_clinical(samples, model.run.clinical)
+    if isinstance(model.settings.task, ImageLevelTaskConfig):
+        return load_predictor(model, "fp32")
     return load_predictor(model, model.settings.speed.precision)
