@@ -202,7 +202,7 @@ def installed(tmp_path_factory):
     """A folder into which a wheel was installed. It is built without network, and then deleted."""
     folder = tmp_path_factory.mktemp("installation")
     clone = copy_project(folder / "clone")
-    for part in ("pyproject.toml", "setup.py", "README.md", "LICENSE"):
+    for part in ("pyproject.toml", "setup.py", "MANIFEST.in", "README.md", "LICENSE"):
         shutil.copy2(ROOT / part, clone / part)
     flags = ("--no-build-isolation", "--no-deps", "--no-index", "-q", "--target", folder / "site")
     result = call(clone, sys.executable, "-m", "pip", "install", *flags, ".")
@@ -224,6 +224,21 @@ def test_pip_install_brings_the_library_with_its_schemas_and_weights(installed, 
     result = call(tmp_path, sys.executable, "-c", program, PYTHONPATH=str(installed))
     assert result.returncode == 0, result.stdout
     assert str(installed) in result.stdout
+
+
+@pytest.mark.release
+def test_the_wheel_has_every_file_of_the_package(installed):
+    tracked = call(ROOT / "scripts", "git", "ls-files", "quorum").stdout.splitlines()
+    assert "quorum/py.typed" in tracked
+    assert not [name for name in tracked if not (installed / name).is_file()]
+
+
+@pytest.mark.release
+def test_an_installed_study_finds_the_pretrained_model_that_it_names(installed, tmp_path):
+    command = (sys.executable, installed / "bin" / "quorum", "train", "--study", "nlst501", "-n")
+    result = call(tmp_path, *command, PYTHONPATH=str(installed))
+    assert result.returncode == 0, result.stdout
+    assert str(installed / "quorum/screening/pretrained/segmentation.pt") in result.stdout
 
 
 @pytest.mark.release

@@ -1,5 +1,6 @@
 """Where Quorum's own files are: in a clone of the repository, or inside the installed package."""
 
+import glob
 from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parents[1]
@@ -20,3 +21,14 @@ PAGE = PACKAGE / "screening" / "page"
 WORKLIST_TEMPLATES = PACKAGE / "screening" / "worklist" / "templates"
 PRETRAINED = PACKAGE / "screening" / "pretrained"
 """The pretrained models and their card."""
+
+
+def find_own_files(pattern: str) -> list[Path]:
+    """Return Quorum's own files that match a pattern, which is relative to the repository's root.
+
+    An installed wheel has the files of `scripts/quorum` in `PACKAGE`, and all others in `PROJECT`.
+    """
+    is_in_package = pattern.startswith("scripts/quorum/")
+    root = PACKAGE if is_in_package else PROJECT
+    matches = glob.glob(pattern.removeprefix("scripts/quorum/"), root_dir=root)
+    return [root / match for match in matches]

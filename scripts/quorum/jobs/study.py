@@ -10,7 +10,7 @@ import yaml
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError, check_name, reading
-from quorum.core.paths import CONFIG, PROJECT
+from quorum.core.paths import CONFIG, PROJECT, find_own_files
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.download.catalog import ManualCollection, catalog_entry
 from quorum.papers.paper import find_paper, paper_paths
@@ -144,9 +144,8 @@ class Study:
         """
         check_name(name, self.config.external_models, "external model", "add it to external_models")
         pattern = os.path.expanduser(self.config.external_models[name])
-        in_project = [str(PROJECT / path) for path in glob.glob(pattern, root_dir=PROJECT)]
-        if files := glob.glob(pattern) or in_project:
-            return sorted(files)
+        if files := glob.glob(pattern) or find_own_files(pattern):
+            return sorted(map(str, files))
         raise InputError(
             f"external_models.{name} is {pattern}, which matches no file",
             "the model.pt of one or several runs",
