@@ -47,6 +47,7 @@ def test_another_exception_is_not_hidden():
         _ = 1 / 0
 
 
+@pytest.mark.parametrize("unbuffered", ["", "1"])
 @pytest.mark.parametrize(
     ("shell_line", "statement", "message", "exit_status"),
     [
@@ -66,7 +67,7 @@ def test_another_exception_is_not_hidden():
     ],
 )
 def test_ctrl_c_a_full_disk_or_a_closed_pipe_prints_at_most_one_line(
-    root, shell_line, statement, message, exit_status
+    root, shell_line, statement, message, exit_status, unbuffered
 ):
     """By the shell's convention, the exit status after a signal is 128 plus its number."""
     program = "import signal\nfrom quorum.core.command_line import as_command\n"
@@ -76,7 +77,7 @@ def test_ctrl_c_a_full_disk_or_a_closed_pipe_prints_at_most_one_line(
         ["bash", "-c", shell_line.replace("$SCRIPT", script)],
         capture_output=True,
         text=True,
-        env={**os.environ, "PYTHONPATH": str(root / "scripts")},
+        env={**os.environ, "PYTHONPATH": str(root / "scripts"), "PYTHONUNBUFFERED": unbuffered},
         check=False,
     )
     assert result.returncode == exit_status, result.stderr

@@ -136,8 +136,7 @@ def as_command() -> Iterator[None]:
     except BrokenPipeError:
         if not _has_stdout_lost_its_reader():
             raise
-        # Python flushes stdout once more as it exits.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        _discard_stdout()
         sys.exit(EXIT_BROKEN_PIPE)
     finally:
         # Spares a last collection of all objects as Python exits.
@@ -173,8 +172,17 @@ def _explaining_disk_errors() -> Iterator[None]:
 
 
 def _exit(status: int, message: str) -> NoReturn:
+    try:
+        sys.stdout.flush()
+    except OSError:
+        _discard_stdout()
     print(message, file=sys.stderr)
     sys.exit(status)
+
+
+def _discard_stdout() -> None:
+    """Drop the output that can't be written, or Python will try again at exit, and complain."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def _has_stdout_lost_its_reader() -> bool:
