@@ -82,6 +82,11 @@ def test_the_status_lists_running_waiting_and_failed_jobs(folder):
     ]
 
 
+def test_a_job_that_is_nearly_done_gives_no_time_for_the_run(folder):
+    (folder / "train.log").write_text("step 89 of 90, about 5 s left\n")
+    assert read(folder).progress_line() == "1 of 6 steps done"
+
+
 def test_jobs_that_are_done_still_count_if_a_checkpoint_leaves_nothing_to_do(tmp_path):
     append(
         tmp_path,

@@ -27,6 +27,8 @@ _LOG_TAIL_BYTES = 4000
 # Some file systems round a file's time down by this much.
 _FILE_TIME_RESOLUTION_S = 2.0
 _TIME_LEFT = re.compile(r"about (\d+) s left$")
+# Less says nothing about the run, in which other steps may still take hours.
+_MIN_TIME_LEFT_S = 60.0
 
 
 @dataclass
@@ -147,14 +149,14 @@ class RunStatus:
     def progress_line(self) -> str:
         """Return a line such as "12 of 44 steps done, at least 3 min left".
 
-        The time is the longest that a running job has announced in its log, if any has.
+        The time is the longest that a running job has announced in its log, if that is long enough.
         """
         line = f"{len(self.jobs_in('done'))} of {self.num_jobs} steps done"
         matches = [_TIME_LEFT.search(job.last_log_line()) for job in self.running_jobs()]
-        left_s = [float(match[1]) for match in matches if match]
-        if self.has_ended or not left_s:
+        left_s = max((float(match[1]) for match in matches if match), default=0.0)
+        if self.has_ended or left_s < _MIN_TIME_LEFT_S:
             return line
-        return f"{line}, at least {format_duration(max(left_s))} left"
+        return f"{line}, at least {format_duration(left_s)} left"
 
     def running_lines(self) -> list[str]:
         """Return each running job, and the last line of its log."""
