@@ -4,7 +4,7 @@ All 559 series are simulated, small, and served by a local S3 server. The study 
 conda-forge's Python, through a real SLURM whose two nodes have a simulated GPU each and reach
 nothing but their controller. Halfway through the shards, the run is killed and started again. Only
 the number of steps and the disk budget differ from the study's own settings. The profile
-also gives heat maps a GPU. Without a CPU that has bf16, the run is too slow for its limit.
+also gives heat maps a GPU. To meet its time limit, it needs two idle cores that have bf16.
 
 It needs Linux, root, and micromamba, mamba or conda. The networks learn nothing, so the report's
 numbers mean nothing. `--patients 12` is a short trial, with four shards and one run per experiment.
