@@ -57,6 +57,7 @@ def test_another_exception_is_not_hidden():
             "interrupted; run again to continue",
             128 + signal.SIGINT,
         ),
+        ("$SCRIPT >&-", "signal.raise_signal(signal.SIGINT)", "interrupted", 128 + signal.SIGINT),
         ("$SCRIPT > /dev/full", "print('x' * 99)", "error: the disk filled up", 1),
         (
             "$SCRIPT | head -1; exit ${PIPESTATUS[0]}",

@@ -126,7 +126,7 @@ def as_command() -> Iterator[None]:
     try:
         with _explaining_disk_errors():
             yield
-            sys.stdout.flush()
+            _flush_stdout()
     except InputError as error:
         _exit(EXIT_INPUT_ERROR, f"error: {error}")
     except Preempted:
@@ -173,11 +173,17 @@ def _explaining_disk_errors() -> Iterator[None]:
 
 def _exit(status: int, message: str) -> NoReturn:
     try:
-        sys.stdout.flush()
+        _flush_stdout()
     except OSError:
         _discard_stdout()
     print(message, file=sys.stderr)
     sys.exit(status)
+
+
+def _flush_stdout() -> None:
+    """Write the buffered output, unless the program was started with its stdout closed."""
+    if sys.stdout is not None:
+        sys.stdout.flush()
 
 
 def _discard_stdout() -> None:
