@@ -190,6 +190,7 @@ class SpeedConfig(Settings):
     """The precision of the network's layers; weights and losses stay in fp32.
 
     `auto` takes `bf16` where the hardware has it, and `fp16` on older GPUs such as the T4.
+    A trained classifier is always scored in fp32.
     """
     is_channels_last: Literal["auto"] | bool = "auto"
     """Whether to use the channels-last memory layout. `auto`: unless a GPU runs in fp32."""
