@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from needs import require_dev_full
 
 from quorum import __version__
 from quorum.config.cohort import SplitConfig
@@ -71,6 +72,8 @@ def test_ctrl_c_a_full_disk_or_a_closed_pipe_prints_at_most_one_line(
     root, shell_line, statement, message, exit_status, unbuffered
 ):
     """By the shell's convention, the exit status after a signal is 128 plus its number."""
+    if "/dev/full" in shell_line:
+        require_dev_full()
     program = "import signal\nfrom quorum.core.command_line import as_command\n"
     program += f"with as_command():\n {statement}"
     script = shlex.join([sys.executable, "-c", program])

@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 import pytest
+from needs import require_dev_full
 
 from quorum.core import files
 from quorum.core.errors import InputError
@@ -142,7 +143,7 @@ def test_disk_trouble_becomes_one_sentence(tmp_path, error_number, phrase):
 
 
 def test_a_really_full_disk_is_reported_and_leaves_no_file(tmp_path):
-    """/dev/full responds to each write like a full disk."""
+    require_dev_full()
     path = tmp_path / "table.csv"
     with pytest.raises(InputError, match="filled up"), files.atomic_file(path) as temporary:
         os.symlink("/dev/full", temporary)

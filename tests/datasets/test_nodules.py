@@ -16,6 +16,7 @@ from cut_out_factory import (
     make_inputs,
     volume_hu,
 )
+from needs import require_dev_full
 
 from quorum.config.samples import SamplesConfig
 from quorum.core.command_line import call_with_flags
@@ -183,7 +184,7 @@ def test_an_unreadable_input_table_is_named_in_the_error(tmp_path, table):
 
 def test_a_full_disk_leaves_nothing_behind(tmp_path, monkeypatch):
     inputs = make_inputs(tmp_path)
-    # /dev/full responds to every write with "no space left on device".
+    require_dev_full()
     monkeypatch.setattr(
         "quorum.steps.make_samples.ShardWriter",
         lambda _, *args, **more: ShardWriter("/dev/full", *args, **more),

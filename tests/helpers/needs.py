@@ -19,6 +19,11 @@ def require(condition: bool, reason: str) -> None:
     pytest.skip(reason)
 
 
+def require_dev_full() -> None:
+    """Require the device that responds to every write like a full disk. macOS doesn't have it."""
+    require(Path("/dev/full").exists(), "there is no /dev/full")
+
+
 @dataclass(frozen=True)
 class RealData:
     """The folder QUORUM_REAL_DATA. `real_data / "busi"` is a path, which the test then requires."""

@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from needs import require_dev_full
 from shard_factory import CubeSpec, cube_fields, make_cube, make_shard
 
 from quorum.chest.rating_scales import RATINGS
@@ -491,7 +492,7 @@ def test_the_writer_refuses_a_sample_that_breaks_the_schema(tmp_path, changes, c
 
 
 def test_a_full_disk_leaves_nothing_behind(tmp_path):
-    # /dev/full responds to every write with "no space left on device".
+    require_dev_full()
     with (
         pytest.raises(InputError, match="disk filled up"),
         atomic_file(tmp_path / "b.h5"),

@@ -68,7 +68,9 @@ def test_runs_are_scored_on_their_held_out_folds_and_compared_with_the_diameter(
     assert_compared_with_the_diameter(tables)
 
 
-def test_a_classifier_that_was_trained_in_bf16_is_scored_in_fp32(runs, tmp_path):
+def test_a_classifier_that_was_trained_in_bf16_is_scored_in_fp32(runs, tmp_path, monkeypatch):
+    # Apple's GPU would run in fp32 anyway.
+    monkeypatch.setattr("quorum.prediction.loading.choose_device", lambda: torch.device("cpu"))
     in_bf16 = CLASSIFIER | {"speed": {"precision": "bf16"}}
     experiment = runs.cohort.write_experiment("in_bf16", **in_bf16)
     model = load_model(runs.cohort.train(experiment, tmp_path))
