@@ -511,7 +511,8 @@ class TrainingConfig(Settings):
 def _find_block(content: Block, dotted_key: str) -> tuple[Block, str]:
     """Return the block that holds a key such as `intensity.noise_hu`, and the key's last part.
 
-    A mapping is part of `content`, not a copy. If it is absent, it is a new, empty one.
+    If the block is a dict, changing it changes `content`. A block that is already `Settings` is
+    returned as a copy, and a missing block as an empty dict.
     """
     block_name, _, name = dotted_key.rpartition(".")
     block = content.get(block_name) if block_name else content

@@ -27,7 +27,7 @@ _LOG_TAIL_BYTES = 4000
 # Some file systems round a file's time down by this much.
 _FILE_TIME_RESOLUTION_S = 2.0
 _TIME_LEFT = re.compile(r"about (\d+) s left$")
-# Less says nothing about the run, in which other steps may still take hours.
+# A shorter time isn't shown: it would suggest that the whole run is about to end.
 _MIN_TIME_LEFT_S = 60.0
 
 
@@ -71,6 +71,7 @@ class Job:
         """Return the warnings that the job has logged since the last call."""
         if self._is_log_read or not self.has_begun():
             return []
+        # The log of a job that has ended won't grow, so this reading is the last.
         self._is_log_read = self.state != "running"
         try:
             with open(self.log, "rb") as stream:
@@ -149,7 +150,8 @@ class RunStatus:
     def progress_line(self) -> str:
         """Return a line such as "12 of 44 steps done, at least 3 min left".
 
-        The time is the longest that a running job has announced in its log, if that is long enough.
+        The time is the longest that a running job has announced in its log. It is left out if it is
+        shorter than `_MIN_TIME_LEFT_S`.
         """
         line = f"{len(self.jobs_in('done'))} of {self.num_jobs} steps done"
         matches = [_TIME_LEFT.search(job.last_log_line()) for job in self.running_jobs()]

@@ -199,7 +199,6 @@ class Study:
         """Check that the original images are kept, if nnU-Net is to train on their own grid."""
         nnunet = self.config.train_nnunet
         source = self.config.source
-        are_images_kept = source.series_rule == "find_images" or source.keep_dicom
         if not nnunet.schedules or "native" not in nnunet.inputs:
             return
         if source.series_rule is None:
@@ -208,6 +207,7 @@ class Study:
                 "a source of LIDC-IDRI's scans, such as idc or local",
                 "use inputs: [cubes]",
             )
+        are_images_kept = source.series_rule == "find_images" or source.keep_dicom
         if not are_images_kept:
             raise InputError(
                 "train_nnunet.inputs includes native, but images are deleted once their cubes are "
