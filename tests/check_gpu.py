@@ -24,8 +24,12 @@ from torch.utils.flop_counter import FlopCounterMode
 from workflow_copy import TINY, copy_project, failed_logs, tiny
 
 from quorum.config.network import NETWORKS
-from quorum.networks import SelfSupervised
-from quorum.training.devices import find_apple_gpu_problem, find_gpu_problem, inspect_machine
+from quorum.learning.networks import SelfSupervised
+from quorum.learning.training.devices import (
+    find_apple_gpu_problem,
+    find_gpu_problem,
+    inspect_machine,
+)
 
 NUM_COMPARED = 3
 NUM_TIMED = 20

@@ -3,26 +3,26 @@
 
 # Annotations and cohort
 - name: Contours are transposed (rows and columns swapped)
-  file: scripts/quorum/datasets/lidc/xml_parser.py
+  file: scripts/quorum/data/datasets/lidc/xml_parser.py
   old: is_inclusion, tuple(rows), tuple(columns))
   new: is_inclusion, tuple(columns), tuple(rows))
   tests: [tests/steps/test_read_xml.py::test_contours_are_rows_and_columns_as_they_stand]
 
 - name: One reader is counted twice in the same nodule
-  file: scripts/quorum/datasets/lidc/reader_grouping.py
+  file: scripts/quorum/data/datasets/lidc/reader_grouping.py
   old: 'if has_reader_twice or is_forbidden:'
   new: 'if is_forbidden:'
-  tests: [tests/datasets/test_reader_grouping.py::test_pieces_are_not_joined_when_most_others_see_two]
+  tests: [tests/data/datasets/test_reader_grouping.py::test_pieces_are_not_joined_when_most_others_see_two]
 
 - name: Nodules with exactly the smallest number of readers are dropped from the cohort
-  file: scripts/quorum/splits/criteria.py
+  file: scripts/quorum/data/splits/criteria.py
   old: '>= config.min_annotations'
   new: '> config.min_annotations'
   tests:
     - tests/steps/test_select_nodules.py::test_the_default_keeps_897_and_says_where_the_others_went
 
 - name: Malignancy labels are inverted, suspicious nodules are called unsuspicious
-  file: scripts/quorum/datasets/lidc/ratings.py
+  file: scripts/quorum/data/datasets/lidc/ratings.py
   old: SUSPICIOUS if average > MIDDLE else UNSUSPICIOUS
   new: SUSPICIOUS if average < MIDDLE else UNSUSPICIOUS
   tests: [tests/steps/test_label_malignancy.py::test_each_rule_gives_its_label_to_the_same_ratings]
@@ -38,7 +38,7 @@
   file: scripts/quorum/images/scans.py
   old: flip_array(hu, flips), flip_array(is_padding, flips), geometry.part(box), cube
   new: hu, is_padding, geometry.part(box), cube
-  tests: [tests/datasets/test_nodules.py::test_every_covered_voxel_is_where_its_lps_position_says]
+  tests: [tests/data/datasets/test_nodules.py::test_every_covered_voxel_is_where_its_lps_position_says]
 
 - name: HU are wrong where slices differ in their rescale intercept
   file: scripts/quorum/images/dicom/pixels.py
@@ -56,10 +56,10 @@
 
 # Masks and consensus
 - name: Masks are shifted by one voxel against the image
-  file: scripts/quorum/samples/reader_masks.py
+  file: scripts/quorum/data/samples/reader_masks.py
   old: PlacedArray(readers, start)
   new: PlacedArray(readers, start + 1)
-  tests: [tests/datasets/test_nodules.py::test_masks_lie_on_the_image_that_they_segment]
+  tests: [tests/data/datasets/test_nodules.py::test_masks_lie_on_the_image_that_they_segment]
 
 - name: Nodules lose volume when their masks are resampled
   file: scripts/quorum/images/resampling.py
@@ -84,26 +84,26 @@
   file: scripts/quorum/steps/make_samples.py
   old: tables.dropped.append(dropped_row(entry, dropped, source))
   new: continue
-  tests: [tests/datasets/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
+  tests: [tests/data/datasets/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
 
 - name: The number of shards changes the order of nodules, and with it the trained model
-  file: scripts/quorum/splits/split.py
+  file: scripts/quorum/data/splits/split.py
   old: 'return sorted(indices, key=samples.stable_id)'
   new: return indices
-  tests: [tests/splits/test_run_parts.py::test_the_order_of_shards_changes_no_order_of_samples]
+  tests: [tests/data/splits/test_run_parts.py::test_the_order_of_shards_changes_no_order_of_samples]
 
 - name: Two scans of one patient land in different folds
-  file: scripts/quorum/splits/stratification.py
+  file: scripts/quorum/data/splits/stratification.py
   old: indicators.groupby(samples["patient_id"].to_numpy(dtype=object))
   new: indicators.groupby(samples["images"].str[0].to_numpy(dtype=object))
   tests: [tests/steps/test_split_patients.py::test_patients_with_two_scans_are_in_one_part]
 
 - name: The validation fold is trained on as well
-  file: scripts/quorum/splits/split.py
+  file: scripts/quorum/data/splits/split.py
   old: 'for k in range(num_folds) if k not in held_out]'
   new: 'for k in range(num_folds) if k != fold]'
   tests:
-    - tests/splits/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
+    - tests/data/splits/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
 
 - name: The locked test set is scored without a frozen analysis plan
   file: scripts/quorum/steps/score_predictions.py
@@ -114,82 +114,82 @@
 
 # Batches and losses
 - name: Augmentation flips the image and leaves the mask as it is
-  file: scripts/quorum/training/crops.py
+  file: scripts/quorum/learning/training/crops.py
   old: index = cropper.flat_index(coordinates, cropper.whole)
   new: index = cropper.flat_index(_coordinates(crop_vox, images.device), cropper.whole)
-  tests: [tests/training/test_batches.py::test_image_and_masks_flip_together]
+  tests: [tests/learning/training/test_batches.py::test_image_and_masks_flip_together]
 
 - name: Several GPUs train on the same nodules instead of sharing them
-  file: scripts/quorum/training/batches.py
+  file: scripts/quorum/learning/training/batches.py
   old: visits = key.global_number * batch_size
   new: visits = key.number * batch_size
-  tests: [tests/training/test_batches.py::test_an_epoch_visits_every_nodule_once_over_all_ranks]
+  tests: [tests/learning/training/test_batches.py::test_an_epoch_visits_every_nodule_once_over_all_ranks]
 
 - name: Voxels that were never scanned are used as background in training
-  file: scripts/quorum/tasks/segmentation/loss.py
+  file: scripts/quorum/learning/tasks/segmentation/loss.py
   old: is_counted = counted > 0
   new: is_counted = counted >= 0
-  tests: [tests/tasks/test_losses_and_targets.py::test_uncovered_voxels_change_no_loss_and_get_no_gradient]
+  tests: [tests/learning/tasks/test_losses_and_targets.py::test_uncovered_voxels_change_no_loss_and_get_no_gradient]
 
 # Training, resume and checkpoints
 - name: A resumed run repeats a step
-  file: scripts/quorum/training/loop.py
+  file: scripts/quorum/learning/training/loop.py
   old: first=self.state.step
   new: first=max(0, self.state.step - 1)
-  tests: ['tests/training/test_resume.py::test_sigterm_within_a_validation[1]']
+  tests: ['tests/learning/training/test_resume.py::test_sigterm_within_a_validation[1]']
 
 - name: A resumed run forgets the state of its optimizer
-  file: scripts/quorum/training/loop.py
+  file: scripts/quorum/learning/training/loop.py
   old: optimizer.load_state_dict(state_dict)
   new: pass
-  tests: ['tests/training/test_resume.py::test_sigterm_within_a_validation[1]']
+  tests: ['tests/learning/training/test_resume.py::test_sigterm_within_a_validation[1]']
 
 - name: A corrupt checkpoint is loaded, or stops the run permanently
-  file: scripts/quorum/training/checkpoints.py
+  file: scripts/quorum/learning/training/checkpoints.py
   old: if path.stem.endswith(_digest(content))
   new: if path.is_file()
-  tests: [tests/training/test_checkpoints.py::test_a_torn_checkpoint_falls_back_to_the_one_before]
+  tests: [tests/learning/training/test_checkpoints.py::test_a_torn_checkpoint_falls_back_to_the_one_before]
 
 - name: Two runs with one seed differ, since dropout is not seeded
-  file: scripts/quorum/training/loop.py
+  file: scripts/quorum/learning/training/loop.py
   old: _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
   new: torch.seed()
   tests: [tests/steps/test_train_model.py::test_the_seed_alone_changes_the_run]
 
 - name: The averaged weights (EMA) are computed and never used
-  file: scripts/quorum/training/loop.py
+  file: scripts/quorum/learning/training/loop.py
   old: network = self.average.module.eval()
   new: network = self.network.eval()
-  tests: [tests/training/test_loop.py::test_the_kept_weights_are_the_average_of_those_of_every_step]
+  tests: [tests/learning/training/test_loop.py::test_the_kept_weights_are_the_average_of_those_of_every_step]
 
 - name: The last weights are kept instead of the best
-  file: scripts/quorum/training/state.py
+  file: scripts/quorum/learning/training/state.py
   old: if self.best is None or sign * monitored > sign * self.best["value"]
   new: if monitor.metric in metrics
-  tests: [tests/training/test_loop.py::test_the_first_processes_dice_is_what_all_go_by]
+  tests: [tests/learning/training/test_loop.py::test_the_first_processes_dice_is_what_all_go_by]
 
 - name: A model file from a stranger runs code when it is loaded
-  file: scripts/quorum/training/model_files.py
+  file: scripts/quorum/learning/training/model_files.py
   old: torch.load(path, weights_only=True, map_location="cpu")
   new: torch.load(path, weights_only=False, map_location="cpu")
-  tests: [tests/training/test_model_files.py::test_a_model_file_that_holds_code_is_refused_and_runs_none]
+  tests: [tests/learning/training/test_model_files.py::test_a_model_file_that_holds_code_is_refused_and_runs_none]
 
 # Prediction, scores and statistics
 - name: Test-time flips are averaged without being flipped back
-  file: scripts/quorum/tasks/segmentation/nodules.py
+  file: scripts/quorum/learning/tasks/segmentation/nodules.py
   old: probability.flip(_flipped_axes(flip, first_axis=0))
   new: probability
-  tests: [tests/tasks/test_segmentation_calibration.py::test_flips_are_turned_back]
+  tests: [tests/learning/tasks/test_segmentation_calibration.py::test_flips_are_turned_back]
 
 - name: Everything below the threshold is scored as nodule
-  file: scripts/quorum/prediction/prediction_files.py
+  file: scripts/quorum/results/prediction/prediction_files.py
   old: return self.probability(sample_id, which) >= self.thresholds
   new: return self.probability(sample_id, which) < self.thresholds
   tests:
     - tests/steps/test_score_predictions.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: Predictions are scored against another nodule when shards come in another order
-  file: scripts/quorum/prediction/prediction_files.py
+  file: scripts/quorum/results/prediction/prediction_files.py
   old: return [samples.index_of[name] for name in self.sample_id]
   new: return list(range(len(self.sample_id)))
   tests:
@@ -205,7 +205,7 @@
   file: scripts/quorum/agreement/measures.py
   old: return penalty_mm
   new: return np.nan
-  tests: [tests/evaluation/test_scores.py::test_an_empty_mask_costs_the_cubes_diagonal]
+  tests: [tests/results/evaluation/test_scores.py::test_an_empty_mask_costs_the_cubes_diagonal]
 
 - name: Confidence intervals are too narrow, nodules are resampled instead of patients
   file: scripts/quorum/core/bootstrap.py
@@ -230,13 +230,13 @@
 
 # Downloads
 - name: A file damaged during the download counts as complete
-  file: scripts/quorum/download/manifest.py
+  file: scripts/quorum/data/download/manifest.py
   old: if stored.md5 and _md5_file(path) != stored.md5
   new: if not _md5_file(path)
   tests: [tests/faults/test_archive_faults.py::test_a_wrong_md5_of_any_one_file_fails_the_download]
 
 - name: A downloaded archive writes files outside its folder
-  file: scripts/quorum/download/nbia.py
+  file: scripts/quorum/data/download/nbia.py
   old: checked_file_name(member.filename, "the archive")
   new: member.filename
   tests: [tests/faults/test_archive_faults.py::test_a_member_that_leaves_the_folder_is_refused]
@@ -263,7 +263,7 @@
 
 # Twenty defects in what each study's own whole run, or a test on SLURM, would have met.
 - name: "Studies: no network learns, because no optimizer takes a step"
-  file: scripts/quorum/training/loop.py
+  file: scripts/quorum/learning/training/loop.py
   old: self._scaler.step(optimizer)
   new: pass
   tests: [tests/workflow/test_tiny_run.py::test_the_network_has_learned]
@@ -281,22 +281,22 @@
   tests: [tests/workflow/test_dry_runs.py::test_the_ensemble_has_the_models_of_all_folds_and_seeds]
 
 - name: "Studies: pretrained_lungs lists series that it may not use"
-  file: scripts/quorum/download/idc_index.py
+  file: scripts/quorum/data/download/idc_index.py
   old: return series[series["series_uid"].isin(series_list["series_uid"])]
   new: return series
   tests: [tests/steps/test_list_dataset.py::test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule]
 
 - name: "Studies: the whole brain tumour lacks its oedema"
-  file: scripts/quorum/datasets/brain/regions.py
+  file: scripts/quorum/data/datasets/brain/regions.py
   old: necro|edema|enhanc
   new: necro|enhanc
-  tests: [tests/datasets/test_data_sets.py::test_brain_tumours_come_as_dicom_with_a_series_per_channel]
+  tests: [tests/data/datasets/test_data_sets.py::test_brain_tumours_come_as_dicom_with_a_series_per_channel]
 
 - name: "Studies: nlst501 keeps nodules that only some readers segmented"
-  file: scripts/quorum/datasets/nlst501/nodules.py
+  file: scripts/quorum/data/datasets/nlst501/nodules.py
   old: 'if num_reads < NUM_READS:'
   new: 'if num_reads < 1:'
-  tests: [tests/datasets/test_nlst501.py::test_nodules_without_one_mask_per_read_are_dropped_with_their_reason]
+  tests: [tests/data/datasets/test_nlst501.py::test_nodules_without_one_mask_per_read_are_dropped_with_their_reason]
 
 - name: "Studies: streamed images are never deleted"
   file: scripts/quorum/jobs/inputs/data.py
@@ -305,25 +305,25 @@
   tests: [tests/workflow/test_scheduling.py::test_streaming_keeps_two_shards_on_disk_and_needs_no_solver]
 
 - name: "Studies: MedMNIST's published test set is trained on"
-  file: scripts/quorum/datasets/medmnist/__init__.py
+  file: scripts/quorum/data/datasets/medmnist/__init__.py
   old: published_part=part,
   new: published_part=None,
-  tests: [tests/datasets/test_medmnist.py::test_each_kind_of_set_is_downloaded_and_read]
+  tests: [tests/data/datasets/test_medmnist.py::test_each_kind_of_set_is_downloaded_and_read]
 
 - name: "Studies: LUNA16's subsets aren't its folds"
-  file: scripts/quorum/datasets/luna16/scans.py
+  file: scripts/quorum/data/datasets/luna16/scans.py
   old: published_part=path.parent.name.replace("subset", "fold"),
   new: published_part=None,
   tests: [tests/workflow/test_paper_studies.py::test_the_subsets_of_luna16_are_its_folds]
 
 - name: "Studies: a baseline occupies a GPU of the cluster"
-  file: workflow/rules/models.smk
+  file: workflow/rules/training/models.smk
   old: '# Measured: 680 MB and 22 s for 476 real nodules.'
   new: '**ON_GPU,'
   tests: [tests/slurm/test_profile.py::test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_request]
 
 - name: "Studies: a detector is scored without the cluster's GPU"
-  file: workflow/rules/models.smk
+  file: workflow/rules/training/models.smk
   old: "**ON_GPU,\n        # Measured: 2.0 GB and 14 minutes"
   new: '# Measured: 2.0 GB and 14 minutes'
   tests: [tests/slurm/test_profile.py::test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one]
@@ -335,7 +335,7 @@
   tests: [tests/cli/test_doctor.py::test_the_rules_own_times_must_fit_the_partitions]
 
 - name: "Studies: a rule passes a flag that its step doesn't have"
-  file: workflow/rules/models.smk
+  file: workflow/rules/training/models.smk
   old: ' --judges '
   new: ' --judge-models '
   tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
@@ -365,19 +365,19 @@
   tests: [tests/workflow/test_studies.py::test_digits_are_classified_about_as_well_as_by_scikit_learn_and_reported]
 
 - name: "Studies: SegNet's encoder never learns"
-  file: scripts/quorum/networks/segnet/model.py
+  file: scripts/quorum/learning/networks/segnet/model.py
   old: self.pool(stage(features))
   new: self.pool(stage(features).detach())
-  tests: ["tests/networks/test_network_catalogue.py::test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient[segnet-(1, 64, 96)]"]
+  tests: ["tests/learning/networks/test_network_catalogue.py::test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient[segnet-(1, 64, 96)]"]
 
 - name: "Studies: an exported classifier pools over the wrong cells"
-  file: scripts/quorum/export/onnx.py
+  file: scripts/quorum/results/export/onnx.py
   old: start = cell * side // self.num_cells
   new: start = cell * (side // self.num_cells)
-  tests: [tests/export/test_onnx.py::test_pooling_to_a_grid_that_divides_no_side_is_pytorchs]
+  tests: [tests/results/export/test_onnx.py::test_pooling_to_a_grid_that_divides_no_side_is_pytorchs]
 
 - name: "Studies: predictions fail on a GPU"
-  file: scripts/quorum/prediction/predict.py
+  file: scripts/quorum/results/prediction/predict.py
   old: probabilities.cpu().numpy()
   new: probabilities.numpy()
-  tests: [tests/training/test_gpu_jobs.py::test_a_gpu_trains_and_predicts_like_the_cpu]
+  tests: [tests/learning/training/test_gpu_jobs.py::test_a_gpu_trains_and_predicts_like_the_cpu]

@@ -17,18 +17,18 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from quorum.agreement.comparing import compare
     from quorum.core.errors import InputError
-    from quorum.samples.dataset import SampleDataset
+    from quorum.data.samples.dataset import SampleDataset
+    from quorum.learning.training.model_files import load_model
     from quorum.screening.reading import read_scan
-    from quorum.training.model_files import load_model
 
 __version__ = "1.0.0"
 __all__ = ["InputError", "SampleDataset", "compare", "load_model", "read_scan"]
 
 _MODULE_BY_NAME = {
     "InputError": "quorum.core.errors",
-    "SampleDataset": "quorum.samples.dataset",
+    "SampleDataset": "quorum.data.samples.dataset",
     "compare": "quorum.agreement.comparing",
-    "load_model": "quorum.training.model_files",
+    "load_model": "quorum.learning.training.model_files",
     "read_scan": "quorum.screening.reading",
 }
 

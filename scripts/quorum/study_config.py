@@ -37,8 +37,8 @@ from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings, unique
+from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.settings import ImageChecksConfig
-from quorum.samples.source import DATASETS, SourceConfig
 from quorum.screening.settings import CohortReadingConfig, ScanListConfig, WorklistConfig
 
 

@@ -18,7 +18,7 @@ from quorum.agreement.measures import (
 from quorum.core.paths import SCHEMAS
 from quorum.core.table_schemas import column_names
 from quorum.core.yaml_files import load_yaml
-from quorum.evaluation.scores import score_structure
+from quorum.results.evaluation.scores import score_structure
 
 SPACING_MM = (2.5, 0.7, 0.8)
 

@@ -31,10 +31,10 @@ from quorum.agreement.fifth_reader.power import STUDY_SIZES, chance_of_passing
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.votes import Votes
 from quorum.core.bootstrap import INTERVAL
-from quorum.datasets.lidc import pylidc_database
-from quorum.datasets.lidc.marks import z_by_series
-from quorum.evaluation.reader_overlap import DrawnNodule
+from quorum.data.datasets.lidc import pylidc_database
+from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.images.contours import contours_by_annotation
+from quorum.results.evaluation.reader_overlap import DrawnNodule
 
 READERS = ("a", "b", "c", "d")
 DEFAULTS = ComparisonConfig()

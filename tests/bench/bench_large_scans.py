@@ -31,13 +31,13 @@ import SimpleITK as sitk
 import torch
 from scipy.spatial import KDTree
 
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
-from quorum.samples.sample import Sample
-from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import open_shards
-from quorum.training.batches import clip_starts, plain_draw
-from quorum.training.crops import read_crops
-from quorum.training.store import StreamedStore
+from quorum.learning.training.batches import clip_starts, plain_draw
+from quorum.learning.training.crops import read_crops
+from quorum.learning.training.store import StreamedStore
 
 ROOT = Path(__file__).resolve().parents[2]
 CROP_VOX = (128, 128, 128)

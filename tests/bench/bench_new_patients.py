@@ -13,9 +13,9 @@ from pathlib import Path
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.core.paths import PRETRAINED
 from quorum.core.tables import read_table, read_tables
-from quorum.evaluation.analysis_plan import read_frozen_plan
-from quorum.evaluation.fifth_reader import StructureTest
-from quorum.splits.split import TEST_PART
+from quorum.data.splits.split import TEST_PART
+from quorum.results.evaluation.analysis_plan import read_frozen_plan
+from quorum.results.evaluation.fifth_reader import StructureTest
 
 NO_VERDICT = "this subgroup is not part of the analysis plan"
 

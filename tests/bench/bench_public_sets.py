@@ -40,7 +40,7 @@ from sklearn.model_selection import KFold
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
-from quorum.images.folder.copies import find_copies, fingerprint  # noqa: E402
+from quorum.folders.copies import find_copies, fingerprint  # noqa: E402
 
 NUM_FOLDS = 5
 REPORTED_FOLD = 2

@@ -10,7 +10,7 @@ is at the centre of the box around the readers' contours.
 import argparse
 from pathlib import Path
 
-from quorum.evaluation.clicked_nodules import mask_figures, rating_figures, score_clicks
+from quorum.results.evaluation.clicked_nodules import mask_figures, rating_figures, score_clicks
 from quorum.screening.models.loading import load_models
 
 

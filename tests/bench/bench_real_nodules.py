@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.evaluation.searched_samples import search_cube
+from quorum.results.evaluation.searched_samples import search_cube
 from quorum.screening.models.loading import load_models
 
 

@@ -17,10 +17,10 @@ from pathlib import Path
 import h5py
 import numpy as np
 
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
-from quorum.samples.sample import Sample
-from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import open_shards
 
 SHAPE = (300, 512, 512)
 CROP_SIDE = 128

@@ -41,13 +41,13 @@ from model_factory import make_cohort  # noqa: E402
 from shard_factory import make_shard  # noqa: E402
 from task_runs import trainer_on  # noqa: E402
 
-from quorum.samples.shards import open_shards  # noqa: E402
+from quorum.data.samples.shards import open_shards  # noqa: E402
+from quorum.learning.training.hardware import Hardware  # noqa: E402
+from quorum.learning.training.run_spec import RunSpec  # noqa: E402
+from quorum.learning.training.step_sequence import Steps  # noqa: E402
+from quorum.learning.training.store import StreamedStore, load_store  # noqa: E402
+from quorum.learning.training.task import create_task  # noqa: E402
 from quorum.study_config import StudyConfig  # noqa: E402
-from quorum.training.hardware import Hardware  # noqa: E402
-from quorum.training.run_spec import RunSpec  # noqa: E402
-from quorum.training.step_sequence import Steps  # noqa: E402
-from quorum.training.store import StreamedStore, load_store  # noqa: E402
-from quorum.training.task import create_task  # noqa: E402
 
 EXPERIMENT = StudyConfig().experiment("unet")
 SETTINGS = EXPERIMENT.settings

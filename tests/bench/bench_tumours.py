@@ -27,7 +27,7 @@ from quorum.core.memory import reuse_freed_memory
 from quorum.core.paths import PRETRAINED
 from quorum.images.morphology import erode
 from quorum.images.scans import Scan
-from quorum.report.pretrained_card import update_card
+from quorum.results.report.pretrained_card import update_card
 from quorum.screening.candidates.aorta import SEARCH, segment_aorta
 from quorum.screening.findings import Finding
 from quorum.screening.lungs.extent import SPACING_MM

@@ -37,14 +37,14 @@ from quorum.cli.write_page import write_page
 from quorum.core.archives import unpack
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.export.screening_models import export_screening_model
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.source import DATASETS
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_image, write_volume
-from quorum.samples.context import ReadContext
-from quorum.samples.sample import Sample
-from quorum.samples.source import DATASETS
+from quorum.learning.training.model_files import load_model, pretrained_path
+from quorum.results.export.screening_models import export_screening_model
 from quorum.screening.settings import ReadingConfig
-from quorum.training.model_files import load_model, pretrained_path
 
 SHAPE = (64, 80, 100)
 SPACING_MM = (3.0, 2.5, 2.5)

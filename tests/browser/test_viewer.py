@@ -15,9 +15,9 @@ from playwright.sync_api import Page
 from report_inputs import make_inputs, save
 
 from quorum.config.evaluation import ReportConfig
-from quorum.prediction.explanations.files import write_explanations
-from quorum.report import NIIVUE
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
+from quorum.results.prediction.explanations.files import write_explanations
+from quorum.results.report import NIIVUE
 from quorum.steps.write_report import write_report
 
 pytestmark = pytest.mark.slow  # WebGL without a graphics card

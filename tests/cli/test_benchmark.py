@@ -11,14 +11,19 @@ from benchmark_readers import readers_table
 from shard_factory import make_shard
 from workflow_copy import failed_logs, reuse_annotations, snakemake
 
-from quorum.baselines.nnunet_data import DATASET_NAME
 from quorum.cli.export_benchmark import export_benchmark
 from quorum.cli.score_benchmark import score_benchmark
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, nodules_digest, read_patient_ids
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
+from quorum.learning.baselines.nnunet_data import DATASET_NAME
+from quorum.results.evaluation.benchmark import (
+    LIDC_BENCHMARK,
+    Benchmark,
+    nodules_digest,
+    read_patient_ids,
+)
 
 pytestmark = pytest.mark.integration
 

@@ -15,13 +15,13 @@ from publisher import serve_folder
 from s3_server import PUBLIC_BUCKET, client, s3_server
 
 from quorum.cli.doctor import doctor
+from quorum.data.samples.source import DATASETS
 from quorum.jobs import readiness
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
 from quorum.jobs.readiness import Level
-from quorum.samples.source import DATASETS
-from quorum.training import devices
-from quorum.training.devices import Gpu, Machine
+from quorum.learning.training import devices
+from quorum.learning.training.devices import Gpu, Machine
 
 LAPTOP = Machine("2.13.0", toolkit=None, driver=None)
 HEAD_NODE = replace(LAPTOP, toolkit="CUDA 13.0")

@@ -26,9 +26,9 @@ from quorum import cli
 from quorum.cli.export_masks import export_masks
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.export.run_masks import RunMasks
-from quorum.prediction.prediction_files import ENSEMBLE, Predictions
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
+from quorum.results.export.run_masks import RunMasks
+from quorum.results.prediction.prediction_files import ENSEMBLE, Predictions
 
 # Users would see highdicom's warnings.
 pytestmark = [pytest.mark.integration, pytest.mark.filterwarnings("error::UserWarning:highdicom")]

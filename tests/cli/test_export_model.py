@@ -18,13 +18,13 @@ from needs import ROOT
 from quorum.cli.export_model import export_model
 from quorum.core.arrays import paste
 from quorum.core.errors import InputError
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.tasks.segmentation.calibration import NoduleCalibration
-from quorum.tasks.segmentation.nodules import crop_probability, flip_sets
-from quorum.tasks.segmentation.postprocessing import postprocess_probability
-from quorum.training.model_files import TrainedModel, load_model
-from quorum.training.records import load_record
-from quorum.training.store import load_store
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
+from quorum.learning.tasks.segmentation.nodules import crop_probability, flip_sets
+from quorum.learning.tasks.segmentation.postprocessing import postprocess_probability
+from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.learning.training.records import load_record
+from quorum.learning.training.store import load_store
 
 pytestmark = pytest.mark.integration
 
@@ -109,7 +109,7 @@ def test_a_bundle_holds_its_files_and_no_code_of_other_networks(bundle):
         "models/model.pt",
         "models/segmentation.onnx",
         "docs/README.md",
-        "scripts/quorum/networks/strided_unet.py",
+        "scripts/quorum/learning/networks/strided_unet.py",
         "LICENSE",
     }
     assert not any("vnet" in name for name in names)

@@ -11,11 +11,11 @@ from quorum.cli.export_onnx import export_onnx
 from quorum.cli.write_page import write_page
 from quorum.core.errors import InputError
 from quorum.core.paths import PRETRAINED
-from quorum.export.screening_models import ScreeningGraph
+from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.learning.training.model_files import load_model, pretrained_path
+from quorum.learning.training.task import create_task
+from quorum.results.export.screening_models import ScreeningGraph
 from quorum.screening.models.loading import load_models
-from quorum.tasks.segmentation.calibration import WholeImageCalibration
-from quorum.training.model_files import load_model, pretrained_path
-from quorum.training.task import create_task
 
 
 @pytest.fixture(scope="module")

@@ -21,20 +21,20 @@ from quorum.cli.predict import predict
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.ranking import compare_rankings
+from quorum.folders.reading import open_scans
 from quorum.images.dicom_masks.reading import read_segments
-from quorum.images.folder.reading import open_scans
 from quorum.images.legend import Channel, Legend, Structure
-from quorum.prediction.loading import LoadedNetwork
-from quorum.prediction.new_images.listing import list_images
-from quorum.prediction.new_images.reading import read_new_image
-from quorum.prediction.quality import ensemble_digest
-from quorum.tasks.classification.calibration import ClassificationCalibration
-from quorum.tasks.segmentation.calibration import (
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.segmentation.calibration import (
     WholeImageCalibration,
 )
-from quorum.training.model_files import TrainedModel
-from quorum.training.task import create_task
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.task import create_task
+from quorum.results.evaluation.ranking import compare_rankings
+from quorum.results.prediction.loading import LoadedNetwork
+from quorum.results.prediction.new_images.listing import list_images
+from quorum.results.prediction.new_images.reading import read_new_image
+from quorum.results.prediction.quality import ensemble_digest
 
 # A bright box on dark ground, off-centre along every axis.
 BOX = (slice(3, 9), slice(12, 30), slice(4, 16))
@@ -45,7 +45,9 @@ BOX_VOX = 6 * 18 * 12
 def answer_with_brightness(monkeypatch):
     """Replace every model's network by one whose logit is high where the image is bright."""
     network = LoadedNetwork(lambda inputs: inputs.mean(1, keepdim=True) * 20, torch.device("cpu"))
-    monkeypatch.setattr("quorum.prediction.new_images.masks.load_predictor", lambda _: network)
+    monkeypatch.setattr(
+        "quorum.results.prediction.new_images.masks.load_predictor", lambda _: network
+    )
 
 
 @pytest.fixture
@@ -197,7 +199,7 @@ def test_the_image_on_which_folds_disagree_comes_first(images, monkeypatch):
         level = 0.5 * model.run.fold
         return LoadedNetwork(lambda inputs: 50 * (inputs - level), torch.device("cpu"))
 
-    monkeypatch.setattr("quorum.prediction.new_images.masks.load_predictor", load)
+    monkeypatch.setattr("quorum.results.prediction.new_images.masks.load_predictor", load)
     write_photograph(images / "clear.png")
     write_photograph(images / "empty.png", left=9, right=9)
     # Only the first fold takes the right half.
@@ -274,7 +276,9 @@ def test_masks_have_the_users_labels_and_a_region_includes_its_core(images, monk
         return 20 * torch.cat([inputs, inputs - 0.6], 1)
 
     network = LoadedNetwork(predict, torch.device("cpu"))
-    monkeypatch.setattr("quorum.prediction.new_images.masks.load_predictor", lambda _: network)
+    monkeypatch.setattr(
+        "quorum.results.prediction.new_images.masks.load_predictor", lambda _: network
+    )
     hu = np.minimum(bright_box(), 0)
     hu[5:7, 15:20, 8:12] = 300
     write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))
@@ -298,7 +302,9 @@ def test_exclusive_labels_compete_by_probability(images, monkeypatch, is_argmax,
         return torch.cat([large * (inputs > 0), small * (inputs > 0.6)], 1).logit(eps=1e-6)
 
     network = LoadedNetwork(predict, torch.device("cpu"))
-    monkeypatch.setattr("quorum.prediction.new_images.masks.load_predictor", lambda _: network)
+    monkeypatch.setattr(
+        "quorum.results.prediction.new_images.masks.load_predictor", lambda _: network
+    )
     hu = np.minimum(bright_box(), 0)
     hu[5:7, 15:20, 8:12] = 300
     write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))

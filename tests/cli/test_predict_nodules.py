@@ -15,17 +15,17 @@ from model_factory import made_store, tiny_run_spec
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.core.tables import read_table
-from quorum.export.screening_models import ScreeningGraph, model_metadata
 from quorum.images.geometry import Geometry, cube_geometry
-from quorum.prediction.new_images.chest_networks import ChestRun, EnsembleNetwork
-from quorum.tasks.classification.calibration import ClassificationCalibration
-from quorum.tasks.segmentation.crf import crf_probability
-from quorum.tasks.segmentation.nodules import to_probability
-from quorum.training.added_inputs import sample_positions, with_clinical
-from quorum.training.crops import center_crops
-from quorum.training.model_files import TrainedModel, load_model, pretrained_path
-from quorum.training.run_spec import NumericColumn
-from quorum.training.task import create_task
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.segmentation.crf import crf_probability
+from quorum.learning.tasks.segmentation.nodules import to_probability
+from quorum.learning.training.added_inputs import sample_positions, with_clinical
+from quorum.learning.training.crops import center_crops
+from quorum.learning.training.model_files import TrainedModel, load_model, pretrained_path
+from quorum.learning.training.run_spec import NumericColumn
+from quorum.learning.training.task import create_task
+from quorum.results.export.screening_models import ScreeningGraph, model_metadata
+from quorum.results.prediction.new_images.chest_networks import ChestRun, EnsembleNetwork
 
 pytestmark = pytest.mark.slow
 

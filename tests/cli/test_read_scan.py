@@ -22,11 +22,12 @@ from quorum.core.command_line import parse_flags
 from quorum.core.errors import InputError
 from quorum.core.paths import PRETRAINED
 from quorum.core.tables import read_table
-from quorum.export.screening_models import export_screening_model
+from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.images.image_files import write_volume
 from quorum.images.scans import read_grid
-from quorum.prediction.prediction_files import Predictions
-from quorum.samples.shards import SampleSet, open_shards
+from quorum.learning.training.model_files import load_model
+from quorum.results.export.screening_models import export_screening_model
+from quorum.results.prediction.prediction_files import Predictions
 from quorum.screening.candidates.nodules import Candidate
 from quorum.screening.caveats import KNOWN_MISSES
 from quorum.screening.follow_up.growth import Change, NoduleComparer
@@ -38,7 +39,6 @@ from quorum.screening.models import loading
 from quorum.screening.models.loading import load_models
 from quorum.screening.series.opening import open_series
 from quorum.screening.settings import ReadingConfig
-from quorum.training.model_files import load_model
 
 CROP = (16, 32, 32)
 CONFIG = ReadingConfig()

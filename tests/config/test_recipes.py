@@ -7,7 +7,7 @@ import pytest
 from quorum.config.training import OptimizerConfig, TrainingConfig
 from quorum.core.paths import PROJECT
 from quorum.core.yaml_files import load_yaml
-from quorum.papers.paper import find_paper, paper_paths
+from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import StudyConfig
 
 

@@ -16,10 +16,10 @@ from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 from quorum.core.yaml_files import load_yaml, merge
+from quorum.data.samples.source import DATASETS
 from quorum.jobs.call import study_paths
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 from quorum.jobs.study import Study
-from quorum.samples.source import DATASETS
 from quorum.study_config import PathVariables, StudyConfig
 
 PHANTOM = DATASETS.parse({"kind": "phantom"})

@@ -69,19 +69,19 @@ def test_xml_that_is_nested_too_deeply_is_refused(tmp_path):
 
 
 def test_a_file_that_is_too_large_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("quorum.datasets.lidc.xml_files.MAX_FILE_BYTES", 1000)
+    monkeypatch.setattr("quorum.data.datasets.lidc.xml_files.MAX_FILE_BYTES", 1000)
     assert_refused(tmp_path, {"1.xml": GOOD}, "becomes too large")
 
 
 def test_a_zip_bomb_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("quorum.datasets.lidc.xml_files.MAX_FILE_BYTES", 1 << 16)
+    monkeypatch.setattr("quorum.data.datasets.lidc.xml_files.MAX_FILE_BYTES", 1 << 16)
     archive = write_zip(tmp_path / "a.zip", {"1.xml": b" " * (1 << 20)})
     assert archive.stat().st_size < 1 << 12
     assert_refused(tmp_path, archive, "becomes too large")
 
 
 def test_too_many_files_are_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("quorum.datasets.lidc.xml_files.MAX_FILES", 2)
+    monkeypatch.setattr("quorum.data.datasets.lidc.xml_files.MAX_FILES", 2)
     assert_refused(tmp_path, {f"{k}.xml": GOOD for k in range(3)}, "becomes too large")
 
 

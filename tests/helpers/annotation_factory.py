@@ -19,7 +19,7 @@ from quorum.chest.rating_scales import RATINGS
 from quorum.config.cohort import GroupingConfig
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
-from quorum.datasets.lidc.annotations import describe_annotations
+from quorum.data.datasets.lidc.annotations import describe_annotations
 from quorum.steps.group_annotations import group_annotations
 from quorum.steps.list_series import list_series
 from quorum.steps.read_annotations import read_annotations

@@ -7,15 +7,15 @@ import pandas as pd
 
 from quorum.config.samples import SamplesConfig
 from quorum.core.tables import Row, read_table
-from quorum.datasets.lidc.nodules import Nodule
-from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark
-from quorum.evaluation.entries import summarize_scores
-from quorum.evaluation.scores import CONSENSUS, reference_masks, score_structure
+from quorum.data.datasets.lidc.nodules import Nodule
+from quorum.data.samples.cubes import Cube, cut_cube
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.reader_masks import rasterize_readers
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.scans import Raster, Scan
-from quorum.samples.cubes import Cube, cut_cube
-from quorum.samples.listing import read_listing
-from quorum.samples.reader_masks import rasterize_readers
+from quorum.results.evaluation.benchmark import LIDC_BENCHMARK, Benchmark
+from quorum.results.evaluation.entries import summarize_scores
+from quorum.results.evaluation.scores import CONSENSUS, reference_masks, score_structure
 
 _SLICE_SIDE_PX = 512
 _NUM_READERS = 4

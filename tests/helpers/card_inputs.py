@@ -11,12 +11,17 @@ from shard_factory import make_shard
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import Experiment
 from quorum.core.tables import Row
-from quorum.evaluation.comparison import NO_CLAIM
-from quorum.samples.shards import SampleSet, open_shards
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.learning.training.records import (
+    CalibrationSummary,
+    HardwareUsage,
+    RunRecord,
+    TrainingStatistics,
+)
+from quorum.learning.training.run_spec import RunSpec
+from quorum.results.evaluation.comparison import NO_CLAIM
 from quorum.steps.describe_splits import describe_splits
 from quorum.study_config import StudyConfig
-from quorum.training.records import CalibrationSummary, HardwareUsage, RunRecord, TrainingStatistics
-from quorum.training.run_spec import RunSpec
 
 SHAPE = (20, 40, 40)
 # PatientSex and PatientAge, in DICOM's JSON model.

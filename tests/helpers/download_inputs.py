@@ -11,8 +11,8 @@ from s3_server import PUBLIC_BUCKET, put_series
 
 from quorum.core.files import MANIFEST_NAME, sha256_file
 from quorum.core.tables import Row, read_table, write_table
-from quorum.download.series import DownloadConfig
-from quorum.samples.listing import write_listing
+from quorum.data.download.series import DownloadConfig
+from quorum.data.samples.listing import write_listing
 from quorum.steps.download_images import download_images
 
 SHARD = "shard00"

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from quorum.core.tables import Row
-from quorum.samples.shards import SampleSet
+from quorum.data.samples.shards import SampleSet
 
 
 def evaluation_rows(

@@ -17,8 +17,8 @@ from sample_steps import make_cubes, write_assignment
 
 from quorum.config.cohort import CohortConfig
 from quorum.core.tables import read_table
+from quorum.data.samples.shards import SampleSet
 from quorum.images.settings import ImageChecksConfig
-from quorum.samples.shards import SampleSet
 from quorum.steps.check_images import check_images
 from quorum.steps.find_images import find_images
 from quorum.steps.select_nodules import select_nodules

@@ -13,7 +13,7 @@ from dicom_factory import edit, write_series
 from s3_server import put_series
 
 from quorum.core.tables import read_table
-from quorum.download.idc_index import index_path
+from quorum.data.download.idc_index import index_path
 
 ROOT_UID = "1.2.826.0.1.3680043.8.498"
 SLICE_SIDE = 512

@@ -10,9 +10,9 @@ from dicom_factory import SERIES_UID
 
 from quorum.core.table_schemas import Column, column_names, load_schema
 from quorum.core.tables import Row, read_table, write_table
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.sample import ListedSample, Place
 from quorum.images.settings import ImageChecksConfig
-from quorum.samples.listing import write_listing
-from quorum.samples.sample import ListedSample, Place
 
 PIXEL_SPACING_MM = 0.7
 

@@ -11,10 +11,10 @@ import pytest
 from PIL import Image
 
 from quorum.core.errors import InputError
-from quorum.datasets.folder.samples import read_case
-from quorum.images.folder.description import describe_folder
-from quorum.images.folder.reading import read_masks
-from quorum.images.folder.settings import FolderSettings, UnclearRolesError
+from quorum.data.datasets.folder.samples import read_case
+from quorum.folders.description import describe_folder
+from quorum.folders.reading import read_masks
+from quorum.folders.settings import FolderSettings, UnclearRolesError
 from quorum.images.scans import ScanIndex
 
 SHAPE = (8, 36, 40)

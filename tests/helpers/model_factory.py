@@ -20,16 +20,16 @@ from shard_factory import make_shard
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
+from quorum.data.samples.grid import PLACES, marked_places
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shard_writer import ShardWriter
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
-from quorum.samples.grid import PLACES, marked_places
-from quorum.samples.sample import Sample
-from quorum.samples.shard_writer import ShardWriter
-from quorum.training.experiments import complete_experiment
-from quorum.training.model_files import load_model
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import MemoryStore
-from quorum.training.task import AnyTask, create_task
+from quorum.learning.training.experiments import complete_experiment
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import MemoryStore
+from quorum.learning.training.task import AnyTask, create_task
 
 SHAPE = (20, 40, 40)
 NUM_FOLDS = 5

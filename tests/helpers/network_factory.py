@@ -5,7 +5,7 @@ from math import ceil
 import torch
 
 from quorum.config.network import NETWORKS, NetworkKind
-from quorum.networks import count_inputs
+from quorum.learning.networks import count_inputs
 
 
 def names_of_kind(kind: NetworkKind) -> list[str]:

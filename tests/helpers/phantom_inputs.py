@@ -14,10 +14,10 @@ from image_tables import fill_rows
 from quorum.chest.rating_scales import RATINGS
 from quorum.core.files import sha256_text
 from quorum.core.tables import write_table
-from quorum.datasets.lidc.nodules import list_nodules
-from quorum.datasets.lidc.ratings import NUM_READERS
+from quorum.data.datasets.lidc.nodules import list_nodules
+from quorum.data.datasets.lidc.ratings import NUM_READERS
+from quorum.data.samples.listing import write_listing
 from quorum.images.contours import Contour
-from quorum.samples.listing import write_listing
 
 _NO_CALCIFICATION = 6.0
 _SOLID = 5.0

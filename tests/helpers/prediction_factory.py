@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.core.arrays import FloatArray
-from quorum.prediction.prediction_files import PredictionAttributes, PredictionsWriter
-from quorum.samples.shards import SampleSet
+from quorum.data.samples.shards import SampleSet
+from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
 
 
 def write_predicted_masks(

@@ -13,8 +13,8 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 
-from quorum.datasets.medmnist.sets import PARTS, SETS
-from quorum.papers.protocols.probabilistic_unet.settings import RELEASED_PX
+from quorum.data.datasets.medmnist.sets import PARTS, SETS
+from quorum.results.papers.protocols.probabilistic_unet.settings import RELEASED_PX
 
 LESION_RADII_PX = (20, 16, 12, 0)
 """Of the four readers' masks in each of Kohl's crops. The last reader saw no lesion."""

@@ -20,13 +20,17 @@ from quorum.chest.rating_scales import RATINGS
 from quorum.config.evaluation import BootstrapConfig, ReportConfig
 from quorum.core.paths import CONFIG
 from quorum.core.tables import Row
-from quorum.samples.sample import Sample
-from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import SampleSet, open_shards
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.learning.tasks.classification.measures import (
+    calibration_bins,
+    confusion_matrix,
+    summarize,
+)
 from quorum.steps.compare_experiments import compare_experiments
 from quorum.steps.score_predictions import score_predictions
 from quorum.study_config import StudyConfig
-from quorum.tasks.classification.measures import calibration_bins, confusion_matrix, summarize
 
 EXPERIMENTS = ("threshold", "unet")
 

@@ -14,12 +14,12 @@ import pandas as pd
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.nodules import list_nodules
+from quorum.data.datasets.lidc.nodules import list_nodules
+from quorum.data.samples.description import describe_data_set, write_description
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.source import DATASETS
 from quorum.images.contours import contours_by_annotation
-from quorum.samples.description import describe_data_set, write_description
-from quorum.samples.listing import write_listing
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.samples.source import DATASETS
 from quorum.steps.check_samples import check_samples
 from quorum.steps.list_samples import list_samples
 from quorum.steps.make_samples import make_samples

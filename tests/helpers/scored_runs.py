@@ -16,10 +16,10 @@ from prediction_factory import write_predicted_masks
 
 from quorum.config.evaluation import BootstrapConfig, ExplanationConfig
 from quorum.core.tables import read_table
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
+from quorum.learning.tasks.detection.froc import Luna16Tables
+from quorum.learning.training.model_files import load_model
 from quorum.steps.score_experiment import score_experiment
-from quorum.tasks.detection.froc import Luna16Tables
-from quorum.training.model_files import load_model
 
 CROP = (16, 24, 24)
 CLASS_MAP = {"name": "class_map", "channels": [4, 8], "strides": [2, 2], "dropout": 0.0}

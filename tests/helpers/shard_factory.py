@@ -18,12 +18,12 @@ import numpy as np
 
 from quorum.agreement.consensus import MAJORITY_LEVEL, TIE_RULE, level_mask
 from quorum.chest.rating_scales import RATINGS
+from quorum.data.samples.fields import SampleField
+from quorum.data.samples.sample import MAX_READERS, Sample
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.source import DATASETS
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
-from quorum.samples.fields import SampleField
-from quorum.samples.sample import MAX_READERS, Sample
-from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.source import DATASETS
 
 SHAPE = (40, 80, 80)
 

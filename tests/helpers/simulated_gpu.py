@@ -25,7 +25,7 @@ from torch.utils._mode_utils import no_dispatch
 from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves, tree_map_only
 
-from quorum.training import devices
+from quorum.learning.training import devices
 
 DEVICE = torch.device("meta")
 MEMORY_MB = 16_000
@@ -229,9 +229,9 @@ def simulated_gpu(
     """
     memory_bytes = memory_mb * 2**20
     replacements = {
-        "quorum.training.devices.GPU": DEVICE,
-        "quorum.training.devices.APPLE_GPU": DEVICE,
-        "quorum.training.devices.inspect_machine": lambda: MACHINE,
+        "quorum.learning.training.devices.GPU": DEVICE,
+        "quorum.learning.training.devices.APPLE_GPU": DEVICE,
+        "quorum.learning.training.devices.inspect_machine": lambda: MACHINE,
         "torch.cuda.mem_get_info": lambda: (memory_bytes, memory_bytes),
         "torch.Generator": _Generator,
         "torch.inference_mode": _without_gradients,

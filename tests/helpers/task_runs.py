@@ -16,17 +16,17 @@ from model_factory import make_cohort
 from shard_factory import ball
 
 from quorum.core.yaml_files import merge
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
+from quorum.learning.training.checkpoints import load_newest
+from quorum.learning.training.experiments import complete_experiment
+from quorum.learning.training.fit import finish_training
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.processes import ProcessGroup
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.step_sequence import Steps
+from quorum.learning.training.store import MemoryStore, Store, Stores, StreamedStore, load_store
+from quorum.learning.training.task import AnyTask, create_task
 from quorum.study_config import StudyConfig
-from quorum.training.checkpoints import load_newest
-from quorum.training.experiments import complete_experiment
-from quorum.training.fit import finish_training
-from quorum.training.loop import Trainer
-from quorum.training.processes import ProcessGroup
-from quorum.training.run_spec import RunSpec
-from quorum.training.step_sequence import Steps
-from quorum.training.store import MemoryStore, Store, Stores, StreamedStore, load_store
-from quorum.training.task import AnyTask, create_task
 
 # By task: the experiment whose settings it gets.
 EXPERIMENTS = {

@@ -20,7 +20,7 @@ def sigterm_kept():
 def sigterm_in_validation(number: int):
     """Send SIGTERM at the start of the block's n-th validation on nodules, counted from 1."""
     # This imports torch, which most tests don't need.
-    from quorum.tasks.segmentation.task import NoduleTask
+    from quorum.learning.tasks.segmentation.task import NoduleTask
 
     validate = NoduleTask.validate
     num_calls = 0

@@ -10,12 +10,12 @@ from hypothesis import strategies as st
 from quorum.agreement.consensus import level_mask
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.data.samples.checks import MAX_ABSOLUTE_BIAS, MAX_SIGNED_BIAS, SMALL_DIAMETER_MM
+from quorum.data.samples.reader_masks import rasterize_readers, resample_readers
 from quorum.images.contours import contours_by_annotation
 from quorum.images.geometry import Axis, Geometry, cube_geometry
 from quorum.images.resampling import axis_weights, highest_voxels, resample_image, resample_mask
 from quorum.images.scans import Raster
-from quorum.samples.checks import MAX_ABSOLUTE_BIAS, MAX_SIGNED_BIAS, SMALL_DIAMETER_MM
-from quorum.samples.reader_masks import rasterize_readers, resample_readers
 
 
 def box_geometry(shape, spacing, first=(0.0, 0.0, 0.0)):

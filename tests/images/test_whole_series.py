@@ -6,6 +6,7 @@ from dicom_factory import edit, write_series
 from image_folders import make_seg
 from skimage.measure import find_contours
 
+from quorum.data.samples.reader_masks import rasterize_readers
 from quorum.images.contours import Contour
 from quorum.images.dicom.headers import header_table
 from quorum.images.dicom_masks.exported_masks import Subject
@@ -15,7 +16,6 @@ from quorum.images.dicom_masks.sources import on_stored_slice, series_headers
 from quorum.images.local_files import read_index
 from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import axial_array, axial_geometry, even_geometry, read_series
-from quorum.samples.reader_masks import rasterize_readers
 
 CENTER = np.array([3.0, -12.0, 25.0])
 RADIUS_MM = 8.0

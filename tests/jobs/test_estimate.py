@@ -10,15 +10,15 @@ from simulated_gpu import simulated_gpu
 
 from quorum.cli.workflow import plan
 from quorum.core.tables import read_table
-from quorum.download.disk_space import CUBE_MB
+from quorum.data.download.disk_space import CUBE_MB
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.sample import ListedSample
 from quorum.jobs import estimate
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import Plan
 from quorum.jobs.estimate import PREDICTION_MB, SIMULATED_SERIES_MB, measure_sizes, training_lines
 from quorum.jobs.events import JobStarted
-from quorum.samples.listing import write_listing
-from quorum.samples.sample import ListedSample
-from quorum.training import timing
+from quorum.learning.training import timing
 
 
 @pytest.fixture(autouse=True)

@@ -5,11 +5,11 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
+from quorum.data.samples.expected_size import DataSetSize
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.inputs import resources as resources_module
 from quorum.jobs.inputs.resources import JobResources
 from quorum.jobs.machine import machine_mb
-from quorum.samples.expected_size import DataSetSize
 
 UNET = SimpleNamespace(experiment="unet")
 CT_VOX = 512 * 512 * 600

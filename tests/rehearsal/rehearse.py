@@ -37,8 +37,8 @@ from workflow_copy import ON_SIMULATED_GPU, ROOT, change, copy_project, failed_l
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
-from quorum.download.disk_space import CUBE_MB
-from quorum.training.precision import has_fast_bf16
+from quorum.data.download.disk_space import CUBE_MB
+from quorum.learning.training.precision import has_fast_bf16
 
 LIMIT_MINUTES = 90
 NUM_SERIES = 559

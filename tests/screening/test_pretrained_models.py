@@ -20,15 +20,15 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.paths import PACKAGE, PRETRAINED, PROJECT
 from quorum.core.tables import read_table
-from quorum.export.screening_models import export_screening_model, metadata_class
+from quorum.learning.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
+from quorum.learning.training.task import create_task
+from quorum.learning.training.transfer import check_unseen, inspect_start, load_pretrained
+from quorum.results.export.screening_models import export_screening_model, metadata_class
 from quorum.screening.caveats import KNOWN_MISSES
 from quorum.screening.models.network import Network
 from quorum.screening.series.opening import open_series
 from quorum.screening.series.survey import survey
 from quorum.screening.settings import ReadingConfig
-from quorum.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
-from quorum.training.task import create_task
-from quorum.training.transfer import check_unseen, inspect_start, load_pretrained
 
 CARD = (PRETRAINED / "card.md").read_text("utf-8")
 FROM_PRETRAINED = {"weights": "pretrained"}

@@ -20,7 +20,7 @@ from quorum.jobs.dry_run import plan_run
 
 def read_rules() -> dict[str, str]:
     """Return the text of every rule by its name, including the extensions' rules."""
-    paths = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
+    paths = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
     text = "\n".join(path.read_text() for path in paths)
     # After the text before the first rule, names and bodies alternate.
     start_of_rule = r"^(?:rule|checkpoint|use rule \w+ as) (\w+)(?: with)?:"
@@ -83,7 +83,7 @@ def test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_requ
 
 
 def test_no_rule_overrides_a_profiles_retries():
-    paths = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
+    paths = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
     assert not [path for path in paths if re.search(r"^ +retries:", path.read_text(), re.M)]
 
 

@@ -9,10 +9,10 @@ from sample_steps import CHECKED_TABLES, write_source_description
 from shard_factory import make_shard
 
 from quorum.core.tables import read_table, write_table
-from quorum.samples.checks import bias_checks, check_classes, check_counts
-from quorum.samples.listing import write_listing
-from quorum.samples.sample import ListedSample
-from quorum.samples.shards import open_shards
+from quorum.data.samples.checks import bias_checks, check_classes, check_counts
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.sample import ListedSample
+from quorum.data.samples.shards import open_shards
 from quorum.steps.check_samples import check_samples
 
 ENOUGH_TO_ALIGN = (7, 6)

@@ -16,13 +16,13 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.evaluation.comparison import (
+from quorum.results.evaluation.comparison import (
     read_runs,
     require_same_cohort,
     sample_values,
     set_absent_apart,
 )
-from quorum.evaluation.summary import offset_rows, summary_rows
+from quorum.results.evaluation.summary import offset_rows, summary_rows
 from quorum.steps.compare_experiments import compare_experiments
 
 BOOTSTRAP = Bootstrap(resamples=500)

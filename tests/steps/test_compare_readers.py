@@ -5,8 +5,8 @@ import pytest
 from annotation_factory import cube_contours, make_tables, real_tables, ring
 
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.reader_overlap import DrawnNodule, majority_of_others, overlap_rows
 from quorum.images.contours import Contour
+from quorum.results.evaluation.reader_overlap import DrawnNodule, majority_of_others, overlap_rows
 from quorum.steps.compare_readers import compare_readers
 
 Z_MM = np.arange(-100.0, -20.0, 2.0)

@@ -16,17 +16,17 @@ from quorum.agreement.consensus import dice
 from quorum.agreement.subgroups import level_label
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.analysis_plan import (
+from quorum.results.evaluation.analysis_plan import (
     FIRST_PLAN,
     AnalysisPlan,
     FrozenPlan,
     log_test_set_access,
     read_frozen_plan,
 )
-from quorum.evaluation.fifth_reader import StructureTest, Trial
-from quorum.evaluation.subgroups import group_rows, sample_groups, sample_results
-from quorum.report.inputs import ReportInputs
-from quorum.report.sections.verdict import Verdict
+from quorum.results.evaluation.fifth_reader import StructureTest, Trial
+from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.verdict import Verdict
 from quorum.steps.compare_with_readers import compare_with_readers
 
 pytestmark = pytest.mark.integration

@@ -7,11 +7,11 @@ from shard_factory import make_shard
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.datasets.pasted_nodules.donors import Donor
-from quorum.datasets.pasted_nodules.patches import make_patch
+from quorum.data.datasets.pasted_nodules.donors import Donor
+from quorum.data.datasets.pasted_nodules.patches import make_patch
+from quorum.data.samples.shards import open_shards
 from quorum.images.image_files import read_image
 from quorum.jobs.console import outcome_lines
-from quorum.samples.shards import open_shards
 from quorum.steps.cut_out_nodules import cut_out_nodules
 
 

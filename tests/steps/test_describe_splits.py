@@ -15,7 +15,6 @@ from score_factory import write_runs
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.table_one import bin_numbers, model_dice
 from quorum.images.dicom.headers import (
     UNKNOWN,
     age_years,
@@ -23,6 +22,7 @@ from quorum.images.dicom.headers import (
     header_json,
     read_demographics,
 )
+from quorum.results.evaluation.table_one import bin_numbers, model_dice
 from quorum.steps.describe_splits import describe_splits
 
 # Patient, series, nodule, diameter [mm], Dice of seed 0 and of seed 1.

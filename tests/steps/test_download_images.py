@@ -19,10 +19,10 @@ from s3_server import client, s3_server
 from quorum.core.errors import InputError
 from quorum.core.http import HttpClient, TransferError
 from quorum.core.tables import read_table
-from quorum.download.manifest import check_listing, doubled_instance, inspect_file
-from quorum.download.s3 import bucket_url
-from quorum.download.shard_download import Progress, ShardPaths, lock_file
-from quorum.download.transfers import StoredFile
+from quorum.data.download.manifest import check_listing, doubled_instance, inspect_file
+from quorum.data.download.s3 import bucket_url
+from quorum.data.download.shard_download import Progress, ShardPaths, lock_file
+from quorum.data.download.transfers import StoredFile
 
 # Headers are damaged on purpose: a warning for each would hide the actual failure.
 pytestmark = [pytest.mark.integration, pytest.mark.filterwarnings("ignore:::pydicom")]
@@ -42,7 +42,7 @@ def endpoint():
 @pytest.fixture
 def shard(endpoint, tmp_path, monkeypatch):
     """Two series on the server, only for this test."""
-    monkeypatch.setattr("quorum.download.series._FIRST_PAUSE_S", 0.01)
+    monkeypatch.setattr("quorum.data.download.series._FIRST_PAUSE_S", 0.01)
     shard = RemoteShard(tmp_path / "work", endpoint)
     for number in range(2):
         # The time makes the UID unique on the server, which all tests share.
@@ -118,12 +118,12 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypa
         def is_running(self):
             return False
 
-    monkeypatch.setattr("quorum.download.shard_download._parent_snakemake", Dead)
+    monkeypatch.setattr("quorum.data.download.shard_download._parent_snakemake", Dead)
     with pytest.raises(InputError, match="the run that started this job has died"):
         run_download(shard)
     assert not (shard.results / SHARD).exists()
     assert not (shard.results / f"{SHARD}.csv").exists()
-    monkeypatch.setattr("quorum.download.shard_download._parent_snakemake", lambda: None)
+    monkeypatch.setattr("quorum.data.download.shard_download._parent_snakemake", lambda: None)
     monkeypatch.setattr(HttpClient, "fetch", None)  # any download would now fail
     run_download(shard)
     assert len(shard.digests()) == NUM_FILES
@@ -274,7 +274,9 @@ def test_a_disk_that_fills_up_is_an_input_error_and_the_download_can_resume(
     shard, small_disk, monkeypatch
 ):
     # Skip the check of free space, and leave only 12 kB, so that the disk fills up midway.
-    monkeypatch.setattr("quorum.download.shard_download.check_disk", lambda *args, **kwargs: None)
+    monkeypatch.setattr(
+        "quorum.data.download.shard_download.check_disk", lambda *args, **kwargs: None
+    )
     (small_disk / "filler").write_bytes(bytes((1 << 20) - 12_000))
     with pytest.raises(InputError, match="the disk filled up"):
         run_download(shard, paths_on(small_disk), attempts=9)
@@ -302,7 +304,7 @@ def test_a_permission_error_becomes_an_input_error(shard, monkeypatch):
     def refuse(*args, **kwargs):
         raise PermissionError(errno.EACCES, "Permission denied")
 
-    monkeypatch.setattr("quorum.download.shard_download.Download.run", refuse)
+    monkeypatch.setattr("quorum.data.download.shard_download.Download.run", refuse)
     with pytest.raises(InputError, match="can't be read or written"):
         run_download(shard)
 
@@ -313,7 +315,7 @@ def test_two_jobs_on_one_shard_take_turns(tmp_path):
     done = tmp_path / "done"
     program = (
         "import sys, time; sys.path.insert(0, 'scripts'); from pathlib import Path;"
-        " from quorum.download.shard_download import lock_file\n"
+        " from quorum.data.download.shard_download import lock_file\n"
         f"with lock_file(Path({str(tmp_path / 'x.lock')!r})):"
         " print('in', flush=True); time.sleep(1);"
         f" Path({str(done)!r}).touch()"

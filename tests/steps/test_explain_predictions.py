@@ -10,7 +10,7 @@ from model_factory import SHAPE, make_cohort
 from quorum.config.evaluation import ExplanationConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.prediction.explanations.files import Explanations
+from quorum.results.prediction.explanations.files import Explanations
 from quorum.steps.explain_predictions import explain_predictions
 
 

@@ -6,10 +6,10 @@ from model_factory import make_cohort, tiny_settings
 
 from quorum.core.files import sha256_text
 from quorum.core.tables import write_table
+from quorum.learning.tasks.features import GAIN, LEARNED
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.transfer import inspect_start, load_pretrained
 from quorum.steps.export_encoder import export_encoder
-from quorum.tasks.features import GAIN, LEARNED
-from quorum.training.model_files import load_model
-from quorum.training.transfer import inspect_start, load_pretrained
 
 
 def train_encoder(cohort, name, auroc):

@@ -8,8 +8,8 @@ from scored_runs import detections_in_cubes, peer_of_cubes
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.tables import read_table
+from quorum.learning.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
 from quorum.steps.export_pretrained import export_pretrained
-from quorum.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
 
 MODULE = "quorum.steps.export_pretrained"
 

@@ -12,7 +12,7 @@ from score_factory import ANALYSIS_PLAN, changed_plan, freeze
 
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
-from quorum.evaluation.analysis_plan import (
+from quorum.results.evaluation.analysis_plan import (
     FIRST_PLAN,
     AnalysisPlan,
     content_digest,

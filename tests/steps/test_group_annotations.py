@@ -15,9 +15,9 @@ from scipy.spatial.distance import cdist
 from quorum.config.cohort import GroupingConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.marks import nearest_distances
-from quorum.datasets.lidc.nodule_table import sample_id, sort_ids
-from quorum.datasets.lidc.pylidc_grouping import group_series
+from quorum.data.datasets.lidc.marks import nearest_distances
+from quorum.data.datasets.lidc.nodule_table import sample_id, sort_ids
+from quorum.data.datasets.lidc.pylidc_grouping import group_series
 from quorum.steps.group_annotations import group_annotations
 
 # How many of LIDC-IDRI's nodules have each number of annotations.

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.diagnoses import read_diagnoses
-from quorum.datasets.lidc.ratings import RULES
+from quorum.data.datasets.lidc.diagnoses import read_diagnoses
+from quorum.data.datasets.lidc.ratings import RULES
 from quorum.steps.label_malignancy import label_malignancy
 
 

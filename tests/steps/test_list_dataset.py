@@ -6,9 +6,14 @@ from needs import ROOT, quick_only
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.datasets.lidc.pylidc_database import read_contours
-from quorum.download.catalog import IdcCollection, catalog_entry, read_catalog, read_series_list
-from quorum.download.idc_index import collection_series, index_path, listed_series
+from quorum.data.datasets.lidc.pylidc_database import read_contours
+from quorum.data.download.catalog import (
+    IdcCollection,
+    catalog_entry,
+    read_catalog,
+    read_series_list,
+)
+from quorum.data.download.idc_index import collection_series, index_path, listed_series
 from quorum.steps.list_dataset import list_dataset
 
 pytestmark = pytest.mark.integration

@@ -8,9 +8,8 @@ from model_factory import tiny_experiment
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.steps.list_runs import list_runs
-from quorum.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
-from quorum.training.records import (
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
+from quorum.learning.training.records import (
     CalibrationSummary,
     GitState,
     HardwareUsage,
@@ -18,7 +17,8 @@ from quorum.training.records import (
     SpeedRecord,
     TrainingStatistics,
 )
-from quorum.training.run_spec import RunSpec
+from quorum.learning.training.run_spec import RunSpec
+from quorum.steps.list_runs import list_runs
 
 CALIBRATION = NoduleCalibration(
     temperature=1.26,

@@ -9,8 +9,8 @@ from dicom_factory import write_series
 from image_folders import make_seg, write
 
 from quorum.config.samples import SamplesConfig
-from quorum.samples.listing import read_listing
-from quorum.samples.source import DATASETS
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.source import DATASETS
 from quorum.steps.list_samples import list_samples
 
 SHAPE = (4, 12, 10)

@@ -8,14 +8,14 @@ from sample_steps import make_data_set, split
 from quorum.core.errors import InputError
 from quorum.core.extensions import EXTENSIONS_VARIABLE
 from quorum.core.tables import read_table
-from quorum.samples.source import DATASETS
+from quorum.data.samples.source import DATASETS
 
 TOY = """
 import numpy as np
 
-from quorum.samples.source import DATASETS, SourceConfig
+from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.core.errors import Dropped
-from quorum.samples.sample import ImageSize, ListedSample, Sample
+from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 
 
 @DATASETS.register

@@ -11,10 +11,10 @@ from quorum.config.experiment import Experiment, experiment_paths
 from quorum.config.training import TrainingConfig
 from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
-from quorum.planning.fingerprint import Fingerprint
+from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.training.experiments import complete_experiment
 from quorum.steps.plan_experiment import plan_experiment
 from quorum.study_config import StudyConfig
-from quorum.training.experiments import complete_experiment
 
 
 def test_the_file_holds_all_settings_and_reads_back(tmp_path):

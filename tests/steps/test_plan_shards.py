@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 from quorum.config.samples import ShardsConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.samples.listing import read_listing, write_listing
-from quorum.samples.sample import ListedSample
+from quorum.data.samples.listing import read_listing, write_listing
+from quorum.data.samples.sample import ListedSample
 from quorum.steps.plan_shards import plan_shards, shard_name, shard_of
 
 SAMPLE_MB = 28

@@ -9,12 +9,12 @@ from needs import ROOT
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.evaluation.analysis_plan import read_frozen_plan
-from quorum.prediction.prediction_files import Predictions, open_predictions
-from quorum.prediction.quality import dice_between_runs
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
+from quorum.learning.training.model_files import load_model
+from quorum.results.evaluation.analysis_plan import read_frozen_plan
+from quorum.results.prediction.prediction_files import Predictions, open_predictions
+from quorum.results.prediction.quality import dice_between_runs
 from quorum.steps.freeze_plan import freeze_plan
-from quorum.training.model_files import load_model
 
 PATIENTS_OF_FOLD_0 = ["TEST-0000", "TEST-0005"]
 

@@ -12,9 +12,9 @@ from shard_factory import make_shard
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.radiomics import texture_features
+from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import tight_box
-from quorum.samples.shards import open_shards
+from quorum.results.evaluation.radiomics import texture_features
 from quorum.steps.measure_radiomics import measure_radiomics
 from quorum.steps.score_radiomics import score_radiomics
 

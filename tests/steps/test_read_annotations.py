@@ -17,9 +17,13 @@ from pylidc_today import import_pylidc
 from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.annotations import describe_annotations, max_diameter_px, measure_contours
-from quorum.datasets.lidc.pylidc_database import parse_coords
-from quorum.datasets.lidc.ratings import is_out_of_range
+from quorum.data.datasets.lidc.annotations import (
+    describe_annotations,
+    max_diameter_px,
+    measure_contours,
+)
+from quorum.data.datasets.lidc.pylidc_database import parse_coords
+from quorum.data.datasets.lidc.ratings import is_out_of_range
 from quorum.images.contours import Contour
 from quorum.steps.read_annotations import read_annotations
 

@@ -23,7 +23,7 @@ from xml_factory import (
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.datasets.lidc.xml_tables import crosses_itself
+from quorum.data.datasets.lidc.xml_tables import crosses_itself
 
 BLOCK = cube_contours(slice_index=20, row=100, column=150, half=4)
 OTHER = cube_contours(slice_index=10, row=200, column=250, half=5)

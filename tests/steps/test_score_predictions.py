@@ -12,9 +12,9 @@ from score_factory import changed_plan, freeze
 from quorum.agreement.votes import Votes
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.analysis_plan import read_test_set_accesses
+from quorum.data.samples.shards import open_shards
 from quorum.pages.formatting import python_rows
-from quorum.samples.shards import open_shards
+from quorum.results.evaluation.analysis_plan import read_test_set_accesses
 from quorum.steps.score_predictions import score_predictions
 
 # 2 mm in the median over folds 2 to 4, and 3 mm over all folds.

@@ -10,11 +10,15 @@ import pytest
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.ranking import compare_rankings, describe_ranking, risk_coverage_curve
-from quorum.prediction.quality import f1_between_runs
+from quorum.learning.tasks.detection.calibration import DetectionCalibration
+from quorum.learning.training.model_files import load_model, pretrained_path
+from quorum.results.evaluation.ranking import (
+    compare_rankings,
+    describe_ranking,
+    risk_coverage_curve,
+)
+from quorum.results.prediction.quality import f1_between_runs
 from quorum.steps.score_ranking import score_ranking
-from quorum.tasks.detection.calibration import DetectionCalibration
-from quorum.training.model_files import load_model, pretrained_path
 
 
 def test_ties_count_as_the_mean_over_their_orders():

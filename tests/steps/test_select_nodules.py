@@ -12,7 +12,7 @@ from image_tables import fill_rows
 from quorum.config.cohort import CohortConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.splits.criteria import Cohort, inside_volumes, shuffle_patients
+from quorum.data.splits.criteria import Cohort, inside_volumes, shuffle_patients
 from quorum.steps.select_nodules import select_nodules
 
 ALL_PATIENTS = CohortConfig(num_patients=None)

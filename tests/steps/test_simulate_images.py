@@ -16,24 +16,24 @@ from scipy import ndimage
 from quorum.core.errors import InputError
 from quorum.core.seeding import seeded_rng
 from quorum.core.tables import read_table
-from quorum.datasets.lidc.latent import Latent, read_latent, write_latent
-from quorum.datasets.lidc.nodules import Nodule
-from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites, make_chest
-from quorum.datasets.phantom.dicom import phantom_uid
-from quorum.datasets.phantom.nodules import (
+from quorum.data.datasets.lidc.latent import Latent, read_latent, write_latent
+from quorum.data.datasets.lidc.nodules import Nodule
+from quorum.data.datasets.phantom.chest import Chest, Site, lung_with_sites, make_chest
+from quorum.data.datasets.phantom.dicom import phantom_uid
+from quorum.data.datasets.phantom.nodules import (
     WALL_CONTACT_MM,
     Tissue,
     make_body,
     slice_cells,
     to_sub_planes,
 )
-from quorum.datasets.phantom.patient import needed_slices
-from quorum.datasets.phantom.scanner import interpolate_nodes, noise_slices, render_slices
-from quorum.datasets.phantom.series import RealSeries, simulate_series
-from quorum.datasets.phantom.slab import AXIAL_PIXELS, Slab
-from quorum.datasets.phantom.vessels import NO_TUBES, feeding_vessels
+from quorum.data.datasets.phantom.patient import needed_slices
+from quorum.data.datasets.phantom.scanner import interpolate_nodes, noise_slices, render_slices
+from quorum.data.datasets.phantom.series import RealSeries, simulate_series
+from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, Slab
+from quorum.data.datasets.phantom.vessels import NO_TUBES, feeding_vessels
+from quorum.data.samples.listing import read_listing
 from quorum.images.contours import annotation_mask, contour_box
-from quorum.samples.listing import read_listing
 from quorum.steps.simulate_images import simulate_images
 
 pytestmark = pytest.mark.integration

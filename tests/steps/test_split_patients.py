@@ -12,11 +12,11 @@ from quorum.config.cohort import SplitConfig
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.nodules import nodule_strata
-from quorum.samples.listing import write_listing
-from quorum.samples.pseudonyms import pseudonymize
-from quorum.samples.sample import ListedSample
-from quorum.splits.stratification import (
+from quorum.data.datasets.lidc.nodules import nodule_strata
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.pseudonyms import pseudonymize
+from quorum.data.samples.sample import ListedSample
+from quorum.data.splits.stratification import (
     assign_parts,
     count_strata,
     part_shares,

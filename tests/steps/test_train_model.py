@@ -8,9 +8,9 @@ from model_factory import history_of
 from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.records import load_record
 from quorum.steps.train_model import train_model
-from quorum.training.model_files import load_model
-from quorum.training.records import load_record
 
 
 def test_a_network_run_writes_model_history_and_record(cohort, tmp_path):

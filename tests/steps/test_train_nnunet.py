@@ -17,26 +17,26 @@ from model_factory import make_cohort, make_images
 from needs import require
 from sample_steps import write_assignment
 
-from quorum.baselines.nnunet_data import LabelScheme, write_dataset
-from quorum.baselines.nnunet_inputs import (
-    Example,
-    NativeInputs,
-    PlacedImage,
-    SampleInputs,
-    resample_probability,
-)
-from quorum.baselines.nnunet_runner import run_job
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NnUNetConfig
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.tables import read_table, write_table
+from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.jobs.params import format_flags
 from quorum.jobs.study import Study
-from quorum.prediction.prediction_files import open_predictions
-from quorum.samples.shards import open_shards
+from quorum.learning.baselines.nnunet_data import LabelScheme, write_dataset
+from quorum.learning.baselines.nnunet_inputs import (
+    Example,
+    NativeInputs,
+    PlacedImage,
+    SampleInputs,
+    resample_probability,
+)
+from quorum.learning.baselines.nnunet_runner import run_job
+from quorum.results.prediction.prediction_files import open_predictions
 from quorum.steps.make_samples import make_samples
 from quorum.steps.train_nnunet import train_nnunet
 
@@ -488,7 +488,7 @@ def test_nnunet_itself_trains_resumes_and_predicts(tmp_path):
 
 def in_its_python(code: str, *argv):
     """Run code next to nnunet_job in nnU-Net's environment; return how it ended."""
-    folder = PACKAGE / "baselines"
+    folder = PACKAGE / "learning" / "baselines"
     command = [NNUNET_PYTHON, "-c", code, *argv]
     return subprocess.run(command, cwd=folder, capture_output=True, text=True)
 

@@ -9,12 +9,16 @@ from model_factory import make_images, make_photographs
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table, read_tables
+from quorum.data.samples.grid import to_grid
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
-from quorum.prediction.prediction_files import Predictions, PredictionsWriter, open_predictions
-from quorum.samples.grid import to_grid
-from quorum.samples.sample import Sample
-from quorum.samples.shards import open_shards
+from quorum.results.prediction.prediction_files import (
+    Predictions,
+    PredictionsWriter,
+    open_predictions,
+)
 from quorum.steps.compare_experiments import compare_experiments
 from quorum.steps.score_predictions import score_predictions
 

@@ -16,9 +16,9 @@ from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.report import CARD_FILES, CARD_TEMPLATES, CARDS, CHECKLISTS, SECTIONS
-from quorum.report.cards import MAX_RECIPES
-from quorum.report.recipe import describe_training
+from quorum.results.report import CARD_FILES, CARD_TEMPLATES, CARDS, CHECKLISTS, SECTIONS
+from quorum.results.report.cards import MAX_RECIPES
+from quorum.results.report.recipe import describe_training
 from quorum.steps.write_cards import write_cards
 from quorum.study_config import StudyConfig
 

@@ -12,8 +12,8 @@ import pytest
 from report_inputs import make_digits, make_inputs, save, settings_for, write_flat_shard
 
 from quorum.core.errors import InputError
+from quorum.data.samples.sample import Sample
 from quorum.images.label_map import LabelMap
-from quorum.samples.sample import Sample
 from quorum.steps.write_report import write_report
 
 pytestmark = pytest.mark.integration

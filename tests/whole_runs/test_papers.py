@@ -5,7 +5,7 @@ from guides import PAPER_ROWS
 from workflow_copy import change, failed_logs, reuse_annotations, snakemake
 
 from quorum.core.tables import read_table
-from quorum.papers.paper import find_paper
+from quorum.results.papers.paper import find_paper
 
 # Hancock and Magnan average 100 random splits. One split's accuracy has a standard deviation of
 # about 0.01, and guessing would reach 0.5.

@@ -16,8 +16,8 @@ from workflow_copy import copy_project, environment_of, failed_logs, quorum
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.download.idc_index import COLUMNS
-from quorum.download.public_series import fetch_public_series
+from quorum.data.download.idc_index import COLUMNS
+from quorum.data.download.public_series import fetch_public_series
 
 pytestmark = pytest.mark.slow
 

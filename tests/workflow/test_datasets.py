@@ -18,7 +18,7 @@ from workflow_copy import (
 
 from quorum.core.tables import read_table, read_tables
 from quorum.core.yaml_files import load_yaml
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
 
 ENTRY = {
     "title": "New CT",

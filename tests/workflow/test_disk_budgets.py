@@ -5,8 +5,8 @@ from workflow_copy import copy_project, snakemake
 
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
-from quorum.download.catalog import idc_collection
-from quorum.download.disk_space import estimate_disk, refuse_overflow
+from quorum.data.download.catalog import idc_collection
+from quorum.data.download.disk_space import estimate_disk, refuse_overflow
 from quorum.jobs.call import SnakemakeCall
 
 

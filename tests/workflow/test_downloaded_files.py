@@ -13,7 +13,7 @@ from workflow_copy import (
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.papers.paper import Paper
+from quorum.results.papers.paper import Paper
 from quorum.steps.reproduce_papers import reproduce_papers
 
 

@@ -44,7 +44,7 @@ LEFT_OUT = {"pyjpegls"} if sys.version_info >= (3, 14) else set()
 PACKAGE = ROOT / "scripts" / "quorum"
 SOURCE_FILES = [*PACKAGE.rglob("*.py"), *ROOT.glob("workflow/extensions/*/quorum_*/**/*.py")]
 # Files that may need what `make env-export` installs.
-EXPORTS = [PACKAGE / "export", *PACKAGE.glob("cli/export_*.py")]
+EXPORTS = [PACKAGE / "results" / "export", *PACKAGE.glob("cli/export_*.py")]
 
 
 def normalized(name: str) -> str:
@@ -216,7 +216,7 @@ def test_pip_install_brings_the_library_with_its_schemas_and_weights(installed, 
     program = (
         "import quorum\n"
         "from quorum.core.table_schemas import column_names\n"
-        "from quorum.training.model_files import pretrained_path\n"
+        "from quorum.learning.training.model_files import pretrained_path\n"
         "assert 'sample_id' in column_names('nodules')\n"
         "assert quorum.load_model(pretrained_path('detection')).weights\n"
         "print(quorum.__file__, quorum.read_scan, quorum.SampleDataset)"

@@ -11,7 +11,7 @@ def test_snakemakes_linter_passes_with_a_local_source(project):
 
 
 def test_the_core_imports_no_extension():
-    files = [*ROOT.glob("scripts/**/*.py"), *ROOT.glob("workflow/rules/*.smk")]
+    files = [*ROOT.glob("scripts/**/*.py"), *ROOT.glob("workflow/rules/**/*.smk")]
     packages = [path.name for path in ROOT.glob("workflow/extensions/*/quorum_*")]
     assert packages
     assert [path for path in files if any(name in path.read_text() for name in packages)] == []

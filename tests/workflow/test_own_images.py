@@ -25,8 +25,8 @@ from workflow_copy import (
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.data.samples.shards import open_shards
 from quorum.jobs.study import Study
-from quorum.samples.shards import open_shards
 
 
 def report_on(project, folder):

@@ -6,7 +6,7 @@ import pytest
 from guides import PAPER_ROWS
 from workflow_copy import planned_jobs, snakemake
 
-from quorum.papers.paper import find_paper, select_papers
+from quorum.results.papers.paper import find_paper, select_papers
 
 DEFAULT_JOBS = {"list_series", "read_annotations", "group_annotations", "reproduce_papers"}
 DEFAULT_JOBS |= {f"run_paper:{name}" for name in select_papers(())}

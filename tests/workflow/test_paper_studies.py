@@ -12,8 +12,8 @@ from workflow_copy import (
 )
 
 from quorum.core.errors import InputError
-from quorum.samples.context import ReadContext
-from quorum.samples.source import DATASETS
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.source import DATASETS
 
 FINDING_COLUMNS = ["seriesuid", "coordX", "coordY", "coordZ", "diameter_mm"]
 NODULE_DIAMETER_MM = 20

@@ -13,7 +13,7 @@ from workflow_copy import ROOT, copy_project, snakemake
 from quorum.core.command_line import parse_flags
 from quorum.screening.worklist.shards import ListedPatient, ListedScan, assign_shards
 
-RULE_FILES = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
+RULE_FILES = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
 RULES = {
     name
     for path in RULE_FILES

@@ -27,11 +27,11 @@ from workflow_copy import (
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.data.samples.shards import open_shards
 from quorum.jobs.call import study_paths
 from quorum.jobs.needs import ASSUME_NEEDED_FILES
-from quorum.samples.shards import open_shards
+from quorum.learning.training.experiments import complete_experiment
 from quorum.study_config import StudyConfig
-from quorum.training.experiments import complete_experiment
 
 
 def paths_to_provide(name: str) -> list[str]:

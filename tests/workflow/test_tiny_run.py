@@ -12,7 +12,7 @@ from learning import assert_segmenter_learned
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.files import MANIFEST_NAME
-from quorum.training.model_files import load_model
+from quorum.learning.training.model_files import load_model
 
 # Reading its first byte fails even for root, whom permissions don't stop.
 UNREADABLE_FILE = Path("/proc/self/mem")
@@ -135,7 +135,7 @@ def test_a_second_run_finds_nothing_to_do(tiny_run):
 def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     for path in (tiny_copy / "scripts").rglob("*.py"):
         path.write_text("# A comment.\n" + path.read_text())
-    for path in (tiny_copy / "workflow" / "rules").glob("*.smk"):
+    for path in (tiny_copy / "workflow" / "rules").rglob("*.smk"):
         path.write_text("# A comment.\n" + path.read_text())
     for path in (tiny_copy / "config").rglob("*.yaml"):
         path.touch()
@@ -186,7 +186,7 @@ def test_unreadable_starting_weights_are_reported_by_the_training(tiny_copy):
 
 @pytest.mark.integration
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
-    networks = tiny_copy / "scripts" / "quorum" / "networks"
+    networks = tiny_copy / "scripts" / "quorum" / "learning" / "networks"
     add_a_constant(networks / "segresnet.py")  # which no experiment of this run uses
     assert dry_run(tiny_copy) == set()
     model = networks / "compact_unet/model.py"

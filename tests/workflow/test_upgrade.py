@@ -12,7 +12,7 @@ from public_collections import public_collection
 from workflow_copy import call, change, failed_logs, quorum, snakemake
 
 from quorum import __version__
-from quorum.samples.shards import open_shards
+from quorum.data.samples.shards import open_shards
 
 pytestmark = pytest.mark.slow
 
@@ -54,7 +54,7 @@ def edit(project, module: str, old: str, new: str):
 def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
     steps = [f"quorum.steps.{path.stem}" for path in project.glob("scripts/*.py")]
     # The key of a training's checkpoints has the digest of these.
-    modules = [*steps, "quorum.training.fit", "quorum.tasks.segmentation.task"]
+    modules = [*steps, "quorum.learning.training.fit", "quorum.learning.tasks.segmentation.task"]
     code = f"from quorum.core.code_digest import code_digest; print(*map(code_digest, {modules}))"
 
     def digests() -> dict[str, str]:
@@ -64,12 +64,12 @@ def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
     before = digests()
     edit(project, "__init__.py", __version__, "99.0")
     edit(project, "core/tables.py", "has unknown columns", "has strange columns")
-    edit(project, "training/checkpoints.py", "is corrupt", "is damaged")
+    edit(project, "learning/training/checkpoints.py", "is corrupt", "is damaged")
     assert digests() == before
 
-    edit(project, "training/checkpoints.py", "_NUM_KEPT = 2", "_NUM_KEPT = 3")
+    edit(project, "learning/training/checkpoints.py", "_NUM_KEPT = 2", "_NUM_KEPT = 3")
     changed = {module for module, digest in digests().items() if digest != before[module]}
-    assert {"quorum.steps.train_model", "quorum.training.fit"} <= changed
+    assert {"quorum.steps.train_model", "quorum.learning.training.fit"} <= changed
     assert not {"quorum.steps.make_samples", "quorum.steps.write_report"} & changed
 
 
@@ -80,7 +80,7 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
     edit(project, "__init__.py", __version__, "99.0")
     edit(project, "core/errors.py", "is unknown", "isn't known")
     edit(project, "core/errors.py", "to fix it, ", "remedy: ")
-    edit(project, "../../workflow/rules/download.smk", " 2>&1 | tee", " 2>&1  | tee")
+    edit(project, "../../workflow/rules/training/download.smk", " 2>&1 | tee", " 2>&1  | tee")
     assert "Nothing to be done" in make_samples(project, source)
     study = ("--configfile", "config/studies/lung_tumours.yaml", "served.yaml")
     assert "Nothing to be done" in snakemake(project, "samples", "--dry-run", *study).stdout
@@ -96,7 +96,7 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
 def test_streamed_samples_are_made_again_if_a_budget_changes_their_voxel_size(project, server):
     title = "    title = "
     typical = "    typical_spacing_mm = (1, 1, 1)\n"
-    edit(project, "datasets/collection/__init__.py", title, typical + title)
+    edit(project, "data/datasets/collection/__init__.py", title, typical + title)
     shard = project / "results/studies/lung_tumours/make_samples/shard00.h5"
 
     def spacing_mm(source, budget):

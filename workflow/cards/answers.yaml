@@ -1,4 +1,4 @@
-# Any study's answers to the items of the checklists; see quorum.report.answers.AnswerTemplate.
+# Any study's answers to the items of the checklists; see quorum.results.report.answers.AnswerTemplate.
 # The methods and the cards quote them. answers_lidc.yaml replaces some for LIDC-IDRI's nodules.
 
 technology:

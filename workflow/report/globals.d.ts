@@ -4,7 +4,7 @@
 /** Shapes, spacings and voxel indices are in the order z, y, x. */
 type Zyx = number[];
 
-/** One array of a cube, from quorum.report.viewer. */
+/** One array of a cube, from quorum.results.report.viewer. */
 interface CubeLayer {
   kind: "image" | "union" | "reader" | "consensus" | "latent" | "model" | "probability" | "map";
   label: string;
@@ -17,7 +17,7 @@ interface CubeLayer {
   is_shown?: boolean;
 }
 
-/** One sample, from quorum.report.viewer. */
+/** One sample, from quorum.results.report.viewer. */
 interface Cube {
   shape: Zyx;
   spacing_mm: Zyx;

@@ -1,4 +1,4 @@
-# The captions and headings of the report's tables; see quorum.report.tables.TableLabels.
+# The captions and headings of the report's tables; see quorum.results.report.tables.TableLabels.
 # - A column without a heading is called by its name. A number after a heading is its decimals.
 # - `value low high` is a value with its interval.
 # - {sample}, {patients}, {reader}, {length} and the like are the data set's own nouns and unit.

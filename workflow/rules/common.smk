@@ -6,8 +6,8 @@ from quorum.config.published import PUBLISHED
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import THEME, WORKLIST_TEMPLATES
-from quorum.planning.costs import expected_voxels
-from quorum.samples.expected_size import stored_mb
+from quorum.learning.planning.costs import expected_voxels
+from quorum.data.samples.expected_size import stored_mb
 from quorum.jobs.gpus import count_gpus
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.papers import PaperInputs
@@ -33,14 +33,14 @@ from quorum.jobs.params import (
     untracked_flags,
 )
 from quorum.jobs.profiles import Site
-from quorum.report import (
+from quorum.results.report import (
     CARD_FILES,
     CARD_TEMPLATES,
     NIIVUE,
     SECTIONS,
     SUMMARIES,
 )
-from quorum.report.folders import REPORT_TEMPLATES, report_template_folders
+from quorum.results.report.folders import REPORT_TEMPLATES, report_template_folders
 
 CONFIG = STUDY.config
 SITE = Site.parse(getattr(workflow.resource_settings.default_resources, "args", []))

@@ -13,21 +13,24 @@ container: "docker://condaforge/miniforge3:25.3.1-0"
 
 
 include: "common.smk"
-include: "annotations.smk"
-include: "selection.smk"
-include: "readers.smk"
-include: "splits.smk"
-include: "download.smk"
-include: "series.smk"
-include: "samples.smk"
-include: "models.smk"
-include: "nnunet.smk"
-include: "evaluation.smk"
-include: "explanations.smk"
-include: "cards.smk"
-include: "papers.smk"
-include: "worklist.smk"
-include: "comparison.smk"
+# Training: from images and readers' marks to evaluated models.
+include: "training/annotations.smk"
+include: "training/selection.smk"
+include: "training/readers.smk"
+include: "training/splits.smk"
+include: "training/download.smk"
+include: "training/series.smk"
+include: "training/samples.smk"
+include: "training/models.smk"
+include: "training/nnunet.smk"
+include: "training/evaluation.smk"
+include: "training/explanations.smk"
+include: "training/cards.smk"
+include: "training/papers.smk"
+# Reading: the pretrained models read a cohort's chest CTs.
+include: "reading/worklist.smk"
+# Comparing: how well readers' masks agree, and any model's with theirs.
+include: "comparing/comparison.smk"
 
 
 for extension_rules in extension_files("rules.smk"):
@@ -35,7 +38,7 @@ for extension_rules in extension_files("rules.smk"):
     include: str(extension_rules)
 
 
-include: "report.smk"
+include: "training/report.smk"
 
 
 wildcard_constraints:

@@ -20,14 +20,14 @@ from quorum.core.files import sha256_file
 from quorum.core.http import HttpClient, TransferError
 from quorum.core.logs import LOG
 from quorum.core.settings import Settings
-from quorum.datasets.luna16.tables import read_reference
-from quorum.download.node21 import cube_url, read_checksums
-from quorum.download.public_series import fetch_public_series
-from quorum.download.published_files import get_files
+from quorum.data.datasets.luna16.tables import read_reference
+from quorum.data.download.node21 import cube_url, read_checksums
+from quorum.data.download.public_series import fetch_public_series
+from quorum.data.download.published_files import get_files
 from quorum.images.image_files import write_volume
-from quorum.papers.paper import find_paper
-from quorum.papers.protocols.luna16_submission.scoring import read_submission
-from quorum.papers.protocols.luna16_submission.settings import SubmissionSettings
+from quorum.results.papers.paper import find_paper
+from quorum.results.papers.protocols.luna16_submission.scoring import read_submission
+from quorum.results.papers.protocols.luna16_submission.settings import SubmissionSettings
 from quorum.screening.series.opening import open_series
 
 SOURCES = Path(__file__).with_name("test_data.yaml")

@@ -21,10 +21,10 @@ from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, check_name
 from quorum.core.paths import PROJECT
-from quorum.datasets.lidc.ratings import NUM_READERS
-from quorum.export.results_folder import ResultsFolder
-from quorum.prediction.prediction_files import Predictions
-from quorum.samples.shards import open_shards
+from quorum.data.datasets.lidc.ratings import NUM_READERS
+from quorum.data.samples.shards import open_shards
+from quorum.results.export.results_folder import ResultsFolder
+from quorum.results.prediction.prediction_files import Predictions
 
 # As in the report: workflow/theme/contours.css.
 _READER_COLORS = ("#4cc2ff", "#ff9f45", "#5fd97a", "#e58af0")

@@ -30,8 +30,8 @@ from quorum.core.paths import PROJECT
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 from quorum.core.table_schemas import load_schema, schema_paths
+from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.jobs.call import study_paths
-from quorum.samples.source import DATASETS, SourceConfig
 from quorum.study_config import StudyConfig
 
 JsonSchema: TypeAlias = dict[str, Any]

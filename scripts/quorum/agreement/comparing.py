@@ -14,7 +14,7 @@ from quorum.agreement.tables import CASE_TABLES, Comparison, as_tables, summariz
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder, check_replaceable, write_text
 from quorum.core.logs import LOG, recording_libraries
-from quorum.images.folder.settings import FolderSettings
+from quorum.folders.settings import FolderSettings
 
 
 def compare(

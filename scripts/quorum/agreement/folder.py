@@ -22,16 +22,16 @@ from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.tables import Row
-from quorum.images.folder.added_reader import add_reader
-from quorum.images.folder.cases import Case
-from quorum.images.folder.checks import without_example
-from quorum.images.folder.description import describe_folder
-from quorum.images.folder.mask_facts import Fact
-from quorum.images.folder.names import natural_order
-from quorum.images.folder.reading import CaseMasks, open_scans, read_channels, read_masks
-from quorum.images.folder.settings import FolderSettings
-from quorum.images.folder.summary import list_facts
-from quorum.images.folder.writing import MaskWriter, NewMask
+from quorum.folders.added_reader import add_reader
+from quorum.folders.cases import Case
+from quorum.folders.checks import without_example
+from quorum.folders.description import describe_folder
+from quorum.folders.mask_facts import Fact
+from quorum.folders.names import natural_order
+from quorum.folders.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.folders.settings import FolderSettings
+from quorum.folders.summary import list_facts
+from quorum.folders.writing import MaskWriter, NewMask
 
 
 @dataclass(frozen=True)

@@ -15,7 +15,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.errors import InputError
 from quorum.core.tables import Row, read_foreign_csv
-from quorum.images.folder.names import natural_order
+from quorum.folders.names import natural_order
 
 _KEYS = ["case", "patient", "reader", "repeat"]
 

@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError, check_name
-from quorum.images.folder.names import natural_order
+from quorum.folders.names import natural_order
 
 Kind = Literal["nominal", "ordinal", "interval"]
 

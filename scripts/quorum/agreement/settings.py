@@ -5,7 +5,7 @@ from typing import Literal, TypeAlias
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
 
 from quorum.core.settings import Settings
-from quorum.images.folder.settings import FolderSettings
+from quorum.folders.settings import FolderSettings
 
 Ties: TypeAlias = Literal["inside", "outside"]
 ReaderNames: TypeAlias = Literal["kept", "letters"]

@@ -23,7 +23,7 @@ from quorum.core.bootstrap import Bootstrap, CohortEstimate, Estimate
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, make_table, write_table
-from quorum.images.folder.names import natural_order
+from quorum.folders.names import natural_order
 from quorum.pages.formatting import python_rows
 
 CASE_TABLES = ("pairs", "repeats", "votes", "masks", "lesions", "sides", "cases", "skipped")

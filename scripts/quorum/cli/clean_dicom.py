@@ -12,10 +12,10 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import Row, write_table
-from quorum.export.identity import deidentify, has_text
 from quorum.images.dicom.files import read_dicom
 from quorum.images.limits import PARSE_ERRORS, BadFile, check_bounds, unreadable
 from quorum.images.local_files import UnusedFile
+from quorum.results.export.identity import deidentify, has_text
 
 # Without these, patients or series would be mixed up.
 _REQUIRED_KEYWORDS = ("PatientID", "SeriesInstanceUID", "SOPClassUID", "SOPInstanceUID")

@@ -17,7 +17,7 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import Comparison
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
-from quorum.images.folder.settings import settings_from_flags
+from quorum.folders.settings import settings_from_flags
 
 
 @step

@@ -6,17 +6,17 @@ from pathlib import Path
 import pandas as pd
 from typing_extensions import override
 
-from quorum.baselines.nnunet_data import DATASET_NAME, write_dataset
-from quorum.baselines.nnunet_inputs import SampleInputs
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder, write_text
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import write_table
-from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, indices_of
+from quorum.data.splits.split import TEST_PART
 from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
-from quorum.splits.split import TEST_PART
+from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_dataset
+from quorum.learning.baselines.nnunet_inputs import SampleInputs
+from quorum.results.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, indices_of
 
 _NODULES_FILE = "nodules.csv"
 

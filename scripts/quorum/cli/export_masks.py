@@ -15,14 +15,19 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_tables, write_table
-from quorum.export.case_masks import export_cases, export_stored, has_own_files, require_even_slices
-from quorum.export.results_folder import ResultsFolder
-from quorum.export.run_masks import RunMasks
+from quorum.data.samples.description import read_description
+from quorum.data.samples.shards import open_shards
 from quorum.images.dicom_masks.exported_masks import NoduleMasks
 from quorum.images.image_files import write_volume
-from quorum.prediction.prediction_files import Predictions
-from quorum.samples.description import read_description
-from quorum.samples.shards import open_shards
+from quorum.results.export.case_masks import (
+    export_cases,
+    export_stored,
+    has_own_files,
+    require_even_slices,
+)
+from quorum.results.export.results_folder import ResultsFolder
+from quorum.results.export.run_masks import RunMasks
+from quorum.results.prediction.prediction_files import Predictions
 
 Format: TypeAlias = Literal["nifti", "dicom"]
 Grid: TypeAlias = Literal["series", "cube"]

@@ -10,9 +10,9 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.tables import read_table
-from quorum.export.results_folder import run_name
-from quorum.training.records import load_record
-from quorum.training.run_spec import RunSpec
+from quorum.learning.training.records import load_record
+from quorum.learning.training.run_spec import RunSpec
+from quorum.results.export.results_folder import run_name
 
 _MLFLOW_EXPERIMENT = "quorum"
 _DIGEST_TAG = "quorum.record_sha256"

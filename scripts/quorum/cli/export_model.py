@@ -6,11 +6,11 @@ from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder
 from quorum.core.logs import LOG
-from quorum.export.bundle import write_bundle
-from quorum.export.results_folder import ResultsFolder
-from quorum.export.screening_models import refuse_unfit
-from quorum.training.model_files import load_model
-from quorum.training.records import RunRecord, load_record
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.records import RunRecord, load_record
+from quorum.results.export.bundle import write_bundle
+from quorum.results.export.results_folder import ResultsFolder
+from quorum.results.export.screening_models import refuse_unfit
 
 
 def export_model(

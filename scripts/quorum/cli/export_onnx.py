@@ -6,16 +6,16 @@ from pathlib import Path
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.export.ensembles import export_ensemble, is_for_ct_reader
-from quorum.export.screening_models import export_screening_model, metadata_class, why_unfit
-from quorum.prediction.new_images.ensembles import (
+from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
+from quorum.results.export.screening_models import export_screening_model, metadata_class, why_unfit
+from quorum.results.prediction.new_images.ensembles import (
     group_runs,
     is_same_experiment,
     needs_crf,
     why_not_applicable,
 )
 from quorum.screening.models.metadata import WholeImageMetadata
-from quorum.training.model_files import TrainedModel, load_model
 
 
 def export_onnx(*, models: list[Path], out_folder: Path) -> None:

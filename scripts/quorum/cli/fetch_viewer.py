@@ -2,7 +2,7 @@
 
 from quorum.core.npm import PackageFile, fetch_files, fetch_packages
 from quorum.core.paths import PAGE
-from quorum.report import NIIVUE, NIIVUE_SHA256, NIIVUE_VERSION
+from quorum.results.report import NIIVUE, NIIVUE_SHA256, NIIVUE_VERSION
 
 
 def fetch_viewer() -> None:

@@ -8,13 +8,13 @@ import tyro
 from quorum.core.files import atomic_folder, check_replaceable, write_text
 from quorum.core.logs import recording_libraries
 from quorum.core.provenance import step
-from quorum.folder_preview.oddities import find_oddities, measure_masks
-from quorum.folder_preview.page import render_page
-from quorum.images.folder.description import describe_folder
-from quorum.images.folder.file_table import TABLE_NAME, to_csv
-from quorum.images.folder.names import plain_name
-from quorum.images.folder.settings import SETTINGS_FILE, settings_from_flags
-from quorum.images.folder.summary import final_rows, summarize, to_yaml
+from quorum.folders.description import describe_folder
+from quorum.folders.file_table import TABLE_NAME, to_csv
+from quorum.folders.names import plain_name
+from quorum.folders.preview.oddities import find_oddities, measure_masks
+from quorum.folders.preview.page import render_page
+from quorum.folders.settings import SETTINGS_FILE, settings_from_flags
+from quorum.folders.summary import final_rows, summarize, to_yaml
 
 
 @step

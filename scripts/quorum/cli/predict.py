@@ -14,23 +14,28 @@ from quorum.core.files import atomic_folder, check_replaceable, write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.evaluation.ranking import describe_ranking
-from quorum.export.screening_models import ScreeningGraph, model_metadata
-from quorum.images.folder.cases import Case
-from quorum.prediction.new_images.chest_networks import ChestRun
-from quorum.prediction.new_images.classes import EnsembleClassifier
-from quorum.prediction.new_images.clinical import with_clinical_data
-from quorum.prediction.new_images.ensembles import Ensemble, Kind, is_for_nodules, load_ensembles
-from quorum.prediction.new_images.listing import list_images, root_of
-from quorum.prediction.new_images.masks import DicomFormat
-from quorum.prediction.new_images.nodules import NodulePredictor
-from quorum.prediction.new_images.page import ReviewPage
-from quorum.prediction.new_images.results import FILE_BY_TABLE, CaseResult
-from quorum.prediction.new_images.whole_images import WholeImagePredictor
-from quorum.prediction.quality import ensemble_digest
+from quorum.folders.cases import Case
+from quorum.learning.training.devices import choose_device
+from quorum.results.evaluation.ranking import describe_ranking
+from quorum.results.export.screening_models import ScreeningGraph, model_metadata
+from quorum.results.prediction.new_images.chest_networks import ChestRun
+from quorum.results.prediction.new_images.classes import EnsembleClassifier
+from quorum.results.prediction.new_images.clinical import with_clinical_data
+from quorum.results.prediction.new_images.ensembles import (
+    Ensemble,
+    Kind,
+    is_for_nodules,
+    load_ensembles,
+)
+from quorum.results.prediction.new_images.listing import list_images, root_of
+from quorum.results.prediction.new_images.masks import DicomFormat
+from quorum.results.prediction.new_images.nodules import NodulePredictor
+from quorum.results.prediction.new_images.page import ReviewPage
+from quorum.results.prediction.new_images.results import FILE_BY_TABLE, CaseResult
+from quorum.results.prediction.new_images.whole_images import WholeImagePredictor
+from quorum.results.prediction.quality import ensemble_digest
 from quorum.screening.models.loading import load_models
 from quorum.screening.points import Point
-from quorum.training.devices import choose_device
 
 _NUM_CPUS = os.cpu_count() or 1
 _MAX_PRINTED_CASES = 5

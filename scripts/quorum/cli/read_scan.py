@@ -97,7 +97,7 @@ def read_scan(
         if not _is_public_uid(scan):
             return scan
         # It needs the extra `public`.
-        from quorum.download.public_series import fetch_public_series
+        from quorum.data.download.public_series import fetch_public_series
 
         return fetch_public_series(scan.name, _PUBLIC_SERIES, index=index, endpoint=endpoint)
 

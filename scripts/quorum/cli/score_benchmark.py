@@ -8,18 +8,18 @@ from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
-from quorum.evaluation.benchmark import (
+from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.split import TEST_PART
+from quorum.images.geometry import Geometry, flip_array
+from quorum.images.image_files import read_image
+from quorum.results.evaluation.benchmark import (
     LIDC_BENCHMARK,
     Benchmark,
     find_unknown_patients,
     indices_of,
     read_patient_ids,
 )
-from quorum.evaluation.entries import Entry, score_masks
-from quorum.images.geometry import Geometry, flip_array
-from quorum.images.image_files import read_image
-from quorum.samples.shards import SampleSet
-from quorum.splits.split import TEST_PART
+from quorum.results.evaluation.entries import Entry, score_masks
 
 # NIfTI stores positions in single precision.
 _MAX_DEVIATION_MM = 0.01

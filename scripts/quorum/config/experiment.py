@@ -34,7 +34,7 @@ class Plan(Settings):
     choices: tuple[Choice, ...]
     num_weights: int | None = None
     work_tflop: float | None = None
-    """The work of all steps [10^12 operations], as `quorum.planning.costs` counts it."""
+    """The work of all steps [10^12 operations], as `quorum.learning.planning.costs` counts it."""
     memory_gb: float | None = None
     """The memory of a step in mixed precision [GB], likewise; in fp32, up to twice as much."""
 

@@ -28,4 +28,4 @@ class Loss(ABC):
         """
 
 
-LOSSES: Registry[Loss] = Registry("loss", "tasks.segmentation.losses")
+LOSSES: Registry[Loss] = Registry("loss", "quorum.learning", "tasks.segmentation.losses")

@@ -1,4 +1,4 @@
-"""The block `train_model.network`. Each network is a plugin; `quorum.networks` shows an example."""
+"""The block `train_model.network`. Each network is a plugin; `quorum.learning.networks` shows an example."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ NetworkKind: TypeAlias = Literal["segmenter", "classifier", "encoder", "detector
 - `segmenter`: logits (batch, num_outputs, z, y, x). With deep supervision it returns a list of
   them in training, the final ones first.
 - `classifier`: logits (batch, num_outputs).
-- `encoder`: a code and reconstructed pixels; see `quorum.networks.SelfSupervised`.
+- `encoder`: a code and reconstructed pixels; see `quorum.learning.networks.SelfSupervised`.
 - `detector`: a map of logits that a nodule is centred there.
 - `generator`: an image (batch, num_outputs, z, y, x).
 """
@@ -66,7 +66,7 @@ class NetworkConfig(Settings):
     segmentation_recipe: ClassVar[Block] = {}
 
     name: str
-    """The network: a module of `quorum.networks`, or of an extension."""
+    """The network: a module of `quorum.learning.networks`, or of an extension."""
     dimensions: Dimensions = 3
     """Number of spatial dimensions. Unless it is given, a crop of one slice makes it 2."""
 
@@ -103,7 +103,7 @@ class NetworkConfig(Settings):
 
     @property
     def num_sampled_masks(self) -> int:
-        """The number of masks that `quorum.networks.SamplesMasks.sample` draws; 0 for none."""
+        """The number of masks that `quorum.learning.networks.SamplesMasks.sample` draws; 0 for none."""
         return 0
 
     def display_name(self, dimensions: Dimensions | None = None) -> str:
@@ -196,4 +196,4 @@ class NetworkConfig(Settings):
         return self
 
 
-NETWORKS: ConfigRegistry[NetworkConfig] = ConfigRegistry("network", "networks")
+NETWORKS: ConfigRegistry[NetworkConfig] = ConfigRegistry("network", "quorum.learning", "networks")

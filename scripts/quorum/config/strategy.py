@@ -6,7 +6,7 @@ from quorum.core.settings import Settings
 
 
 class StrategyConfig(Settings):
-    """Another way to train. Plugins subclass `quorum.training.strategy.Strategy`."""
+    """Another way to train. Plugins subclass `quorum.learning.training.strategy.Strategy`."""
 
     name: str
     """The strategy: a module in the package `strategies` of an extension."""
@@ -19,4 +19,6 @@ class StrategyConfig(Settings):
         """Raise an `InputError` if the strategy can't use samples that are made like this."""
 
 
-STRATEGIES: ConfigRegistry[StrategyConfig] = ConfigRegistry("strategy", "strategies")
+STRATEGIES: ConfigRegistry[StrategyConfig] = ConfigRegistry(
+    "strategy", "quorum.learning", "strategies"
+)

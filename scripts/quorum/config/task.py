@@ -15,11 +15,11 @@ class TaskConfig(Settings):
 
     The workflow reads this class in every dry run, so its module imports neither torch nor pandas.
     The module `task` of the same package has a function `create(run, config)` that returns the
-    `quorum.training.task.Task`.
+    `quorum.learning.training.task.Task`.
     """
 
     name: str
-    """The task: a module of `quorum.tasks`, or of an extension."""
+    """The task: a module of `quorum.learning.tasks`, or of an extension."""
 
     source: ClassVar[str]
     """The publication of its method."""
@@ -79,4 +79,4 @@ class ImageLevelTaskConfig(TaskConfig):
         return z, y, x
 
 
-TASKS: ConfigRegistry[TaskConfig] = ConfigRegistry("task", "tasks")
+TASKS: ConfigRegistry[TaskConfig] = ConfigRegistry("task", "quorum.learning", "tasks")

@@ -79,7 +79,7 @@ PLANNED_KEYS = (
 )
 """The settings that are `auto` in a training with a budget, unless they are given."""
 AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
-"""The settings that may be `auto`: `quorum.planning` then chooses them from the samples."""
+"""The settings that may be `auto`: `quorum.learning.planning` then chooses them from the samples."""
 
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe."""

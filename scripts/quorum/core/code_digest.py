@@ -33,7 +33,7 @@ _MAX_CACHED_FILES = 2000
 # These only record how an output was made, or report an error.
 _BOOKKEEPING = (__name__, "quorum.core.provenance", "quorum.core.errors")
 # These import plugins by name, and each rule passes those that it uses to `code_digest`.
-_PLUGIN_LOADERS = ("quorum.core.registry", "quorum.config.network", "quorum.training.task")
+_PLUGIN_LOADERS = ("quorum.core.registry", "quorum.config.network", "quorum.learning.training.task")
 _DATA_SUFFIXES = (".csv", ".json", ".txt", ".yaml", ".yml")
 
 _unsaved_keys: set[str] = set()

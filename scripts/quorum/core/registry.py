@@ -26,7 +26,7 @@ class Registry(Generic[Plugin]):
     """All plugins of one kind.
 
     A plugin is a class decorated with `register`. Its name is that of its module or package, which
-    is in the folder `subpackage` of Quorum or of an extension. To add a plugin, add a file.
+    is in the folder `subpackage` of `parent` or of an extension. To add a plugin, add a file.
 
     Looking up a name imports only that module. Every dry run does so, and importing torch takes
     seconds: a plugin imports what is slow inside its methods. Modules whose names start with `_`
@@ -34,10 +34,12 @@ class Registry(Generic[Plugin]):
 
     Attributes:
         noun: What one plugin is called in messages, such as "network".
-        subpackage: The plugins' package below `quorum`, such as "networks".
+        parent: The package of Quorum that has `subpackage`, such as "quorum.learning".
+        subpackage: The plugins' package below `parent` or an extension, such as "networks".
     """
 
     noun: str
+    parent: str
     subpackage: str
     _plugins: dict[str, type[Plugin]] = field(default_factory=dict, init=False, repr=False)
 
@@ -80,7 +82,7 @@ class Registry(Generic[Plugin]):
         Raises:
             InputError: If two packages have a module of the same name.
         """
-        packages = {"quorum": PACKAGE}
+        packages = {self.parent: Path(PACKAGE.parent, *self.parent.split("."))}
         for extension in find_extensions():
             extension.make_importable()
             packages[extension.package] = extension.package_folder

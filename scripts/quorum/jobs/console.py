@@ -19,7 +19,7 @@ from quorum.jobs.call import failure_message
 from quorum.jobs.repeats import outdated_sample_lines
 from quorum.jobs.status import Job, RunStatus, format_duration
 from quorum.jobs.study import Study
-from quorum.report import ASSETS, RESULT_LINES
+from quorum.results.report import ASSETS, RESULT_LINES
 
 # Without a terminal, a long step is announced again after this time [s].
 _REMIND_EVERY_S = 600.0

@@ -15,21 +15,21 @@ import numpy as np
 
 from quorum.core.errors import Dropped, InputError
 from quorum.core.paths import CONFIG
-from quorum.download.catalog import IdcCollection, read_catalog
-from quorum.download.disk_space import CUBE_VOXELS
+from quorum.data.download.catalog import IdcCollection, read_catalog
+from quorum.data.download.disk_space import CUBE_VOXELS
+from quorum.data.samples.expected_size import stored_mb
+from quorum.data.samples.grid import shape_on_grid
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.measuring import measure_listed
+from quorum.data.samples.sample import ListedSample
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
 from quorum.jobs.repeats import repeat_lines
 from quorum.jobs.status import format_duration
 from quorum.jobs.study import Study
-from quorum.planning.costs import expected_voxels
-from quorum.planning.resolution import choose_resolution
-from quorum.samples.expected_size import stored_mb
-from quorum.samples.grid import shape_on_grid
-from quorum.samples.listing import read_listing
-from quorum.samples.measuring import measure_listed
-from quorum.samples.sample import ListedSample
+from quorum.learning.planning.costs import expected_voxels
+from quorum.learning.planning.resolution import choose_resolution
 from quorum.study_config import StudyConfig
 
 PREDICTION_MB = 0.3
@@ -139,8 +139,8 @@ def training_lines(study: Study, jobs: list[JobStarted]) -> list[str]:
         return lines
 
     # Imported here, because torch takes seconds.
-    from quorum.training.devices import choose_device
-    from quorum.training.timing import time_experiment, why_untimed
+    from quorum.learning.training.devices import choose_device
+    from quorum.learning.training.timing import time_experiment, why_untimed
 
     device = choose_device()
     for name, count in num_runs.items():

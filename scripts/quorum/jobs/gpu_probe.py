@@ -4,7 +4,7 @@ This is a program of its own, so that the run's process doesn't hold torch and C
 """
 
 from quorum.jobs.gpus import GpuReport
-from quorum.training import devices
+from quorum.learning.training import devices
 
 if __name__ == "__main__":
     machine = devices.inspect_machine()

@@ -14,14 +14,14 @@ from http.client import HTTPException
 from pathlib import Path
 
 from quorum.core import advice
-from quorum.download.buckets import MAIN_BUCKET, url_of_bucket
+from quorum.data.download.buckets import MAIN_BUCKET, url_of_bucket
+from quorum.data.samples.source import SourceConfig
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
 from quorum.jobs.profiles import Profile, ResourceValues
 from quorum.jobs.slurm import Partition, read_partitions, requested_gpus
 from quorum.jobs.study import Study
-from quorum.samples.source import SourceConfig
 
 BUCKET_TIMEOUT_S = 5.0
 
@@ -76,7 +76,7 @@ def check_python(*, must_train: bool) -> Check:
 def check_torch(profile: Profile | None) -> list[Check]:
     """Check torch's build against the driver and the GPUs, of this machine or of a cluster."""
     try:
-        from quorum.training import devices
+        from quorum.learning.training import devices
     except (ImportError, OSError) as error:
         remedy = "install it again: pip install --force-reinstall torch"
         return [Check("torch", f"can't be imported ({error})", Level.ERROR, remedy)]

@@ -7,7 +7,7 @@ from pydantic import BaseModel
 
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
-from quorum.samples.source import SourceConfig
+from quorum.data.samples.source import SourceConfig
 
 _MARKER = "source.json"
 

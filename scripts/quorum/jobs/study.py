@@ -12,9 +12,9 @@ from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.paths import CONFIG, PROJECT, find_own_files
 from quorum.core.yaml_files import Block, load_yaml, merge
-from quorum.download.catalog import ManualCollection, catalog_entry
-from quorum.papers.paper import find_paper, paper_paths
-from quorum.samples.source import DATASETS, SourceConfig
+from quorum.data.download.catalog import ManualCollection, catalog_entry
+from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import StudyConfig
 
 DEFAULT_CONFIG = CONFIG / "config.yaml"
@@ -233,7 +233,7 @@ class Study:
         is_simulated = self.config.source.series_rule == "simulate_images"
         if names and not is_simulated and not self.config.compare_with_readers.without_verdict:
             # This imports pandas, which most runs of the Snakefile don't need.
-            from quorum.evaluation.analysis_plan import AnalysisPlan
+            from quorum.results.evaluation.analysis_plan import AnalysisPlan
 
             plan = AnalysisPlan.read(find_config_file(ANALYSIS_PLAN))
             plan.require_possible_verdict(plan.network, len(self.config.seeds_of(plan.network)))

@@ -10,12 +10,12 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, table_of, write_table
+from quorum.data.samples.listing import places_by_series, read_listing
 from quorum.images.dicom.headers import header_table
 from quorum.images.dicom.series_checks import check_dicom
 from quorum.images.issues import CheckedSeries, excluded
 from quorum.images.settings import ImageChecksConfig
 from quorum.images.volume_checks import check_volumes
-from quorum.samples.listing import places_by_series, read_listing
 
 
 @step

@@ -14,15 +14,15 @@ from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, read_tables, write_table
+from quorum.data.samples import checks
+from quorum.data.samples.alignment import judge_alignment
+from quorum.data.samples.checks import Check, MaskSizes
+from quorum.data.samples.description import DataSetDescription, read_description
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import never_trained_parts
+from quorum.folders.copies import Fingerprint
 from quorum.images.exclusions import no_samples_error
-from quorum.images.folder.copies import Fingerprint
-from quorum.planning.fingerprint import extract_fingerprint
-from quorum.samples import checks
-from quorum.samples.alignment import judge_alignment
-from quorum.samples.checks import Check, MaskSizes
-from quorum.samples.description import DataSetDescription, read_description
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import never_trained_parts
+from quorum.learning.planning.fingerprint import extract_fingerprint
 
 # From a large set, some evenly spaced nodules are enough, and take less memory.
 _MAX_ALIGNED_NODULES = 256

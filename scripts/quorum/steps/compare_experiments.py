@@ -10,23 +10,23 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
-from quorum.evaluation.analysis_plan import AnalysisPlan
-from quorum.evaluation.comparison import (
+from quorum.data.splits.split import TEST_PART
+from quorum.results.evaluation.analysis_plan import AnalysisPlan
+from quorum.results.evaluation.comparison import (
     NO_CLAIM,
     read_runs,
     require_same_cohort,
     sample_values,
     set_absent_apart,
 )
-from quorum.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
-from quorum.evaluation.summary import (
+from quorum.results.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
+from quorum.results.evaluation.summary import (
     bland_altman_rows,
     offset_rows,
     pool_calibration,
     spread_rows,
     summary_rows,
 )
-from quorum.splits.split import TEST_PART
 
 
 @step

@@ -9,7 +9,7 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, write_table
-from quorum.evaluation.reader_overlap import (
+from quorum.results.evaluation.reader_overlap import (
     OVERLAP_MEASURES,
     DrawnNodule,
     drawn_nodules,

@@ -9,17 +9,21 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, make_table, read_table, read_tables, write_table
-from quorum.evaluation.analysis_plan import GroupEdges, read_frozen_plan, read_test_set_accesses
-from quorum.evaluation.comparison import (
+from quorum.data.splits.split import TEST_PART
+from quorum.pages.formatting import python_rows
+from quorum.results.evaluation.analysis_plan import (
+    GroupEdges,
+    read_frozen_plan,
+    read_test_set_accesses,
+)
+from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
     read_runs,
     require_same_cohort,
     set_absent_apart,
 )
-from quorum.evaluation.fifth_reader import StructureTest, Trial
-from quorum.evaluation.subgroups import group_rows, sample_groups, sample_results
-from quorum.pages.formatting import python_rows
-from quorum.splits.split import TEST_PART
+from quorum.results.evaluation.fifth_reader import StructureTest, Trial
+from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
 
 
 @step

@@ -10,10 +10,10 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
+from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.images.contours import pieces_of
 from quorum.images.geometry import tight_box
 from quorum.images.image_files import write_volume
-from quorum.samples.shards import SampleSet, open_shards
 
 # Pasting needs some lung around a nodule, to tell how much denser the nodule is.
 _MARGIN_MM = 6.0

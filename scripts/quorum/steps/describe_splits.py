@@ -11,8 +11,12 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, read_tables, write_table
-from quorum.evaluation.table_one import characterize_nodules, describe_parts, performance_rows
 from quorum.images.dicom.headers import read_demographics
+from quorum.results.evaluation.table_one import (
+    characterize_nodules,
+    describe_parts,
+    performance_rows,
+)
 
 
 @step

@@ -6,8 +6,8 @@ from quorum.core.files import publish_folder
 from quorum.core.logs import progress
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
-from quorum.download.public_series import download_series, remote_series
-from quorum.download.series import DownloadConfig
+from quorum.data.download.public_series import download_series, remote_series
+from quorum.data.download.series import DownloadConfig
 
 
 @step

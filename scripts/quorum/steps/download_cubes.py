@@ -12,7 +12,7 @@ from quorum.core.http import HttpClient, ServerUnavailableError, TransferError
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
-from quorum.download.node21 import cube_url, read_checksums, series_of
+from quorum.data.download.node21 import cube_url, read_checksums, series_of
 
 _MAX_CUBE_BYTES = 1 << 20
 _NUM_CONNECTIONS = 4

@@ -7,7 +7,7 @@ from typing import Annotated
 from quorum.config.downloads import Download
 from quorum.core.command_line import json_flag
 from quorum.core.provenance import step
-from quorum.download.published_files import write_files
+from quorum.data.download.published_files import write_files
 
 _parse_download = functools.partial(Download.parse, origin="--download")
 

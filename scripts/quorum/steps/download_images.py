@@ -7,11 +7,11 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, table_of
-from quorum.download.series import DownloadConfig
-from quorum.download.shard_download import ShardPaths, download_shard
-from quorum.download.transfers import RemoteSeries
-from quorum.download.verified import keep_verified
-from quorum.samples.listing import read_listing
+from quorum.data.download.series import DownloadConfig
+from quorum.data.download.shard_download import ShardPaths, download_shard
+from quorum.data.download.transfers import RemoteSeries
+from quorum.data.download.verified import keep_verified
+from quorum.data.samples.listing import read_listing
 
 
 @step

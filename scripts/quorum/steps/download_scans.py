@@ -7,9 +7,9 @@ from quorum.core.files import publish_folder, remove, write_text
 from quorum.core.http import ServerUnavailableError, TransferError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
-from quorum.download.public_series import download_series
-from quorum.download.series import DownloadConfig
-from quorum.download.transfers import RemoteSeries
+from quorum.data.download.public_series import download_series
+from quorum.data.download.series import DownloadConfig
+from quorum.data.download.transfers import RemoteSeries
 from quorum.screening.worklist.shards import ListedScan, download_failure_file, read_shard
 
 

@@ -7,7 +7,7 @@ from quorum.config.training import PretrainedConfig
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.download.weights import fetch_from_hub, fetch_weights
+from quorum.data.download.weights import fetch_from_hub, fetch_weights
 
 
 @step

@@ -17,12 +17,20 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.prediction.explanations.files import (
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import fold_name, samples_of
+from quorum.learning.training.added_inputs import add_clinical, add_positions
+from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.devices import choose_device
+from quorum.learning.training.model_files import TrainedModel, load_models
+from quorum.learning.training.store import StreamedStore, load_store
+from quorum.learning.training.task import AnyTask
+from quorum.results.prediction.explanations.files import (
     METHOD_LABELS,
     ExplanationAttributes,
     write_explanations,
 )
-from quorum.prediction.explanations.heat_maps import (
+from quorum.results.prediction.explanations.heat_maps import (
     ClassMap,
     HeatMaps,
     ListsEvidence,
@@ -30,17 +38,9 @@ from quorum.prediction.explanations.heat_maps import (
     check_sanity,
     resize_map,
 )
-from quorum.prediction.explanations.map_tests import measure_maps
-from quorum.prediction.loading import load_predictor_for
-from quorum.prediction.prediction_files import Predictions
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import fold_name, samples_of
-from quorum.training.added_inputs import add_clinical, add_positions
-from quorum.training.batches import plain_draw
-from quorum.training.devices import choose_device
-from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import StreamedStore, load_store
-from quorum.training.task import AnyTask
+from quorum.results.prediction.explanations.map_tests import measure_maps
+from quorum.results.prediction.loading import load_predictor_for
+from quorum.results.prediction.prediction_files import Predictions
 
 # ASSUME: after shifts by up to a quarter of the crop, most nodules are still inside (choice).
 _MAX_SHIFT_DIVISOR = 4
@@ -86,7 +86,7 @@ def explain_predictions(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
-        out_maps: HDF5 file to write; `quorum.prediction.explanations.files` has its layout.
+        out_maps: HDF5 file to write; `quorum.results.prediction.explanations.files` has its layout.
         out_sanity: Table `explanation_sanity` to write.
         out_tests: Table `explanation_tests` to write; only classifiers have rows.
         out_evidence: The table to write in which a task lists what its predictions are made of. For

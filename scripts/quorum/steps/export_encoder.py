@@ -10,12 +10,12 @@ from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, read_tables
+from quorum.data.splits.seen_patients import patient_digest
+from quorum.data.splits.split import TRAINING_PART, run_parts
+from quorum.learning.tasks.features import GAIN, LEARNED
+from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.pages.formatting import python_rows
-from quorum.report.cards import card_templates
-from quorum.splits.seen_patients import patient_digest
-from quorum.splits.split import TRAINING_PART, run_parts
-from quorum.tasks.features import GAIN, LEARNED
-from quorum.training.model_files import TrainedModel, load_model
+from quorum.results.report.cards import card_templates
 
 
 @step

@@ -14,27 +14,31 @@ from quorum.core.files import atomic_folder, sha256_file
 from quorum.core.paths import PRETRAINED
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.cubes_and_lungs import LUNA16_FILES
-from quorum.datasets.luna16.tables import read_reference
-from quorum.evaluation.clicked_nodules import mask_figures, rating_figures, score_clicks
-from quorum.evaluation.real_nodules import compare_on_cubes
-from quorum.evaluation.searched_samples import search_again
-from quorum.export.screening_models import export_screening_model
-from quorum.papers.paper import find_paper
-from quorum.papers.protocols.luna16_submission import Luna16Submission
-from quorum.papers.protocols.luna16_submission.scoring import read_submission
-from quorum.report.pretrained_card import update_card
-from quorum.samples.shards import open_shards
+from quorum.data.datasets.cubes_and_lungs import LUNA16_FILES
+from quorum.data.datasets.luna16.tables import read_reference
+from quorum.data.samples.shards import open_shards
+from quorum.data.splits.seen_patients import patient_digest
+from quorum.data.splits.split import fold_name
+from quorum.learning.tasks.detection.calibration import (
+    LISTING_RATE,
+    DetectionCalibration,
+    fit_calibration,
+)
+from quorum.learning.tasks.detection.froc import Luna16Tables, match_candidates
+from quorum.learning.tasks.detection.measures import as_luna16, of_first_run, threshold_at
+from quorum.learning.tasks.masses.task import is_usable_background
+from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.results.evaluation.clicked_nodules import mask_figures, rating_figures, score_clicks
+from quorum.results.evaluation.real_nodules import compare_on_cubes
+from quorum.results.evaluation.searched_samples import search_again
+from quorum.results.export.screening_models import export_screening_model
+from quorum.results.papers.paper import find_paper
+from quorum.results.papers.protocols.luna16_submission import Luna16Submission
+from quorum.results.papers.protocols.luna16_submission.scoring import read_submission
+from quorum.results.report.pretrained_card import update_card
 from quorum.screening.models.loading import load_models
 from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
-from quorum.splits.seen_patients import patient_digest
-from quorum.splits.split import fold_name
-from quorum.tasks.detection.calibration import LISTING_RATE, DetectionCalibration, fit_calibration
-from quorum.tasks.detection.froc import Luna16Tables, match_candidates
-from quorum.tasks.detection.measures import as_luna16, of_first_run, threshold_at
-from quorum.tasks.masses.task import is_usable_background
-from quorum.training.model_files import TrainedModel, load_model
 
 
 @step

@@ -7,8 +7,8 @@ from typing import Annotated
 from quorum.core.command_line import json_flag
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.download.published_files import write_files
-from quorum.papers.paper import PaperFiles
+from quorum.data.download.published_files import write_files
+from quorum.results.papers.paper import PaperFiles
 
 _parse_files = functools.partial(PaperFiles.parse, origin="--files")
 

@@ -7,7 +7,7 @@ from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.download.volume_list import index_volumes
+from quorum.data.download.volume_list import index_volumes
 from quorum.images.local_files import FileIndex, read_index
 
 

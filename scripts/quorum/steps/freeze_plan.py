@@ -6,7 +6,7 @@ from pathlib import Path
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance, step
-from quorum.evaluation.analysis_plan import (
+from quorum.results.evaluation.analysis_plan import (
     FIRST_PLAN,
     AnalysisPlan,
     FrozenPlan,

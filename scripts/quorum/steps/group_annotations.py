@@ -10,10 +10,10 @@ from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.marks import AnnotationTables
-from quorum.datasets.lidc.nodule_table import describe_nodules
-from quorum.datasets.lidc.pylidc_grouping import group_like_pylidc
-from quorum.datasets.lidc.reader_nodules import add_readers, group_by_reader, read_overrides
+from quorum.data.datasets.lidc.marks import AnnotationTables
+from quorum.data.datasets.lidc.nodule_table import describe_nodules
+from quorum.data.datasets.lidc.pylidc_grouping import group_like_pylidc
+from quorum.data.datasets.lidc.reader_nodules import add_readers, group_by_reader, read_overrides
 
 
 @step
@@ -39,7 +39,7 @@ def group_annotations(
     four are kept, and all nodules of their series are marked is_unresolved.
 
     The method `by_reader` allows at most one annotation per reader, and measures in mm. The module
-    quorum.datasets.lidc.reader_grouping describes it.
+    quorum.data.datasets.lidc.reader_grouping describes it.
 
     Source: Hancock & Magnan 2016, doi 10.1117/1.JMI.3.4.044504 (Scan.cluster_annotations of 0.2.3).
 

@@ -8,8 +8,8 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.diagnoses import read_diagnoses
-from quorum.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
+from quorum.data.datasets.lidc.diagnoses import read_diagnoses
+from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 
 
 @step

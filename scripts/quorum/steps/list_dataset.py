@@ -5,8 +5,8 @@ from pathlib import Path
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import record_inputs, step
 from quorum.core.tables import write_table
-from quorum.download.catalog import idc_collection, read_series_list
-from quorum.download.idc_index import (
+from quorum.data.download.catalog import idc_collection, read_series_list
+from quorum.data.download.idc_index import (
     analysis_series_uids,
     collection_series,
     index_path,

@@ -14,7 +14,7 @@ from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, write_table
-from quorum.training.records import RunRecord, load_record
+from quorum.learning.training.records import RunRecord, load_record
 
 
 @step

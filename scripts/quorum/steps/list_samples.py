@@ -18,16 +18,16 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import Row, write_table
-from quorum.datasets.folder import CaseSource
+from quorum.data.datasets.folder import CaseSource
+from quorum.data.samples.description import describe_data_set, write_description
+from quorum.data.samples.expected_size import DataSetSize
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.measuring import measure_listed
+from quorum.data.samples.pseudonyms import PROJECT_KEY_FILE, dropped_row, pseudonymize
+from quorum.data.samples.sample import ImageSize, ListedSample
+from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 from quorum.images.exclusions import no_samples_error
-from quorum.planning.resolution import Resolution, plan_resolution
-from quorum.samples.description import describe_data_set, write_description
-from quorum.samples.expected_size import DataSetSize
-from quorum.samples.listing import write_listing
-from quorum.samples.measuring import measure_listed
-from quorum.samples.pseudonyms import PROJECT_KEY_FILE, dropped_row, pseudonymize
-from quorum.samples.sample import ImageSize, ListedSample
-from quorum.samples.source import DATASETS, INDEX_TABLE, SourceConfig
+from quorum.learning.planning.resolution import Resolution, plan_resolution
 
 _MAX_NAMED = 3
 _UNREADABLE = "unreadable"
@@ -51,7 +51,7 @@ def list_samples(
     """List the samples of any data set, with all that is needed to make them.
 
     After this step, all data sets look alike. Unless it is set, the voxel size is chosen from
-    the images' headers and some of their masks; see `quorum.planning.resolution`.
+    the images' headers and some of their masks; see `quorum.learning.planning.resolution`.
 
     The patients of your own DICOM files have pseudonyms from here on. Your own files are read in
     full for a digest, so that a corrected mask changes the list, and its shard is made again.

@@ -8,8 +8,8 @@ from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import record_inputs, step
 from quorum.core.tables import write_table
-from quorum.datasets.lidc.pylidc_database import database_path, read_scans, read_slices
-from quorum.download.idc_index import collection_series, index_path
+from quorum.data.datasets.lidc.pylidc_database import database_path, read_scans, read_slices
+from quorum.data.download.idc_index import collection_series, index_path
 
 _INDEX_COLUMNS = [
     "series_uid",

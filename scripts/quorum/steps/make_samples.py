@@ -16,21 +16,27 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import record_plugin, step
 from quorum.core.tables import Row, read_table, write_table
+from quorum.data.samples.agreement import reader_agreement
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.description import read_description
+from quorum.data.samples.grid import (
+    PLACES,
+    intensity_window,
+    marked_places,
+    nominal_geometry,
+    to_grid,
+)
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.pseudonyms import dropped_row
+from quorum.data.samples.round_trip import measure_round_trip
+from quorum.data.samples.sample import ListedSample, Sample, listed_id
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shards import MM, PIXEL, LengthUnit
+from quorum.data.samples.source import SourceConfig
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.scans import ScanIndex
-from quorum.samples.agreement import reader_agreement
-from quorum.samples.context import ReadContext
-from quorum.samples.description import read_description
-from quorum.samples.grid import PLACES, intensity_window, marked_places, nominal_geometry, to_grid
-from quorum.samples.listing import read_listing
-from quorum.samples.pseudonyms import dropped_row
-from quorum.samples.round_trip import measure_round_trip
-from quorum.samples.sample import ListedSample, Sample, listed_id
-from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import MM, PIXEL, LengthUnit
-from quorum.samples.source import SourceConfig
 
 
 @step

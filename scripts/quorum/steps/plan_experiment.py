@@ -12,9 +12,9 @@ from quorum.core.command_line import json_flag
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.planning.fingerprint import Fingerprint
-from quorum.tasks.classification import ClassificationConfig
-from quorum.training.experiments import complete_experiment
+from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.tasks.classification import ClassificationConfig
+from quorum.learning.training.experiments import complete_experiment
 
 # ASSUME: a crop that only loses a thin border needs no warning (choice).
 _MIN_SHARE_SEEN = 0.9

@@ -12,8 +12,8 @@ from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step, without_provenance
 from quorum.core.tables import Row, read_columns, write_table
-from quorum.samples.listing import read_listing, write_listing
-from quorum.samples.sample import ListedSample
+from quorum.data.samples.listing import read_listing, write_listing
+from quorum.data.samples.sample import ListedSample
 
 
 @step

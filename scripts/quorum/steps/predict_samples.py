@@ -14,22 +14,26 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.analysis_plan import FrozenPlan, read_frozen_plan
-from quorum.prediction.loading import load_predictor_for
-from quorum.prediction.predict import (
+from quorum.data.samples.shards import NODULE, SampleSet, open_shards
+from quorum.data.splits.split import TEST_PART, fold_name, samples_of
+from quorum.learning.training.ablation import leave_inputs_out
+from quorum.learning.training.added_inputs import add_positions
+from quorum.learning.training.model_files import TrainedModel, load_models
+from quorum.learning.training.store import StreamedStore
+from quorum.results.evaluation.analysis_plan import FrozenPlan, read_frozen_plan
+from quorum.results.prediction.loading import load_predictor_for
+from quorum.results.prediction.predict import (
     MaskSampler,
     NoduleSegmenter,
     WholeImageSegmenter,
     num_sampled_masks,
 )
-from quorum.prediction.prediction_files import ENSEMBLE, PredictionAttributes, PredictionsWriter
-from quorum.prediction.segmenting import without_softmax
-from quorum.samples.shards import NODULE, SampleSet, open_shards
-from quorum.splits.split import TEST_PART, fold_name, samples_of
-from quorum.training.ablation import leave_inputs_out
-from quorum.training.added_inputs import add_positions
-from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import StreamedStore
+from quorum.results.prediction.prediction_files import (
+    ENSEMBLE,
+    PredictionAttributes,
+    PredictionsWriter,
+)
+from quorum.results.prediction.segmenting import without_softmax
 
 
 @step
@@ -70,7 +74,7 @@ def predict_samples(
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
         frozen_plan: The analysis plan of freeze_plan. With it, the test set is predicted.
-        out_predictions: HDF5 file to write; `quorum.prediction.prediction_files` has its layout.
+        out_predictions: HDF5 file to write; `quorum.results.prediction.prediction_files` has its layout.
         out_left_out: Table `left_out` to write: the held-out Dice without each input. It is
             empty without clinical data, and for the test set.
         config: The clicks and flips.

@@ -6,8 +6,8 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.annotations import describe_annotations
-from quorum.datasets.lidc.pylidc_database import read_contours, read_marks
+from quorum.data.datasets.lidc.annotations import describe_annotations
+from quorum.data.datasets.lidc.pylidc_database import read_contours, read_marks
 
 _ODDITIES = {
     "has_rating_out_of_range": "a rating out of range",

@@ -7,10 +7,10 @@ import pandas as pd
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.annotations import describe_annotations
-from quorum.datasets.lidc.ratings import NUM_READERS
-from quorum.datasets.lidc.xml_reading import read_xml_tables
-from quorum.datasets.lidc.xml_tables import XmlTables
+from quorum.data.datasets.lidc.annotations import describe_annotations
+from quorum.data.datasets.lidc.ratings import NUM_READERS
+from quorum.data.datasets.lidc.xml_reading import read_xml_tables
+from quorum.data.datasets.lidc.xml_tables import XmlTables
 
 
 @step

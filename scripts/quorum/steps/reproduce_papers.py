@@ -8,10 +8,10 @@ from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.papers.measuring import Measurement, Measurements
-from quorum.papers.paper import Paper
-from quorum.papers.verdicts import Reproduction
-from quorum.report.reproductions import render_page
+from quorum.results.papers.measuring import Measurement, Measurements
+from quorum.results.papers.paper import Paper
+from quorum.results.papers.verdicts import Reproduction
+from quorum.results.report.reproductions import render_page
 
 
 @step

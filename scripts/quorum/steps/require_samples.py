@@ -4,9 +4,9 @@ from pathlib import Path
 
 from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table
+from quorum.data.samples.description import read_description
+from quorum.data.samples.round_trip import require_no_losses
 from quorum.images.exclusions import no_samples_error
-from quorum.samples.description import read_description
-from quorum.samples.round_trip import require_no_losses
 
 
 @step

@@ -8,8 +8,8 @@ from quorum.core.files import remove
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
-from quorum.papers.measuring import PaperInputs
-from quorum.papers.protocols import PROTOCOLS, PaperProtocol
+from quorum.results.papers.measuring import PaperInputs
+from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 
 
 @step

@@ -15,24 +15,24 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.analysis_plan import (
+from quorum.data.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import TEST_PART, fold_name, samples_of
+from quorum.learning.tasks.rating.task import PREDICTED_MASKS
+from quorum.learning.training.ablation import leave_inputs_out
+from quorum.learning.training.added_inputs import add_positions
+from quorum.learning.training.model_files import TrainedModel, load_models
+from quorum.learning.training.store import Device, Store, StreamedStore, have_one_size, load_store
+from quorum.learning.training.task import AnyTask
+from quorum.results.evaluation.analysis_plan import (
     log_test_set_access,
     read_frozen_plan,
     read_test_set_accesses,
 )
-from quorum.prediction.explanations.learned_images import learned_tables
-from quorum.prediction.judge import UsesJudges
-from quorum.prediction.loading import load_predictor_for
-from quorum.prediction.prediction_files import ENSEMBLE, read_fold_masks
-from quorum.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import TEST_PART, fold_name, samples_of
-from quorum.tasks.rating.task import PREDICTED_MASKS
-from quorum.training.ablation import leave_inputs_out
-from quorum.training.added_inputs import add_positions
-from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import Device, Store, StreamedStore, have_one_size, load_store
-from quorum.training.task import AnyTask
+from quorum.results.prediction.explanations.learned_images import learned_tables
+from quorum.results.prediction.judge import UsesJudges
+from quorum.results.prediction.loading import load_predictor_for
+from quorum.results.prediction.prediction_files import ENSEMBLE, read_fold_masks
 
 
 @step

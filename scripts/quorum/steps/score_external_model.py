@@ -12,13 +12,13 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
-from quorum.evaluation.analysis_plan import AnalysisPlan
-from quorum.evaluation.entries import Entry, score_masks
-from quorum.export.screening_models import refuse_unfit
-from quorum.prediction.predict import NoduleSegmenter
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.seen_patients import find_seen, patient_digest
-from quorum.training.model_files import TrainedModel, load_model
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.seen_patients import find_seen, patient_digest
+from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.results.evaluation.analysis_plan import AnalysisPlan
+from quorum.results.evaluation.entries import Entry, score_masks
+from quorum.results.export.screening_models import refuse_unfit
+from quorum.results.prediction.predict import NoduleSegmenter
 
 
 @step

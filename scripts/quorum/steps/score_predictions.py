@@ -15,22 +15,22 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.evaluation.analysis_plan import (
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
+from quorum.images.geometry import joint_box
+from quorum.images.label_map import LabelMap
+from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,
     read_frozen_plan,
     read_test_set_accesses,
 )
-from quorum.evaluation.average_mask import AverageMask
-from quorum.evaluation.comparison import NO_CLAIM, central_clicks, model_against
-from quorum.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
-from quorum.evaluation.fifth_reader import count_votes
-from quorum.evaluation.scores import reference_masks, score_structure
-from quorum.images.geometry import joint_box
-from quorum.images.label_map import LabelMap
-from quorum.prediction.prediction_files import Predictions
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import TEST_PART, TRAINING_PART, run_parts
+from quorum.results.evaluation.average_mask import AverageMask
+from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks, model_against
+from quorum.results.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
+from quorum.results.evaluation.fifth_reader import count_votes
+from quorum.results.evaluation.scores import reference_masks, score_structure
+from quorum.results.prediction.prediction_files import Predictions
 
 # One to train on, one to validate on, and one to be scored on.
 _MIN_FOLDS_OF_A_RUN = 3

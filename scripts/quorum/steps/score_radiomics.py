@@ -12,11 +12,11 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, read_tables, write_table
-from quorum.datasets.lidc.ratings import NUM_READERS
-from quorum.evaluation.radiomic_ratings import FeatureTable, predict_ratings
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.tasks.rating.measures import summarize
-from quorum.tasks.rating.scores import RATING_COLUMNS, RatedNodules
+from quorum.data.datasets.lidc.ratings import NUM_READERS
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.learning.tasks.rating.measures import summarize
+from quorum.learning.tasks.rating.scores import RATING_COLUMNS, RatedNodules
+from quorum.results.evaluation.radiomic_ratings import FeatureTable, predict_ratings
 
 
 @step

@@ -13,11 +13,15 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.comparison import central_clicks, model_against
-from quorum.evaluation.ranking import compare_rankings
-from quorum.prediction.prediction_files import Predictions
-from quorum.prediction.quality import ensemble_digest, rating_agreement, share_of_runs_agreeing
-from quorum.tasks.classification import MULTI_LABEL
+from quorum.learning.tasks.classification import MULTI_LABEL
+from quorum.results.evaluation.comparison import central_clicks, model_against
+from quorum.results.evaluation.ranking import compare_rankings
+from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.prediction.quality import (
+    ensemble_digest,
+    rating_agreement,
+    share_of_runs_agreeing,
+)
 
 _CASE = ["experiment", "data_kind", "sample_id", "patient_id"]
 
@@ -133,9 +137,9 @@ def _rated_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
 def _searched_cases(detections: pd.DataFrame, models: Sequence[Path]) -> pd.DataFrame:
     """Return each whole scan with 1 minus the F1 of the runs' joint marks."""
     # Only detectors' thresholds need PyTorch.
-    from quorum.evaluation.ranked_scans import judge_scan
-    from quorum.tasks.detection.calibration import DetectionCalibration
-    from quorum.training.model_files import load_model
+    from quorum.learning.tasks.detection.calibration import DetectionCalibration
+    from quorum.learning.training.model_files import load_model
+    from quorum.results.evaluation.ranked_scans import judge_scan
 
     calibrations = {
         (model.run.fold, model.run.seed): model.calibration_as(DetectionCalibration)

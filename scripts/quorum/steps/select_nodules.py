@@ -9,7 +9,7 @@ from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.splits.criteria import select_cohort
+from quorum.data.splits.criteria import select_cohort
 
 
 @step

@@ -7,10 +7,10 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.datasets.lidc.nodules import Nodule
-from quorum.datasets.phantom.dicom import SliceFile
-from quorum.datasets.phantom.series import RealSeries, simulate_series
-from quorum.samples.listing import read_listing
+from quorum.data.datasets.lidc.nodules import Nodule
+from quorum.data.datasets.phantom.dicom import SliceFile
+from quorum.data.datasets.phantom.series import RealSeries, simulate_series
+from quorum.data.samples.listing import read_listing
 
 
 @step

@@ -9,8 +9,8 @@ from quorum.core.errors import check_name
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.samples.listing import read_listing
-from quorum.splits.stratification import (
+from quorum.data.samples.listing import read_listing
+from quorum.data.splits.stratification import (
     assign_parts,
     count_strata,
     join_copies,

@@ -6,7 +6,11 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.reader_agreement import add_reader_values, agreement_table, extreme_contours
+from quorum.results.evaluation.reader_agreement import (
+    add_reader_values,
+    agreement_table,
+    extreme_contours,
+)
 
 
 @step

@@ -7,23 +7,29 @@ from pathlib import Path
 import numpy as np
 import torch
 
-from quorum.baselines.rules import fit_baseline, load_cases
 from quorum.config.experiment import Experiment
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
-from quorum.samples.shards import open_shards
-from quorum.training.experiments import complete_experiment
-from quorum.training.fit import RunFolders, TrainingData, TrainingResult, largest_batch_size, train
-from quorum.training.hardware import Hardware
-from quorum.training.model_files import TrainedModel
-from quorum.training.processes import preempted_by_sigterm
-from quorum.training.records import TrainingStatistics
-from quorum.training.run_spec import RunSpec
-from quorum.training.runs import prepare_run, write_run
-from quorum.training.strategy import strategy_of
-from quorum.training.task import AnyTask
-from quorum.training.transfer import with_start_file
+from quorum.data.samples.shards import open_shards
+from quorum.learning.baselines.rules import fit_baseline, load_cases
+from quorum.learning.training.experiments import complete_experiment
+from quorum.learning.training.fit import (
+    RunFolders,
+    TrainingData,
+    TrainingResult,
+    largest_batch_size,
+    train,
+)
+from quorum.learning.training.hardware import Hardware
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.processes import preempted_by_sigterm
+from quorum.learning.training.records import TrainingStatistics
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.runs import prepare_run, write_run
+from quorum.learning.training.strategy import strategy_of
+from quorum.learning.training.task import AnyTask
+from quorum.learning.training.transfer import with_start_file
 
 
 @step

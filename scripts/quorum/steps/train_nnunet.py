@@ -11,21 +11,6 @@ from typing import Annotated, NamedTuple
 import numpy as np
 import pandas as pd
 
-from quorum.baselines.nnunet_data import write_dataset
-from quorum.baselines.nnunet_inputs import (
-    NativeInputs,
-    PlacedImage,
-    SampleInputs,
-    resample_probability,
-)
-from quorum.baselines.nnunet_runner import (
-    JobResult,
-    Training,
-    check_environment,
-    choose_nnunet_device,
-    raw_folder,
-    run_job,
-)
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig, NnUNetSchedule
 from quorum.config.types import Consensus
@@ -36,13 +21,28 @@ from quorum.core.files import atomic_file, write_text
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table
+from quorum.data.samples.clicks import click_points, crop_starts
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import RunParts, RunSamples, fold_name, run_parts, samples_of
 from quorum.images.geometry import Geometry
-from quorum.prediction.prediction_files import PredictionAttributes, PredictionsWriter
-from quorum.samples.clicks import click_points, crop_starts
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import RunParts, RunSamples, fold_name, run_parts, samples_of
-from quorum.training.checkpoints import make_folder
-from quorum.training.monitoring import hardware_usage
+from quorum.learning.baselines.nnunet_data import write_dataset
+from quorum.learning.baselines.nnunet_inputs import (
+    NativeInputs,
+    PlacedImage,
+    SampleInputs,
+    resample_probability,
+)
+from quorum.learning.baselines.nnunet_runner import (
+    JobResult,
+    Training,
+    check_environment,
+    choose_nnunet_device,
+    raw_folder,
+    run_job,
+)
+from quorum.learning.training.checkpoints import make_folder
+from quorum.learning.training.monitoring import hardware_usage
+from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
 
 _THRESHOLD = 0.5
 # nnU-Net's sampling isn't seeded, so each fold has one run.

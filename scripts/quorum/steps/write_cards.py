@@ -5,11 +5,11 @@ from pathlib import Path
 from quorum.core.files import write_text
 from quorum.core.provenance import step
 from quorum.core.tables import write_table
-from quorum.download.catalog import read_catalog
-from quorum.report.cards import make_cards
-from quorum.report.facts import StudyFacts
-from quorum.report.inputs import ReportInputs, StudyFlag, read_study_tables
-from quorum.samples.shards import open_shards
+from quorum.data.download.catalog import read_catalog
+from quorum.data.samples.shards import open_shards
+from quorum.results.report.cards import make_cards
+from quorum.results.report.facts import StudyFacts
+from quorum.results.report.inputs import ReportInputs, StudyFlag, read_study_tables
 
 
 @step
@@ -36,7 +36,7 @@ def write_cards(
         shards: The samples.
         records: The record.json of every run.
         datasets: config/datasets.yaml.
-        out_files: The files to write, named as in `quorum.report.CARD_FILES`. checklists.csv is the
+        out_files: The files to write, named as in `quorum.results.report.CARD_FILES`. checklists.csv is the
             table `checklists`, with one row per item and a link into the report.
 
     Raises:

@@ -9,13 +9,13 @@ from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.download.catalog import read_catalog
-from quorum.prediction.explanations.files import Explanations
-from quorum.prediction.prediction_files import Predictions
-from quorum.report.inputs import Link, ReportInputs, StudyFlag, read_study_tables
-from quorum.report.labels import LABELS
-from quorum.report.page import report_files
-from quorum.samples.shards import open_shards
+from quorum.data.download.catalog import read_catalog
+from quorum.data.samples.shards import open_shards
+from quorum.results.prediction.explanations.files import Explanations
+from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.report.inputs import Link, ReportInputs, StudyFlag, read_study_tables
+from quorum.results.report.labels import LABELS
+from quorum.results.report.page import report_files
 
 
 @step

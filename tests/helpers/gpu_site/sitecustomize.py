@@ -26,11 +26,11 @@ def start_simulation():
 
 
 class SimulatingFinder:
-    """An import hook that starts the simulation once `quorum.training.devices` is loaded."""
+    """An import hook that starts the simulation once `quorum.learning.training.devices` is loaded."""
 
     def find_spec(self, name, path, target=None):
         """Return how to load that module; None leaves all others to Python's own finders."""
-        if name != "quorum.training.devices":
+        if name != "quorum.learning.training.devices":
             return None
         sys.meta_path.remove(self)
         spec = importlib.util.find_spec(name)

@@ -18,7 +18,7 @@ from quorum.agreement.fifth_reader.endpoints import (
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
-from quorum.images.folder.names import natural_order
+from quorum.folders.names import natural_order
 
 # ASSUME: readers who share less than half of their masks, or of their lesions, are no yardstick.
 # Neither are just two readers, if one draws twice the size of the other (choice).

@@ -23,7 +23,7 @@ from quorum.agreement.tables import BOOTSTRAP, Comparison
 from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.files import write_text
 from quorum.core.tables import csv_text
-from quorum.images.folder.names import natural_order
+from quorum.folders.names import natural_order
 from quorum.pages.formatting import format_count, python_rows
 from quorum.pages.templating import open_templates, read_style
 

@@ -9,8 +9,8 @@ from quorum.core.paths import PROJECT
 from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
 from quorum.jobs.params import format_flags, project_file, step_code
 from quorum.jobs.study import Study
-from quorum.papers.paper import Paper, find_paper, paper_paths, select_papers
-from quorum.papers.protocols import StudyProtocol
+from quorum.results.papers.paper import Paper, find_paper, paper_paths, select_papers
+from quorum.results.papers.protocols import StudyProtocol
 
 
 class PaperInputs:

@@ -17,9 +17,9 @@ from snakemake.iocontainers import Wildcards
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
+from quorum.data.samples.expected_size import DataSetSize
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.study import Study
-from quorum.samples.expected_size import DataSetSize
 
 Memory: TypeAlias = Callable[[Wildcards, int], int]
 """Returns a job's `mem_mb`, given the number of its attempt."""
@@ -30,7 +30,7 @@ _CLUSTER_THREADS = 8
 _CLUSTER_SAMPLES_MB = 32_000
 # ASSUME: more threads don't make one network faster (choice).
 _MAX_THREADS = 16
-# Samples stay in memory if they take at most half of it; see `quorum.training.store.fits_memory`.
+# Samples stay in memory if they take at most half of it; see `quorum.learning.training.store.fits_memory`.
 _SAMPLE_BYTES_PER_VOX = 14
 # The plan counts a step in mixed precision, and a CPU computes in float32.
 _FLOAT32_FACTOR = 2

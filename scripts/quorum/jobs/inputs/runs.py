@@ -14,7 +14,7 @@ from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
 from quorum.jobs.needs import existing_inputs
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study, planned_network
-from quorum.networks import FeatureSourceConfig
+from quorum.learning.networks import FeatureSourceConfig
 
 _RANKED_TASKS = ("classification", "rating", "detection")
 """Besides those that predict masks."""

@@ -19,7 +19,7 @@ export function writeWholeHu(stored, { slope, intercept }, target) {
 }
 
 /**
- * Scale values without a unit, such as MR, to integers, as quorum.datasets.folder does: the lower
+ * Scale values without a unit, such as MR, to integers, as quorum.data.datasets.folder does: the lower
  * of the model's `scalingPercentiles` becomes 0, and the upper one `fullScale`.
  * @param {Float32Array} values
  */

@@ -13,15 +13,15 @@ from torch.optim import Optimizer
 
 from quorum.config.training import ScheduleConfig
 from quorum.core.logs import progress
-from quorum.tasks.segmentation import SegmentationConfig
-from quorum.tasks.segmentation.nodules import mean_dice
-from quorum.tasks.segmentation.task import NoduleTask, SegmentationBatch
-from quorum.training.loop import Trainer
-from quorum.training.processes import launch
-from quorum.training.run_spec import RunSpec
-from quorum.training.step_sequence import Steps
-from quorum.training.store import Stores
-from quorum.training.task import Metrics
+from quorum.learning.tasks.segmentation import SegmentationConfig
+from quorum.learning.tasks.segmentation.nodules import mean_dice
+from quorum.learning.tasks.segmentation.task import NoduleTask, SegmentationBatch
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.processes import launch
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.step_sequence import Steps
+from quorum.learning.training.store import Stores
+from quorum.learning.training.task import Metrics
 from quorum_architecture_search.evolution import Trial, evolve, random_subset
 from quorum_architecture_search.networks.bixnas import BiXNetConfig, Skip
 from quorum_architecture_search.networks.bixnas.model import BiXNet

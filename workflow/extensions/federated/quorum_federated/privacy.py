@@ -21,16 +21,16 @@ from torch.optim import Optimizer
 from quorum.core.arrays import IntArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.samples.shards import SampleSet
-from quorum.tasks.segmentation.task import SegmentationBatch
-from quorum.training.batches import BatchKey
-from quorum.training.loop import Trainer
-from quorum.training.precision import Speed
-from quorum.training.processes import ProcessGroup
-from quorum.training.state import Checkpoint
-from quorum.training.step_sequence import Step
-from quorum.training.store import Store, Stores
-from quorum.training.task import AnyTask
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.tasks.segmentation.task import SegmentationBatch
+from quorum.learning.training.batches import BatchKey
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.precision import Speed
+from quorum.learning.training.processes import ProcessGroup
+from quorum.learning.training.state import Checkpoint
+from quorum.learning.training.step_sequence import Step
+from quorum.learning.training.store import Store, Stores
+from quorum.learning.training.task import AnyTask
 from quorum_federated import secure_random
 from quorum_federated.strategies.private import PrivacyConfig
 

@@ -26,9 +26,9 @@ from torch.optim.optimizer import StateDict
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG, progress
-from quorum.splits.split import RunSamples
-from quorum.training.checkpoints import find_checkpoint, save_checkpoint
-from quorum.training.fit import (
+from quorum.data.splits.split import RunSamples
+from quorum.learning.training.checkpoints import find_checkpoint, save_checkpoint
+from quorum.learning.training.fit import (
     RunFolders,
     TrainingData,
     TrainingResult,
@@ -38,13 +38,13 @@ from quorum.training.fit import (
     run_key,
     set_determinism,
 )
-from quorum.training.hardware import Hardware
-from quorum.training.loop import Trainer
-from quorum.training.processes import launch
-from quorum.training.records import HistoryRow
-from quorum.training.state import Checkpoint
-from quorum.training.store import store_digest
-from quorum.training.task import AnyTask
+from quorum.learning.training.hardware import Hardware
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.processes import launch
+from quorum.learning.training.records import HistoryRow
+from quorum.learning.training.state import Checkpoint
+from quorum.learning.training.store import store_digest
+from quorum.learning.training.task import AnyTask
 from quorum_federated.averaging import WeightVector, next_weights
 from quorum_federated.strategies.federated import FederatedConfig
 
@@ -121,7 +121,7 @@ def train_sites(
 ) -> TrainingResult:
     """Run or resume a federated training of all sites in this process, and return its result.
 
-    It takes the place of `quorum.training.fit.train`. The final global weights are validated and
+    It takes the place of `quorum.learning.training.fit.train`. The final global weights are validated and
     calibrated at the site with the most training samples.
     """
     set_determinism(task.settings)

@@ -9,10 +9,10 @@ from model_factory import SITE, history_of, tiny_experiment, tiny_task, weights_
 
 from quorum.core.errors import InputError, Preempted
 from quorum.core.tables import read_table
-from quorum.tasks.segmentation.task import NoduleTask
-from quorum.training.hardware import Hardware
-from quorum.training.model_files import load_model
-from quorum.training.records import load_record
+from quorum.learning.tasks.segmentation.task import NoduleTask
+from quorum.learning.training.hardware import Hardware
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.records import load_record
 from quorum_federated.averaging import next_weights
 from quorum_federated.sites import site_task
 

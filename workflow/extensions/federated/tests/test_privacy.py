@@ -14,7 +14,7 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.jobs.call import SnakemakeCall
-from quorum.training.batches import BatchKey
+from quorum.learning.training.batches import BatchKey
 from quorum_federated.privacy import PrivateTrainer, SecureDPOptimizer, poisson_sampler
 from quorum_federated.steps.infer_membership import infer_membership
 

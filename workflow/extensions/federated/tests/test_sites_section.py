@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorum.report.inputs import ReportInputs
+from quorum.results.report.inputs import ReportInputs
 from quorum.study_config import StudyConfig
 from quorum_federated.report.sections.sites import Sites
 

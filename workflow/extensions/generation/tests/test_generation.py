@@ -13,7 +13,7 @@ from scored_runs import CROP, RATER, train_runs
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.image_files import read_image
-from quorum.report.inputs import ReportInputs
+from quorum.results.report.inputs import ReportInputs
 from quorum_generation.report.sections.generated import GeneratedNodules
 from quorum_generation.steps.generate_nodules import generate_nodules
 from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails

@@ -5,9 +5,9 @@ import pytest
 from needs import quick_only
 
 from quorum.core.errors import InputError
-from quorum.datasets.phantom_lungs.simulation import NOISE_HU
-from quorum.samples.context import ReadContext
-from quorum.samples.source import DATASETS
+from quorum.data.datasets.phantom_lungs.simulation import NOISE_HU
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.source import DATASETS
 from quorum_low_dose.dose import (
     count_photons,
     project,

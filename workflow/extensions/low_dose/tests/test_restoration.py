@@ -14,10 +14,10 @@ from task_runs import make_scans
 from quorum.core.errors import InputError
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
+from quorum.learning.tasks.detection.calibration import DetectionCalibration
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.task import Calibration
 from quorum.steps.write_report import write_report
-from quorum.tasks.detection.calibration import DetectionCalibration
-from quorum.training.model_files import TrainedModel
-from quorum.training.task import Calibration
 from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
 from quorum_low_dose.tasks.restoration.nodules import (
     FIELD_MM,

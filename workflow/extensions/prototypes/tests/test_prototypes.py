@@ -9,9 +9,9 @@ from simulated_gpu import simulated_gpu
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.prediction.explanations.files import Explanations
-from quorum.report.inputs import ReportInputs
-from quorum.training.model_files import load_model
+from quorum.learning.training.model_files import load_model
+from quorum.results.prediction.explanations.files import Explanations
+from quorum.results.report.inputs import ReportInputs
 from quorum_prototypes.report.sections.prototypes import Prototypes
 from quorum_prototypes.tasks.prototypes.task import fit_last_layer, nearest_samples
 

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from quorum.papers.measuring import PaperInputs
-from quorum.papers.paper import find_paper
+from quorum.results.papers.measuring import PaperInputs
+from quorum.results.papers.paper import find_paper
 from quorum.steps.fetch_paper_files import fetch_paper_files
 from quorum_textbook.papers.protocols.sigmoid_network.training import SigmoidLayers, summarize_runs
 

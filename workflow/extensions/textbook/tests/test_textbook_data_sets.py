@@ -8,7 +8,7 @@ import pytest
 from pydicom.data import get_testdata_file
 
 from quorum.core.errors import Dropped, InputError
-from quorum.samples.context import ReadContext
+from quorum.data.samples.context import ReadContext
 from quorum_textbook.datasets.digits import DigitsSource
 from quorum_textbook.datasets.waveforms import WaveformsSource
 

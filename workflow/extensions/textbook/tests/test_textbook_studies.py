@@ -16,10 +16,10 @@ from quorum.config.training import TrainingConfig
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.learning.training.experiments import complete_experiment
 from quorum.steps.freeze_plan import freeze_plan
 from quorum.steps.write_report import write_report
 from quorum.study_config import StudyConfig
-from quorum.training.experiments import complete_experiment
 from quorum_textbook.steps.learn_gates import learn_gates
 
 DIGITS = Path(__file__).parents[1] / "config/studies/digits.yaml"

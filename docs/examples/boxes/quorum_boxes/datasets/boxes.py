@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from pydantic import PositiveInt
 
-from quorum.samples.fields import SampleField
-from quorum.samples.sample import ListedSample, Sample
-from quorum.samples.source import DATASETS, SourceConfig
+from quorum.data.samples.fields import SampleField
+from quorum.data.samples.sample import ListedSample, Sample
+from quorum.data.samples.source import DATASETS, SourceConfig
 
 if TYPE_CHECKING:
-    from quorum.samples.context import ReadContext
+    from quorum.data.samples.context import ReadContext
 
 _SHAPE = (1, 8, 8, 8)
 _BRIGHT_HU = 100

@@ -13,11 +13,11 @@ from quorum.core.files import write_text
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import run_parts, samples_of
-from quorum.training.crops import check_size
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import Stores, load_store
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import run_parts, samples_of
+from quorum.learning.training.crops import check_size
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Stores, load_store
 from quorum_architecture_search.evolution import Trial, choose_trial
 from quorum_architecture_search.networks.bixnas import BiXNetConfig
 from quorum_architecture_search.settings import SearchSkipsConfig

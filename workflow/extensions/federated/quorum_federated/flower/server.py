@@ -10,7 +10,7 @@ from flwr.serverapp import Grid
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, progress
-from quorum.training.checkpoints import describe_differences
+from quorum.learning.training.checkpoints import describe_differences
 from quorum_federated.averaging import WeightVector, next_weights
 from quorum_federated.flower.messages import (
     ABORT,

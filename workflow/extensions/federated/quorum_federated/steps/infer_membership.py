@@ -14,15 +14,15 @@ from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.prediction.loading import load_predictor_for
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.splits.split import run_samples, with_values
-from quorum.tasks.segmentation.loss import supervised_loss
-from quorum.training.added_inputs import add_positions
-from quorum.training.batches import plain_draw
-from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import load_store
-from quorum.training.task import AnyTask
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import run_samples, with_values
+from quorum.learning.tasks.segmentation.loss import supervised_loss
+from quorum.learning.training.added_inputs import add_positions
+from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.model_files import TrainedModel, load_models
+from quorum.learning.training.store import load_store
+from quorum.learning.training.task import AnyTask
+from quorum.results.prediction.loading import load_predictor_for
 from quorum_federated.strategies.private import epsilon_of
 
 

@@ -9,14 +9,14 @@ from quorum.config.experiment import Experiment
 from quorum.core.errors import check_name
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
-from quorum.samples.shards import open_shards
-from quorum.training.fit import TrainingResult, must_stream, open_stores, set_determinism
-from quorum.training.hardware import Hardware
-from quorum.training.processes import ProcessGroup, launch, preempted_by_sigterm
-from quorum.training.runs import prepare_run, write_run
-from quorum.training.store import Stores
-from quorum.training.task import AnyTask
-from quorum.training.transfer import with_start_file
+from quorum.data.samples.shards import open_shards
+from quorum.learning.training.fit import TrainingResult, must_stream, open_stores, set_determinism
+from quorum.learning.training.hardware import Hardware
+from quorum.learning.training.processes import ProcessGroup, launch, preempted_by_sigterm
+from quorum.learning.training.runs import prepare_run, write_run
+from quorum.learning.training.store import Stores
+from quorum.learning.training.task import AnyTask
+from quorum.learning.training.transfer import with_start_file
 from quorum_federated.site_list import parse_sites
 from quorum_federated.sites import SiteTrainer, site_task
 from quorum_federated.strategies.federated import FederatedConfig

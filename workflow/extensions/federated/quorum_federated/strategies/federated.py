@@ -7,12 +7,12 @@ from pydantic import NonNegativeFloat, PositiveInt
 from quorum.config.strategy import STRATEGIES
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
-from quorum.training.strategy import Strategy
+from quorum.learning.training.strategy import Strategy
 
 if TYPE_CHECKING:
-    from quorum.training.fit import RunFolders, TrainingData, TrainingResult
-    from quorum.training.hardware import Hardware
-    from quorum.training.task import AnyTask
+    from quorum.learning.training.fit import RunFolders, TrainingData, TrainingResult
+    from quorum.learning.training.hardware import Hardware
+    from quorum.learning.training.task import AnyTask
 
 
 @STRATEGIES.register

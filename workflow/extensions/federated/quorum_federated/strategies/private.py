@@ -8,13 +8,13 @@ from quorum.config.samples import SamplesConfig
 from quorum.config.strategy import STRATEGIES
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
-from quorum.tasks.segmentation import SegmentationConfig
-from quorum.training.strategy import Strategy
+from quorum.learning.tasks.segmentation import SegmentationConfig
+from quorum.learning.training.strategy import Strategy
 
 if TYPE_CHECKING:
-    from quorum.training.fit import RunFolders, TrainingData, TrainingResult
-    from quorum.training.hardware import Hardware
-    from quorum.training.task import AnyTask
+    from quorum.learning.training.fit import RunFolders, TrainingData, TrainingResult
+    from quorum.learning.training.hardware import Hardware
+    from quorum.learning.training.task import AnyTask
 
 
 @STRATEGIES.register
@@ -86,7 +86,7 @@ class PrivacyConfig(Strategy):
         self, task: "AnyTask", data: "TrainingData", hardware: "Hardware", folders: "RunFolders"
     ) -> "TrainingResult | None":
         """Train with clipped gradients and noise."""
-        from quorum.training.fit import train
+        from quorum.learning.training.fit import train
 
         if self.epsilon is None:
             return train(task, data, hardware, folders)

@@ -15,14 +15,14 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
+from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
-from quorum.prediction.loading import load_predictor_for
-from quorum.samples.shards import SampleSet, open_shards
-from quorum.training.crops import center_crops
-from quorum.training.model_files import TrainedModel, load_model
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import load_store
+from quorum.learning.training.crops import center_crops
+from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import load_store
+from quorum.results.prediction.loading import load_predictor_for
 from quorum_generation.tasks.generation.descriptions import (
     ATTRIBUTES,
     ball_masks,

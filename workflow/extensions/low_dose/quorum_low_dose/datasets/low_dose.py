@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, ClassVar
 
 from pydantic import Field, NonNegativeInt, PositiveInt
 
-from quorum.datasets.lidc_scans import LidcScansConfig
-from quorum.datasets.phantom_lungs import PhantomLungsConfig
-from quorum.samples.fields import GRID, SampleField
-from quorum.samples.sample import ImageSize, ListedSample, Sample
-from quorum.samples.source import DATASETS, SourceConfig
+from quorum.data.datasets.lidc_scans import LidcScansConfig
+from quorum.data.datasets.phantom_lungs import PhantomLungsConfig
+from quorum.data.samples.fields import GRID, SampleField
+from quorum.data.samples.sample import ImageSize, ListedSample, Sample
+from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum_low_dose.kernels import Kernel
 
 if TYPE_CHECKING:
-    from quorum.samples.context import ReadContext
+    from quorum.data.samples.context import ReadContext
 
 
 _LOW_DOSE_FIELD = SampleField("low_dose", "int16", GRID, "HU", "the same at a low dose")

@@ -9,11 +9,11 @@ import torch
 from quorum.config.experiment import Experiment
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
-from quorum.training.loop import Trainer
-from quorum.training.processes import ProcessGroup, launch
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import MemoryStore, Stores
-from quorum.training.task import create_task
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.processes import ProcessGroup, launch
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import MemoryStore, Stores
+from quorum.learning.training.task import create_task
 
 INPUTS = np.array([[0, 0], [0, 1], [1, 0], [1, 1]], np.int16)
 GATES = {"AND": [0, 0, 0, 1], "OR": [0, 1, 1, 1], "NAND": [1, 1, 1, 0], "XOR": [0, 1, 1, 0]}

@@ -1,7 +1,7 @@
 """How bright the network finds each box."""
 
-from quorum.report import SECTIONS
-from quorum.report.section import Content, Section
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
 
 
 @SECTIONS.register

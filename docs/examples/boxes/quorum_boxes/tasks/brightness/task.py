@@ -6,12 +6,12 @@ import pandas as pd
 from torch import Tensor
 from torch.nn.functional import mse_loss
 
-from quorum.training.batches import Draw
-from quorum.training.loop import Trainer
-from quorum.training.precision import Predict
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store
-from quorum.training.task import AnyTask, Calibration, Metrics, Task
+from quorum.learning.training.batches import Draw
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store
+from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task
 from quorum_boxes.tasks.brightness import BrightnessConfig
 
 _SCALE_HU = 100

@@ -8,7 +8,7 @@ from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.core.errors import InputError
-from quorum.networks.blocks.settings import UNetChannels
+from quorum.learning.networks.blocks.settings import UNetChannels
 
 SkipTable: TypeAlias = tuple[tuple[tuple[NonNegativeInt, ...], ...], ...]
 """For each iteration, and each level that receives skips: the levels that they come from."""

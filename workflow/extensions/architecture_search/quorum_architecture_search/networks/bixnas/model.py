@@ -6,8 +6,8 @@ from itertools import pairwise
 from torch import Tensor, nn
 from typing_extensions import override
 
-from quorum.networks.blocks.convolution import Layers, chain_blocks
-from quorum.networks.blocks.tensors import resize_to
+from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
+from quorum.learning.networks.blocks.tensors import resize_to
 from quorum_architecture_search.networks.bixnas import BiXNetConfig, Skip, SkipKind
 
 

@@ -1,7 +1,7 @@
 """Membership inference: what a trained network gives away of its training patients."""
 
-from quorum.report import SECTIONS
-from quorum.report.section import Content, Section
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
 
 
 @SECTIONS.register

@@ -7,10 +7,10 @@ import pandas as pd
 
 from quorum.core.bootstrap import Estimate
 from quorum.pages.formatting import Record, python_rows
-from quorum.report import SECTIONS
-from quorum.report.section import Content, Section
-from quorum.report.tables import Heading, Table, make_table
-from quorum.report.task_measures import AUROC, SUSPICION_AUROC
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
+from quorum.results.report.tables import Heading, Table, make_table
+from quorum.results.report.task_measures import AUROC, SUSPICION_AUROC
 
 # Masks are compared with the reader left out instead.
 _MEASURES = (AUROC, SUSPICION_AUROC)

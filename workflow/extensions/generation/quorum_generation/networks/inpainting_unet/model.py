@@ -7,7 +7,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 from typing_extensions import override
 
-from quorum.networks.blocks.convolution import Layers, upward_pairs
+from quorum.learning.networks.blocks.convolution import Layers, upward_pairs
 from quorum_generation.networks.inpainting_unet import (
     NUM_GROUPS,
     NUM_IMAGE_CHANNELS,

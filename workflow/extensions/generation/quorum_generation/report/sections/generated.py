@@ -9,8 +9,8 @@ from markupsafe import Markup
 from quorum.core.arrays import Array
 from quorum.pages.formatting import Record, python_rows
 from quorum.pages.pictures import GAP_GREY, mosaic, stored_images
-from quorum.report import SECTIONS
-from quorum.report.section import Content, Section
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
 from quorum_generation.tasks.generation import GENERATED, REAL
 
 _NUM_SHOWN = 16

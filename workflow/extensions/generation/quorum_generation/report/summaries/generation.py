@@ -7,8 +7,14 @@ import pandas as pd
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import python_rows
-from quorum.report import SUMMARIES
-from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
+from quorum.results.report import SUMMARIES
+from quorum.results.report.summary import (
+    MainResult,
+    ResultRow,
+    Summary,
+    estimate_in,
+    other_experiments,
+)
 from quorum_generation.tasks.generation import GENERATED, REAL
 
 

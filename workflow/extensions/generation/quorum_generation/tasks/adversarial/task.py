@@ -12,14 +12,14 @@ from torch import Tensor, nn
 from torch.nn.functional import softplus
 from torch.optim import Adam, Optimizer
 
-from quorum.networks.class_map import ClassMapConfig
-from quorum.training.run_spec import RunSpec
-from quorum.training.task import AnyTask, Metrics
+from quorum.learning.networks.class_map import ClassMapConfig
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.task import AnyTask, Metrics
 from quorum_generation.tasks.adversarial import AdversarialConfig
 from quorum_generation.tasks.generation.task import GenerationBatch, GenerationTask, network_inputs
 
 if TYPE_CHECKING:
-    from quorum.training.loop import Trainer
+    from quorum.learning.training.loop import Trainer
 
 # The critic is a submodule of the generator, so that checkpoints and model files hold both.
 _CRITIC = "critic"

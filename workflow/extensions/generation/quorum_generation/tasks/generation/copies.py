@@ -6,7 +6,7 @@ import torch
 from torch import Tensor
 from torch.nn.functional import avg_pool3d, normalize
 
-from quorum.tasks.segmentation.nodules import flip_sets
+from quorum.learning.tasks.segmentation.nodules import flip_sets
 
 
 class Neighbours(NamedTuple):

@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 
 from quorum.chest.rating_scales import MIDDLE, RATINGS
-from quorum.training.store import Store
+from quorum.learning.training.store import Store
 
 ATTRIBUTES = ("diameter_mm", "texture", "margin", "spiculation", "lobulation", "calcification")
 RATING_ROWS = [RATINGS.index(name) for name in ATTRIBUTES[1:]]

@@ -16,15 +16,15 @@ from torch import Tensor
 from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
-from quorum.prediction.judge import RatingJudge, load_judge
-from quorum.samples.shards import SampleSet
-from quorum.tasks.rating.measures import correlation
-from quorum.training.batches import Draw
-from quorum.training.crops import center_crops, crop_batch
-from quorum.training.precision import Predict
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store, Stores
-from quorum.training.task import AnyTask, Calibration, Metrics, Task
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.tasks.rating.measures import correlation
+from quorum.learning.training.batches import Draw
+from quorum.learning.training.crops import center_crops, crop_batch
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store, Stores
+from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task
+from quorum.results.prediction.judge import RatingJudge, load_judge
 from quorum_generation.networks.inpainting_unet import NUM_IMAGE_CHANNELS
 from quorum_generation.tasks.generation import GENERATED, REAL, GenerationConfig
 from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
@@ -38,7 +38,7 @@ from quorum_generation.tasks.generation.descriptions import (
 )
 
 if TYPE_CHECKING:
-    from quorum.training.loop import Trainer
+    from quorum.learning.training.loop import Trainer
 
 
 _SUMMARY_COLUMNS = ("subject", "word", "value", "low", "high", "error_mm")

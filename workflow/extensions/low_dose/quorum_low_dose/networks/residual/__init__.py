@@ -1,7 +1,7 @@
 """A residual denoiser."""
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import Channels
+from quorum.learning.networks.blocks.settings import Channels
 
 
 @NETWORKS.register

@@ -4,7 +4,7 @@ from itertools import pairwise
 
 from torch import nn
 
-from quorum.networks.blocks.convolution import Layers
+from quorum.learning.networks.blocks.convolution import Layers
 from quorum_low_dose.networks.residual import ResidualDenoiserConfig
 
 

@@ -6,8 +6,14 @@ import pandas as pd
 
 from quorum.core.bootstrap import Estimate
 from quorum.pages.formatting import format_percent
-from quorum.report import SUMMARIES
-from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
+from quorum.results.report import SUMMARIES
+from quorum.results.report.summary import (
+    MainResult,
+    ResultRow,
+    Summary,
+    estimate_in,
+    other_experiments,
+)
 
 # ASSUME: a share of fewer nodules says nothing (choice).
 _MIN_LOST_NODULES = 5

@@ -8,9 +8,9 @@ import pandas as pd
 from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.core.tables import Row
-from quorum.datasets.luna16.tables import COORDINATES
-from quorum.tasks.detection.froc import Luna16Tables, hit_matrix, match_candidates
-from quorum.tasks.detection.measures import (
+from quorum.data.datasets.luna16.tables import COORDINATES
+from quorum.learning.tasks.detection.froc import Luna16Tables, hit_matrix, match_candidates
+from quorum.learning.tasks.detection.measures import (
     OPERATING_RATE,
     as_luna16,
     candidate_outcomes,

@@ -11,9 +11,9 @@ from scipy import ndimage
 from quorum.chest.ordinal import SUSPICION_ROW
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import InputError
-from quorum.prediction.judge import RatingJudge
-from quorum.training.augmentation import normalize
-from quorum.training.model_files import load_model
+from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.model_files import load_model
+from quorum.results.prediction.judge import RatingJudge
 
 FIELD_MM = 48
 """The edge of the cube around a nodule. The largest nodule has 32 mm."""

@@ -16,24 +16,24 @@ from torch import Tensor
 
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
-from quorum.prediction.judge import load_judge
-from quorum.prediction.loading import load_predictor
-from quorum.samples.shards import SampleSet
-from quorum.tasks.detection.task import DETECTION_COLUMNS
-from quorum.tasks.segmentation.whole_images import foreground_voxels
-from quorum.training.augmentation import normalize
-from quorum.training.batches import BatchKey, Draw, Stream, clip_starts
-from quorum.training.crops import crop_batch
-from quorum.training.precision import Predict
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import MemoryStore, Store
-from quorum.training.task import AnyTask, Calibration, Metrics, Task
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.tasks.detection.task import DETECTION_COLUMNS
+from quorum.learning.tasks.segmentation.whole_images import foreground_voxels
+from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.batches import BatchKey, Draw, Stream, clip_starts
+from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import MemoryStore, Store
+from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task
+from quorum.results.prediction.judge import load_judge
+from quorum.results.prediction.loading import load_predictor
 from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED, RestorationConfig
 from quorum_low_dose.tasks.restoration.measures import summarize_doses
 from quorum_low_dose.tasks.restoration.nodules import SuspicionRater, cut_nodules
 
 if TYPE_CHECKING:
-    from quorum.training.loop import Trainer
+    from quorum.learning.training.loop import Trainer
 
 _NUM_VALIDATION_SCANS = 4
 # What a scanner's 12 bits hold.

@@ -3,7 +3,7 @@
 from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS
-from quorum.networks.blocks.stack_settings import StackConfig
+from quorum.learning.networks.blocks.stack_settings import StackConfig
 
 
 @NETWORKS.register

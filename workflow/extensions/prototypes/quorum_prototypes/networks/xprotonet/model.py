@@ -7,9 +7,9 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from quorum.core.depth_axis import add_depth
-from quorum.networks.blocks.added_inputs import prepare_inputs
-from quorum.networks.blocks.convolution import Layers
-from quorum.networks.blocks.stack import stack_classifier
+from quorum.learning.networks.blocks.added_inputs import prepare_inputs
+from quorum.learning.networks.blocks.convolution import Layers
+from quorum.learning.networks.blocks.stack import stack_classifier
 from quorum_prototypes.networks.xprotonet import XProtoNetConfig
 
 

@@ -2,8 +2,8 @@
 
 import dataclasses
 
-from quorum.report import SECTIONS
-from quorum.report.section import Content, Section
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
 
 
 @SECTIONS.register

@@ -1,7 +1,7 @@
 """Classification into two classes by similarity to training samples (XProtoNet)."""
 
 from quorum.config.task import TASKS, TaskConfig
-from quorum.tasks.classification import Label
+from quorum.learning.tasks.classification import Label
 
 
 @TASKS.register

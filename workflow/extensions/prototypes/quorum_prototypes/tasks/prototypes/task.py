@@ -18,22 +18,22 @@ from torch import Tensor, nn
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
-from quorum.samples.shards import SampleSet
-from quorum.tasks.classification import Label
-from quorum.tasks.classification.calibration import ClassificationCalibration
-from quorum.tasks.classification.task import ClassificationBatch, ClassificationTask
-from quorum.training.crops import center_crops
-from quorum.training.model_files import TrainedModel
-from quorum.training.precision import Predict
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store, Stores
-from quorum.training.task import AnyTask
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.tasks.classification import Label
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.classification.task import ClassificationBatch, ClassificationTask
+from quorum.learning.training.crops import center_crops
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store, Stores
+from quorum.learning.training.task import AnyTask
 from quorum_prototypes.networks.xprotonet import XProtoNetConfig
 from quorum_prototypes.networks.xprotonet.model import XProtoNet
 from quorum_prototypes.tasks.prototypes import PrototypesConfig
 
 if TYPE_CHECKING:
-    from quorum.training.loop import Trainer
+    from quorum.learning.training.loop import Trainer
 
 # Weights of the losses besides the cross-entropy. The first two are ProtoPNet's.
 _CLUSTER_WEIGHT = 0.8  # each image is similar to a prototype of its class

@@ -11,10 +11,10 @@ from pydicom.data import get_testdata_file
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
+from quorum.data.samples.sample import ListedSample
+from quorum.folders.names import plain_name
 from quorum.images.dicom.files import read_dicom
-from quorum.images.folder.names import plain_name
 from quorum.images.limits import PARSE_ERRORS, BadFile
-from quorum.samples.sample import ListedSample
 
 # ASSUME: an ECG's waves lie between 1 and 64 Hz (choice).
 FREQUENCIES_HZ = np.geomspace(64, 1, 32)

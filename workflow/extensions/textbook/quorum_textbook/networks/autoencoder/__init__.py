@@ -3,7 +3,7 @@
 from pydantic import Field, NonNegativeFloat, PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import Activation, Channels
+from quorum.learning.networks.blocks.settings import Activation, Channels
 
 
 @NETWORKS.register

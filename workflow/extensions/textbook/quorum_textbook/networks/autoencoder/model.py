@@ -5,8 +5,8 @@ from itertools import pairwise
 from torch import Tensor, nn
 from torch.nn import functional
 
-from quorum.networks.blocks.convolution import chain_blocks, make_activation
-from quorum.networks.blocks.encoder import Encoder
+from quorum.learning.networks.blocks.convolution import chain_blocks, make_activation
+from quorum.learning.networks.blocks.encoder import Encoder
 from quorum_textbook.networks.autoencoder import AutoencoderConfig
 
 # Keeps the logarithms in the sparsity penalty finite.

@@ -3,7 +3,7 @@
 from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import Channels
+from quorum.learning.networks.blocks.settings import Channels
 
 
 @NETWORKS.register

@@ -11,7 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from quorum.networks.blocks.encoder import Encoder
+from quorum.learning.networks.blocks.encoder import Encoder
 from quorum_textbook.networks.boltzmann import BoltzmannConfig
 
 _MEAN_FIELD_STEPS = 10

@@ -2,8 +2,8 @@
 
 from torch import Tensor, nn
 
-from quorum.networks.blocks.convolution import chain_blocks, make_activation
-from quorum.networks.blocks.encoder import CoarsePixels
+from quorum.learning.networks.blocks.convolution import chain_blocks, make_activation
+from quorum.learning.networks.blocks.encoder import CoarsePixels
 from quorum_textbook.networks.dense import DenseConfig
 
 

@@ -1,7 +1,7 @@
 """Classification by the perceptron criterion."""
 
 from quorum.config.task import TASKS, TaskConfig
-from quorum.tasks.classification import Label
+from quorum.learning.tasks.classification import Label
 
 
 @TASKS.register

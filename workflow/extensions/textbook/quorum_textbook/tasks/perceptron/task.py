@@ -3,10 +3,10 @@
 import torch
 from torch import Tensor
 
-from quorum.tasks.classification.task import ClassificationTask
-from quorum.training.run_spec import RunSpec
-from quorum.training.store import Store
-from quorum.training.task import AnyTask
+from quorum.learning.tasks.classification.task import ClassificationTask
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store
+from quorum.learning.training.task import AnyTask
 from quorum_textbook.tasks.perceptron import PerceptronConfig
 
 

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from typing_extensions import override
 
-from quorum.papers.protocols import PROTOCOLS
+from quorum.results.papers.protocols import PROTOCOLS
 from quorum_textbook.papers.protocols.sigmoid_network.settings import SigmoidNetworkSettings
 
 if TYPE_CHECKING:
-    from quorum.papers.measuring import Measurements, PaperInputs
+    from quorum.results.papers.measuring import Measurements, PaperInputs
 
 
 @PROTOCOLS.register

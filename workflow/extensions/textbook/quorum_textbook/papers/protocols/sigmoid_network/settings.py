@@ -2,7 +2,7 @@
 
 from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt
 
-from quorum.papers.protocols import PaperProtocol
+from quorum.results.papers.protocols import PaperProtocol
 
 
 class SigmoidNetworkSettings(PaperProtocol):

@@ -16,7 +16,7 @@ from scipy.stats import binomtest
 
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
-from quorum.papers.measuring import Measurement, Measurements
+from quorum.results.papers.measuring import Measurement, Measurements
 from quorum_textbook.datasets.digits.files import read_mnist
 from quorum_textbook.papers.protocols.sigmoid_network.settings import SigmoidNetworkSettings
 

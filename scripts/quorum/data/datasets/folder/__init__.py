@@ -1,0 +1,152 @@
+"""A folder of your own images. Its files decide how it is read; see `quorum.folders`."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorum.config.types import expand_path
+from quorum.core.yaml_files import Block
+from quorum.data.samples.fields import SampleField
+from quorum.data.samples.sample import ImageSize, ListedSample, Sample
+from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.folders.settings import FolderSettings, read_settings
+from quorum.images.legend import Legend
+
+if TYPE_CHECKING:
+    from quorum.data.datasets.folder.splits_file import SplitsFile
+    from quorum.data.samples.context import ReadContext
+    from quorum.folders.description import FolderDescription
+
+
+class CaseSource(SourceConfig):
+    """A data set whose samples are listed as `cases.Case`. It only has to add `list_samples`."""
+
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
+        """Return an image with every reader's structures."""
+        from quorum.data.datasets.folder.samples import read_case
+        from quorum.folders.cases import Case
+
+        return read_case(listed.recipe_as(Case), self._series_root, context.images)
+
+    def measure(self, listed: ListedSample) -> ImageSize:
+        """Return an image's size and spacing, from its headers."""
+        from quorum.folders.cases import Case
+        from quorum.folders.reading import open_scans, read_grid
+        from quorum.images.whole_series import axial_geometry
+
+        case = listed.recipe_as(Case)
+        grid = axial_geometry(read_grid(case, open_scans(case, self._series_root)).geometry)
+        return ImageSize(grid.shape, grid.spacing_mm)
+
+    def private_files(self, listed: ListedSample) -> list[str]:
+        """Return the paths and series UIDs of a sample's images and masks."""
+        from quorum.folders.cases import Case
+
+        return listed.recipe_as(Case).all_files()
+
+    @property
+    def _series_root(self) -> Path:
+        """The folder that the paths of DICOM series are relative to. Other files need none."""
+        return self.root_folder or Path()
+
+
+@DATASETS.register
+class FolderSource(FolderSettings, CaseSource):
+    """Your own images, with masks or classes, in one of several common layouts."""
+
+    title = "your own images"
+    citation = "your own images"
+
+    allows_losses: bool = False
+    """Whether to go on if a structure vanishes or merges, or a channel loses its values."""
+    splits: str | None = "auto"
+    """A splits_final.json of nnU-Net, whose folds are kept; empty to split the patients here.
+
+    `auto` looks for it in the folder, and in `nnUNet_preprocessed` under the folder's name.
+    """
+
+    @property
+    def refuses_losses(self) -> bool:
+        """True unless `allows_losses`."""
+        return not self.allows_losses
+
+    def study_defaults(self) -> Block:
+        """Return default settings for this folder: config/folder.yaml, and some that suit it.
+
+        The results folder, the number of shards and the experiments are chosen from its files.
+        """
+        from quorum.data.datasets.folder.study import study_defaults
+
+        return study_defaults(self.require_root(), self, self._splits_file)
+
+    def watched_folders(self) -> list[Path]:
+        """Return the folder, and any splits_final.json or table of files."""
+        splits = [self._splits_file.path] if self._splits_file else []
+        files = read_settings(self.require_root(), self).files
+        tables = [self.require_root() / Path(files).expanduser()] if files else []
+        return super().watched_folders() + splits + tables
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return one sample per image."""
+        from quorum.data.datasets.folder.samples import list_folder
+
+        samples = list_folder(self._description)
+        return self._splits_file.assign(samples) if self._splits_file else samples
+
+    def editable_files(self, listed: ListedSample) -> list[Path]:
+        """Return the files of a sample's images and masks."""
+        from quorum.folders.cases import Case
+
+        return listed.recipe_as(Case).files_on_disk(self.require_root())
+
+    def measure(self, listed: ListedSample) -> ImageSize:
+        """Return an image's size and spacing."""
+        from quorum.folders.cases import Case
+
+        survey = self._description.surveys[listed.recipe_as(Case).name]
+        return ImageSize(survey.shape_vox, survey.spacing_mm)
+
+    def structure_names(self) -> tuple[str, ...]:
+        """Return the names of the segmented structures."""
+        return tuple(structure.name for structure in self._description.structures)
+
+    def summary(self) -> str:
+        """Return the folder's description as the text of a quorum.yaml."""
+        from quorum.folders.summary import to_yaml
+
+        return to_yaml(self._description)
+
+    def role_warnings(self) -> tuple[str, ...]:
+        """Return the description's warnings, without their examples."""
+        from quorum.folders.checks import without_example
+
+        return tuple(map(without_example, self._description.warnings))
+
+    def legend(self) -> Legend:
+        """Return the folder's channels, structures and readers."""
+        return self._description.legend
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Return a field for each label of the folder's images, such as a class or boxes."""
+        from quorum.data.datasets.folder.samples import case_fields
+
+        return case_fields(self._description.cases[0])
+
+    @functools.cached_property
+    def _splits_file(self) -> SplitsFile | None:
+        from quorum.data.datasets.folder.splits_file import SplitsFile, find_splits_file
+
+        if self.splits == "auto":
+            path = find_splits_file(self.require_root())
+        else:
+            path = expand_path(self.splits, "source.splits") if self.splits else None
+        return SplitsFile.read(path) if path else None
+
+    @functools.cached_property
+    def _description(self) -> FolderDescription:
+        from quorum.folders.description import describe_folder
+
+        return describe_folder(self.require_root(), self)

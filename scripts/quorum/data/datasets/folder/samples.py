@@ -1,0 +1,168 @@
+"""Turn the cases of a described folder into samples."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
+from quorum.core.errors import Dropped, InputError
+from quorum.core.logs import LOG
+from quorum.data.samples.fields import BOXES, CT_IMAGE, TEXT, SampleField
+from quorum.data.samples.sample import ListedSample, Sample
+from quorum.folders.cases import Case
+from quorum.folders.description import FolderDescription
+from quorum.folders.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
+from quorum.images.intensities import loses_values, to_network_scale
+from quorum.images.label_map import LabelMap, LabelMapBuilder
+from quorum.images.legend import HU, Legend
+from quorum.images.scans import ScanIndex
+from quorum.images.whole_series import axial_array, axial_geometry
+
+# ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
+_MAX_SHARE_WITHOUT_IMAGE = 0.01
+
+
+def list_folder(description: FolderDescription) -> list[ListedSample]:
+    """Return one sample per case, including the excluded ones.
+
+    Raises:
+        InputError: If there are more readers than a sample can have.
+    """
+    readers = description.readers
+    if len(readers) > MAX_NAMED_READERS:
+        raise InputError(
+            f"the masks come from {len(readers)} readers",
+            f"at most {MAX_NAMED_READERS} to train on",
+            "select some readers in the masks' pattern, as in {reader,ann|bob}",
+        )
+    copies = () if description.settings.joins_copies is False else description.copies
+    group_of = {name: number for number, names in enumerate(copies) for name in names}
+    return [
+        replace(
+            to_listed(case), copy_group=group_of.get(case.name), is_private=description.is_private
+        )
+        for case in (*description.cases, *description.excluded)
+    ]
+
+
+def to_listed(case: Case) -> ListedSample:
+    """Return the listed sample whose recipe is a case."""
+    return ListedSample(
+        sample_id=case.name,
+        patient_id=case.patient,
+        recipe=case,
+        category=case.category,
+        published_part=case.published_part,
+        series_uids=case.images if case.is_series else (),
+        covariates={
+            name: value for name, value in case.labels.items() if not isinstance(value, list)
+        },
+        dropped=case.dropped,
+        is_unsegmented=not case.masks,
+    )
+
+
+def case_fields(case: Case) -> tuple[SampleField, ...]:
+    """Return the fields of a case's sample."""
+    fields = [CT_IMAGE] if case.legend.channels[0].unit == HU else []
+    for name, value in case.labels.items():
+        if isinstance(value, str):
+            fields.append(SampleField(name, TEXT))
+        elif isinstance(value, list):
+            fields.append(SampleField(name, shape=BOXES, unit="voxel"))
+        else:
+            fields.append(SampleField(name))
+    return tuple(fields)
+
+
+def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
+    """Return a case's image with every reader's structures, with axes as in an axial scan.
+
+    Args:
+        case: What to read.
+        root: The folder that the files of its series are relative to.
+        checked_series: The series that the rule check_images saw. Others are checked now.
+
+    Raises:
+        Dropped: If a file is unusable, or the files don't fit together.
+    """
+    scans = open_scans(case, root, checked_series)
+    image = read_channels(case, root, scans)
+    masks = read_masks(case, root, scans)
+    label_map = to_label_map(masks, case.legend)
+    _require_values(image.values, label_map.values > 0)
+    ignored = None
+    if masks.ignored is not None:
+        if masks.ignored[image.coverage].all():
+            raise Dropped("no mask", "all of its voxels are ignored")
+        label_map = label_map.without(masks.ignored)
+        ignored = axial_array(masks.ignored, image.geometry)
+
+    def bits_of(names: Iterable[str]) -> int:
+        return sum(1 << case.legend.readers.index(name) for name in names)
+
+    for file in masks.unusable:
+        LOG.warning("warning: a mask of %s counts as not drawn: %s", case.name, file.reason)
+    present = {reader for drawn in masks.drawn.values() for reader in drawn}
+    sample = image_sample(case, image)
+    label_map = replace(label_map, values=axial_array(label_map.values, image.geometry))
+    channels = zip(
+        case.legend.channels, axial_array(image.values, image.geometry), sample.image, strict=True
+    )
+    is_segmented = label_map.values > 0
+    return replace(
+        sample,
+        masks=label_map,
+        num_readers=len(present),
+        reader_bits=bits_of(present),
+        drawn_by=tuple(map(bits_of, masks.drawn.values())),
+        ignored=ignored,
+        lost_channels=tuple(
+            channel.name
+            for channel, read, stored in channels
+            if loses_values(read, stored, is_segmented)
+        ),
+        repairs="; ".join(scan.repairs for scan in scans if scan.repairs) or None,
+    )
+
+
+def image_sample(case: Case, image: CaseImage) -> Sample:
+    """Return a case's sample without masks, with the values of `to_network_scale`.
+
+    Raises:
+        Dropped: If the image has no values.
+    """
+    values = to_network_scale(image.values, image.coverage, case.legend.channels)
+    return Sample(
+        sample_id=case.name,
+        patient_id=case.patient,
+        image=axial_array(values, image.geometry),
+        coverage=axial_array(image.coverage, image.geometry),
+        geometry=axial_geometry(image.geometry),
+        data_kind=case.data_kind,
+        labels={
+            # A list holds boxes, which need the shape (n, 6) even if there are none.
+            name: np.reshape(value, (-1, 6)) if isinstance(value, list) else value
+            for name, value in case.labels.items()
+        },
+    )
+
+
+def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
+    """Return a case's masks as one map, with the readers' bits in the legend's order."""
+    num_structures = max(len(masks.drawn), 1)
+    dtype = reader_dtype(len(legend.readers))
+    builder = LabelMapBuilder(masks.geometry.shape, num_structures, dtype)
+    for structure, drawn in enumerate(masks.drawn.values()):
+        for reader, mask in drawn.items():
+            builder.add(mask, structure, legend.readers.index(reader))
+    return builder.build()
+
+
+def _require_values(image: Array, is_segmented: BoolArray) -> None:
+    has_value = np.asarray(np.isfinite(image).all(axis=0))[is_segmented]
+    num_without = np.count_nonzero(~has_value)
+    if num_without > _MAX_SHARE_WITHOUT_IMAGE * has_value.size:
+        raise Dropped("contours without image", f"{num_without} segmented voxels have no value")

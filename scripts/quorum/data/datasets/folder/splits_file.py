@@ -1,0 +1,126 @@
+"""nnU-Net's splits_final.json: for each fold, the cases to train on and those to hold out."""
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from pydantic import BaseModel, Field, TypeAdapter
+
+from quorum.core.errors import DropReason, InputError, reading
+from quorum.core.logs import LOG
+from quorum.data.samples.sample import ListedSample
+from quorum.folders.cases import Case
+from quorum.folders.names import image_stem, plain_name
+
+SPLITS_FILE = "splits_final.json"
+
+_FIX = "correct the file, or let Quorum split the patients: --config 'source={splits: null}'"
+
+
+class _Fold(BaseModel):
+    train: set[str] = Field(min_length=1)
+    val: set[str] = Field(min_length=1)
+
+
+@dataclass(frozen=True)
+class SplitsFile:
+    """The content of a splits_final.json.
+
+    Attributes:
+        path: The file.
+        num_folds: How many folds it has. One is enough.
+        part_of: By name, the fold that holds a case out, or `train` if none does.
+    """
+
+    path: Path
+    num_folds: int
+    part_of: dict[str, str]
+
+    @classmethod
+    def read(cls, path: Path) -> "SplitsFile":
+        """Read a file, and check that each fold trains on exactly the cases outside its `val`.
+
+        Raises:
+            InputError: If it can't be read, or its folds are not those of a cross-validation.
+        """
+        with reading(path, 'a list of folds, each like {"train": [names], "val": [names]}', _FIX):
+            folds = TypeAdapter(list[_Fold]).validate_json(path.read_bytes())
+        names = {name for fold in folds for name in fold.train | fold.val}
+        if not names:
+            raise InputError(f"{path} lists no fold", "at least one", _FIX)
+        part_of = dict.fromkeys(names, "train")
+        for number, fold in enumerate(folds):
+            if wrong := sorted(fold.train ^ (names - fold.val)):
+                lists = "both train and val" if wrong[0] in fold.val else "neither train nor val"
+                what = f"in fold {number} of {path}, {wrong[0]} is in {lists}"
+                raise InputError(what, "every case in exactly one of them", _FIX)
+            if repeated := sorted(name for name in fold.val if part_of[name] != "train"):
+                what = f"{path} has {repeated[0]} in the val of several folds"
+                raise InputError(what, "folds that don't overlap", _FIX)
+            part_of |= dict.fromkeys(fold.val, f"fold{number}")
+        return cls(path, len(folds), {plain_name(name): part for name, part in part_of.items()})
+
+    def assign(self, samples: Sequence[ListedSample]) -> list[ListedSample]:
+        """Return the samples, each with its part. The file may name cases, images or patients.
+
+        Like nnU-Net, this leaves out a case that the file doesn't name, unless it is in the
+        folder's test set.
+
+        Raises:
+            InputError: If the file names none of a fold's cases, or divides a patient's cases.
+        """
+        assigned = [self._assign(sample) for sample in samples]
+        usable = [sample for sample in assigned if not sample.dropped]
+        self._require_all_folds(assigned, example=samples[0].sample_id)
+        self._require_whole_patients(usable)
+        known = {name for sample in samples for name in _names_of(sample)}
+        if absent := sorted(self.part_of.keys() - known):
+            message = "warning: %d cases of %s aren't in the folder, such as %s"
+            LOG.warning(message, len(absent), self.path.name, absent[0])
+        return assigned
+
+    def _assign(self, sample: ListedSample) -> ListedSample:
+        for name in _names_of(sample):
+            if name in self.part_of:
+                return replace(sample, published_part=self.part_of[name])
+        if sample.dropped or sample.published_part == "test":
+            return sample
+        return replace(sample, dropped=DropReason("not in the split", f"{self.path.name} lacks it"))
+
+    def _require_all_folds(self, samples: Sequence[ListedSample], example: str) -> None:
+        used_parts = {sample.published_part for sample in samples}
+        for name, part in sorted(self.part_of.items()):
+            if part not in used_parts:
+                raise InputError(
+                    f"the folder has no case of the part {part} of {self.path}, such as {name}",
+                    f"the names of its cases or patients, such as {example}",
+                    _FIX,
+                )
+
+    def _require_whole_patients(self, samples: Sequence[ListedSample]) -> None:
+        first_of: dict[str, ListedSample] = {}
+        for sample in samples:
+            first = first_of.setdefault(sample.patient_id, sample)
+            if first.published_part != sample.published_part:
+                raise InputError(
+                    f"{self.path} puts {first.sample_id} into {first.published_part} and "
+                    f"{sample.sample_id} into {sample.published_part}, but they share a patient",
+                    "each patient in one part, so that no model is scored on a patient that it saw",
+                    _FIX,
+                )
+
+
+def find_splits_file(root: Path) -> Path | None:
+    """Return the splits_final.json in a folder, or the one that nnU-Net keeps for that data set."""
+    folder = Path(os.path.abspath(root))
+    next_to_raw = folder.parent.parent / "nnUNet_preprocessed"
+    preprocessed = Path(os.environ.get("nnUNet_preprocessed") or next_to_raw)  # noqa: SIM112
+    candidates = (folder / SPLITS_FILE, preprocessed / folder.name / SPLITS_FILE)
+    return next((path for path in candidates if path.is_file()), None)
+
+
+def _names_of(sample: ListedSample) -> list[str]:
+    """Return what a file may call a sample: by its case, its first image file, or its patient."""
+    stems = [image_stem(Path(path)) for path in sample.recipe_as(Case).images[:1]]
+    return [sample.sample_id, *(plain_name(stem) for stem in stems if stem), sample.patient_id]

@@ -1,0 +1,97 @@
+"""What the data sets of LIDC-IDRI's nodules share. Dry runs import this module."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar
+
+from pydantic import JsonValue
+
+from quorum.config.samples import SamplesConfig
+from quorum.data.samples.fields import BY_READER, CUBE_FIELDS, TEXT, SampleField
+from quorum.data.samples.sample import MAX_READERS, ListedSample, Sample
+from quorum.data.samples.source import SourceConfig
+
+if TYPE_CHECKING:
+    from quorum.data.samples.context import ReadContext
+
+NODULE_FIELDS = (
+    *CUBE_FIELDS,
+    SampleField("diameter_mm", "float64", (), "mm", "mean of the readers' diameters"),
+    SampleField(
+        "reader_status", "uint8", BY_READER, "", "0 none, 1 marked, 2 not marked, 3 small or other"
+    ),
+    SampleField(
+        "ratings", "float64", (9, MAX_READERS), "", "the nine ratings by reader; nan if missing"
+    ),
+    SampleField("series_uid", TEXT, (), "", "SeriesInstanceUID of the annotated series"),
+    SampleField("annotation_ids", TEXT, (), "", "space-separated, in the readers' order"),
+)
+"""The fields of the cube around one of LIDC-IDRI's nodules."""
+
+
+class LidcNodulesConfig(SourceConfig):
+    """LIDC-IDRI's nodules: a cube around each, with every reader's mask and ratings.
+
+    A subclass says where the images come from, usually as its `series_rule`.
+    """
+
+    title = "LIDC-IDRI, lung nodules in CT"
+    structure_labels: ClassVar[Mapping[str, str]] = {"nodule": "lung nodules"}
+    citation: ClassVar[str] = (
+        "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
+    )
+    is_lidc_nodules: ClassVar[bool] = True
+    cohort_tables: ClassVar[Mapping[str, str]] = {
+        "series": "list_series/series.csv",
+        "nodules": "select_nodules/nodules.csv",
+        "attrition": "select_nodules/attrition.csv",
+        "agreement": "compare_readers/agreement.csv",
+        "scanners": "summarize_series/series.csv",
+        "decisions": "group_annotations/decisions.csv",
+        "readers": "summarize_agreement/summary.csv",
+        "extremes": "summarize_agreement/extremes.csv",
+        "labels": "label_malignancy/label_counts.csv",
+        "diagnoses": "label_malignancy/diagnoses.csv",
+    }
+
+    @property
+    def listing_tables(self) -> Mapping[str, str]:
+        """The selected nodules, their series and their contours."""
+        return {
+            "nodules": "select_nodules/nodules.csv",
+            "series": "list_series/series.csv",
+            "contours": "read_annotations/contours.parquet",
+        }
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return the selected nodules, each with all its contours."""
+        from quorum.data.datasets.lidc.nodules import list_selected_nodules
+
+        return list_selected_nodules(tables["nodules"], tables["contours"], tables["series"])
+
+    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+        """Return the cube around a nodule."""
+        from quorum.data.datasets.lidc.cubes import make_cube
+        from quorum.data.datasets.lidc.nodules import Nodule
+
+        return make_cube(listed.recipe_as(Nodule), context.images, context.grid)
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Return the fields of a cube."""
+        return NODULE_FIELDS
+
+    def shard_attributes(self, grid: SamplesConfig) -> dict[str, JsonValue]:
+        """Return the rules by which the cubes are resampled, and their readers combined."""
+        from quorum.agreement.consensus import STAPLE_RULE, TIE_RULE
+        from quorum.chest.rating_scales import RATINGS
+        from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
+
+        return {
+            "mask_rule": MASK_RULE,
+            "image_kernel": IMAGE_KERNEL,
+            "coverage_rule": COVERAGE_RULE,
+            "staple_rule": STAPLE_RULE,
+            "staple_padding_vox": grid.staple_padding_vox,
+            "tie_rule": TIE_RULE,
+            "rating_names": list(RATINGS),
+        }

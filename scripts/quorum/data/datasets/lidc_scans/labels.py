@@ -1,0 +1,132 @@
+"""The nodules of a whole scan: from LIDC-IDRI's readers, or from a table beside the scan."""
+
+import functools
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.arrays import FloatArray
+from quorum.core.errors import InputError
+from quorum.core.tables import read_foreign_csv
+from quorum.data.datasets._nodule_boxes import NoduleBoxes
+from quorum.data.datasets.lidc import pylidc_database
+from quorum.data.datasets.lidc.marks import enclosed_pixels, voxel_points
+from quorum.data.datasets.lidc.pylidc_grouping import group_series
+from quorum.images.contours import Contour, contours_by_annotation
+from quorum.images.geometry import Geometry, ball_box
+from quorum.images.scans import Raster
+
+_BALL_COLUMNS = ["x_mm", "y_mm", "z_mm", "diameter_mm"]
+
+
+class PylidcTables(NamedTuple):
+    """What pylidc's database says about all scans.
+
+    Attributes:
+        scans: The result of `read_scans`, indexed by series.
+        slices: Table `slices`.
+        contours: Table `contours`.
+        textures: The texture rating of each annotation.
+    """
+
+    scans: pd.DataFrame
+    slices: pd.DataFrame
+    contours: pd.DataFrame
+    textures: pd.Series
+
+
+@functools.cache
+def read_pylidc() -> PylidcTables:
+    """Read pylidc's database, once per process."""
+    return PylidcTables(
+        scans=pylidc_database.read_scans().set_index("series_uid"),
+        slices=pylidc_database.read_slices(),
+        contours=pylidc_database.read_contours(),
+        textures=pylidc_database.read_marks().set_index("annotation_id")["texture"].astype(float),
+    )
+
+
+def lidc_nodules(series_uid: str, raster: Raster, grid: Geometry) -> NoduleBoxes:
+    """Return all nodules that any reader marked in one of LIDC-IDRI's series.
+
+    As in LUNA16, a nodule is a ball: its centre and diameter are the mean of its readers'. A
+    reader's diameter is that of a ball with the volume of the mask.
+
+    Args:
+        series_uid: The series.
+        raster: Where its pixels are.
+        grid: The grid of the boxes.
+    """
+    pylidc = read_pylidc()
+    contours = pylidc.contours[pylidc.contours["series_uid"] == series_uid]
+    if contours.empty:
+        return NoduleBoxes.unread([])
+    # An annotation is one reader's contours of one nodule.
+    annotations = dict(sorted(contours_by_annotation(contours).items()))
+    scan = pylidc.scans.loc[series_uid]
+    slices = pylidc.slices[pylidc.slices["series_uid"] == series_uid]
+    slice_z_mm = slices["z_mm"].to_numpy(float)
+
+    points = [voxel_points(annotation, slice_z_mm) for annotation in annotations.values()]
+    nodule_numbers, _ = group_series(points, scan["slice_thickness_mm"])
+    # For each nodule, a boolean mask that selects its annotations.
+    groups = [nodule_numbers == number for number in range(nodule_numbers.max() + 1)]
+
+    voxel_mm3 = scan["pixel_spacing_mm"] ** 2 * np.median(np.diff(slice_z_mm))
+    reader_balls = np.array(
+        [_reader_ball(annotation, raster, grid, voxel_mm3) for annotation in annotations.values()]
+    )
+    balls = [reader_balls[group].mean(axis=0) for group in groups]
+    textures = pylidc.textures[list(annotations)].to_numpy()
+    return NoduleBoxes(
+        nodules=np.array([ball_box(ball[:3], ball[3] / 2) for ball in balls]),
+        marked_by=np.bincount(nodule_numbers).astype(float),
+        texture=np.array([textures[group].mean() for group in groups]),
+    )
+
+
+def listed_nodules(scan_path: Path, grid: Geometry) -> NoduleBoxes:
+    """Return a scan's nodules from the table nodules.csv beside it; without one, it has none.
+
+    Raises:
+        InputError: If the table names a file that doesn't exist.
+    """
+    table_path = scan_path.with_name("nodules.csv")
+    if not table_path.is_file():
+        return NoduleBoxes.unread([])
+    table = read_foreign_csv(table_path, ["file", *_BALL_COLUMNS])
+    if missing := sorted(
+        name for name in set(table["file"]) if not scan_path.with_name(name).exists()
+    ):
+        raise InputError(
+            f"{table_path} lists {missing[0]}, which isn't beside it",
+            "names of files in its folder",
+            "correct the name: its nodules would count as background",
+        )
+    balls = table.loc[table["file"] == scan_path.name, _BALL_COLUMNS]
+    return balls_on_grid(balls.to_numpy(float), grid)
+
+
+def balls_on_grid(balls: Iterable[Sequence[float]], grid: Geometry) -> NoduleBoxes:
+    """Return the boxes on a grid of nodules given as x, y, z (LPS) and diameter, all in mm."""
+    boxes = []
+    for *center_lps_mm, diameter_mm in balls:
+        # The first voxel's centre has the index 0, but lies at 0.5 in the coordinates of boxes.
+        center_vox = grid.lps_to_index(center_lps_mm) + 0.5
+        boxes.append(ball_box(center_vox, diameter_mm / grid.spacing_mm[0] / 2))
+    return NoduleBoxes.unread(boxes)
+
+
+def _reader_ball(
+    contours: Sequence[Contour], raster: Raster, grid: Geometry, voxel_mm3: float
+) -> FloatArray:
+    """Return one reader's mask as a ball on the grid: z, y, x and diameter [voxels]."""
+    z_mm, rows, columns = enclosed_pixels(contours)
+    center_mm = raster.center_lps_mm(float(rows.mean()), float(columns.mean()), float(z_mm.mean()))
+    diameter_mm = (6 * len(rows) * voxel_mm3 / np.pi) ** (1 / 3)
+    # Indices count from the first voxel's centre, boxes from its edge.
+    center_vox = grid.lps_to_index(center_mm) + 0.5
+    return np.append(center_vox, diameter_mm / grid.spacing_mm[0])

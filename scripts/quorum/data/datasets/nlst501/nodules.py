@@ -1,0 +1,144 @@
+"""Find the nodules in a folder of CT series and their reads, and cut out their cubes."""
+
+import functools
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.data.datasets.nlst501.grouping import (
+    Segment,
+    box_center_vox,
+    group_segments,
+    native_masks,
+)
+from quorum.data.datasets.nlst501.recipe import NUM_READS, NoduleRecipe
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.cubes import cube_grid, cut_cube
+from quorum.data.samples.sample import ListedSample, Sample, nodule_id
+from quorum.images.dicom_masks.reading import read_manual_segments
+from quorum.images.label_map import LabelMap
+from quorum.images.local_files import read_index
+from quorum.images.scans import Scan, ScanIndex
+
+# How the description of each read begins. Other groups have segmented the same scans.
+_READ_PREFIX = "SEG,"
+
+
+def list_nodules(root: Path) -> list[ListedSample]:
+    """Return every nodule that any read segmented, in all CT series below a folder.
+
+    A nodule is marked as dropped unless it has exactly one segment in each read. A scan that is
+    unusable, or has no nodule, is listed itself, as dropped.
+
+    Raises:
+        InputError: If the folder has no CT series.
+    """
+    files = _files_below(root)
+    slices = files[files["modality"] == "CT"]
+    if slices.empty:
+        expected = "the DICOM files of LIDC-annot-NLST501 and its scans"
+        raise InputError(f"{root} has no CT series", expected, "correct source.root")
+    is_read = (files["modality"] == "SEG") & files["description"].str.startswith(_READ_PREFIX)
+    reads = files[is_read].sort_values("sop_instance_uid")
+
+    samples = []
+    for series_uid, patient_id in slices.groupby("series_uid")["patient_id"].first().items():
+        scan = ListedSample(str(series_uid), patient_id, series_uids=(str(series_uid),))
+        seg_paths = tuple(reads.loc[reads["series_uid"] == series_uid, "path"])
+        try:
+            samples += _list_scan(scan, seg_paths, root)
+        except Dropped as dropped:
+            samples.append(replace(scan, dropped=DropReason(dropped.reason, dropped.detail)))
+    return samples
+
+
+def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sample:
+    """Return the cube of a nodule of `list_nodules`, centred on the box around its masks.
+
+    Raises:
+        Dropped: If its series or a read is unusable.
+    """
+    recipe = listed.recipe_as(NoduleRecipe)
+    # A series that check_images hasn't seen is looked up in the folder itself.
+    images = context.images if recipe.series_uid in context.images else _scans_below(root)
+    scan = images.scan(recipe.series_uid)
+    segments = [
+        segment
+        for segment in _read_segments(scan, recipe.seg_paths, root)
+        if segment.number == recipe.segment_numbers[segment.read]
+    ]
+    native = native_masks(segments, scan.geometry, margin_mm=cube_grid(context.grid).spacing_mm)
+    center_lps_mm = scan.geometry.index_to_lps(box_center_vox(segments))
+    cube = cut_cube(scan, native, center_lps_mm, context.grid)
+
+    ball_diameters_mm = np.cbrt(6 * native.volumes_mm3() / np.pi)
+    labels = {"diameter_mm": ball_diameters_mm.mean(), "series_uid": recipe.series_uid}
+    return Sample(
+        sample_id=listed.sample_id,
+        patient_id=listed.patient_id,
+        image=cube.image_hu[None],
+        masks=LabelMap.from_readers(cube.readers[None]),
+        num_readers=NUM_READS,
+        coverage=cube.coverage,
+        geometry=cube.geometry,
+        data_kind=scan.data_kind,
+        labels=cube.labels | labels,
+        repairs=scan.repairs,
+    )
+
+
+def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> list[ListedSample]:
+    """Return a sample for each nodule that the reads (`seg_paths`) of one scan segmented.
+
+    The `sample_id` of `scan` is its series' UID. Raises `Dropped` if the scan is unusable, hasn't
+    four reads, or has no nodule.
+    """
+    series_uid = scan.sample_id
+    if len(seg_paths) != NUM_READS:
+        raise Dropped("not four reads", f"{len(seg_paths)} SEG files refer to this series")
+    groups = group_segments(_read_segments(_scans_below(root).scan(series_uid), seg_paths, root))
+    if not groups:
+        raise Dropped("no nodule", "no read of this scan has a segment that was drawn by hand")
+    return [
+        replace(
+            scan,
+            sample_id=nodule_id(series_uid, number),
+            recipe=NoduleRecipe(series_uid, seg_paths, tuple(each.number for each in group)),
+            dropped=_reason_to_drop(group),
+        )
+        for number, group in enumerate(groups, start=1)
+    ]
+
+
+def _reason_to_drop(nodule: Sequence[Segment]) -> DropReason | None:
+    """Return why a nodule's segments aren't exactly one per reader; None if they are."""
+    num_reads = len({segment.read for segment in nodule})
+    if num_reads < NUM_READS:
+        return DropReason("fewer than four readers", f"segmented in {num_reads} of the reads")
+    if len(nodule) > NUM_READS:
+        return DropReason("divided by a reader", f"{len(nodule)} segments overlap")
+    return None
+
+
+def _read_segments(scan: Scan, seg_paths: Sequence[str], root: Path) -> list[Segment]:
+    """Return the hand-drawn segments in a scan's SEG files; each file is one reader's read."""
+    return [
+        Segment(read, number, voxels)
+        for read, path in enumerate(seg_paths)
+        for number, voxels in read_manual_segments(root / path, scan.geometry).items()
+    ]
+
+
+@functools.lru_cache(maxsize=1)
+def _files_below(root: Path) -> pd.DataFrame:
+    """Return a folder's table `files`. That reads every header, so the last result is cached."""
+    return read_index(root).files.astype({"description": "string"}).fillna({"description": ""})
+
+
+@functools.lru_cache(maxsize=1)
+def _scans_below(root: Path) -> ScanIndex:
+    return ScanIndex(root=root, files=_files_below(root))

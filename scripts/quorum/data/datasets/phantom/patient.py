@@ -1,0 +1,165 @@
+"""One phantom patient on a real series' grid, and its slices as the scanner produces them."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from quorum.core.arrays import FloatArray
+from quorum.core.seeding import seeded_rng
+from quorum.data.datasets.lidc.latent import Latent
+from quorum.data.datasets.lidc.nodules import Nodule
+from quorum.data.datasets.phantom import scanner
+from quorum.data.datasets.phantom.chest import Chest, fit_chest, make_chest
+from quorum.data.datasets.phantom.nodules import Body, Tissue, make_body, place_site, sample_latent
+from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
+from quorum.data.datasets.phantom.vessels import Tubes, grow_vessels
+
+# A cube is 40 mm high.
+_CUBE_HALF_HEIGHT_MM = 20.0
+# For the blur, and for interpolation between pixels.
+_WINDOW_MARGIN_MM = 8.0
+# Rendering this many takes about 150 MB.
+_SLICES_PER_CHUNK = 16
+_MAX_NOISE_CORRELATION = 0.9
+
+
+@dataclass(frozen=True)
+class Patient:
+    """Everything in front of the scanner.
+
+    Attributes:
+        slab: The slices to render, placed in the patient.
+        chest: The anatomy.
+        tubes: The vessels.
+        latents: The nodules' true surfaces, by sample_id.
+        bodies: The nodules as the scanner sees them.
+    """
+
+    slab: Slab
+    chest: Chest
+    tubes: Tubes
+    latents: dict[str, Latent]
+    bodies: list[Body]
+
+
+def needed_slices(nodules: Sequence[Nodule], z_mm: FloatArray) -> FloatArray:
+    """Return the z [mm] of the slices that the nodules' cubes span, and one more at each end.
+
+    `z_mm` has all slices of the series, ascending: (slices,).
+    """
+    low_mm = min(
+        min(nodule.center_z_mm - _CUBE_HALF_HEIGHT_MM, nodule.min_z_mm) for nodule in nodules
+    )
+    high_mm = max(
+        max(nodule.center_z_mm + _CUBE_HALF_HEIGHT_MM, nodule.max_z_mm) for nodule in nodules
+    )
+    first_inside = int(np.searchsorted(z_mm, low_mm, "left"))
+    start = first_inside - 1
+    first_above = int(np.searchsorted(z_mm, high_mm, "right"))
+    stop = first_above + 1
+    return z_mm[max(start, 0) : stop]
+
+
+def needed_window(
+    nodules: Sequence[Nodule], pixel_mm: float, width_mm: float | None
+) -> tuple[slice, slice]:
+    """Return the rows and the columns that cubes of this width need; without a width, all."""
+    if width_mm is None:
+        return WHOLE_SLICE
+    reach_px = (width_mm / 2 + _WINDOW_MARGIN_MM) / pixel_mm
+    rows = _between_nodes([nodule.center_row_px for nodule in nodules], reach_px)
+    columns = _between_nodes([nodule.center_column_px for nodule in nodules], reach_px)
+    return rows, columns
+
+
+def make_patient(
+    nodules: Sequence[Nodule], slab: Slab, z_range_mm: tuple[float, float], seed: int
+) -> Patient:
+    """Build a chest around the nodules of one series.
+
+    Args:
+        nodules: The nodules, as real readers drew them.
+        slab: The slices to render. They are moved in the patient, so that the nodules are in lung.
+        z_range_mm: The lowest and the highest slice of the full series.
+        seed: Seed of the anatomy and of the nodules' surfaces.
+    """
+    uid = nodules[0].series_uid
+    chest = make_chest(AXIAL_PIXELS * slab.pixel_mm, z_range_mm, seeded_rng(seed, uid, "chest"))
+    centers_mm = np.column_stack(
+        [
+            slab.x_of([nodule.center_column_px for nodule in nodules]),
+            slab.y_of([nodule.center_row_px for nodule in nodules]),
+            [nodule.center_z_mm for nodule in nodules],
+        ]
+    )
+    radii_mm = np.array([nodule.diameter_mm / 2 for nodule in nodules])
+    chest, image_center_mm = fit_chest(chest, centers_mm, radii_mm)
+    slab = replace(slab, center_mm=image_center_mm)
+
+    latents = {}
+    bodies = []
+    for nodule in sorted(nodules, key=lambda nodule: nodule.sample_id):
+        rng = seeded_rng(seed, nodule.sample_id)
+        latent = sample_latent(nodule.contours, slab, rng)
+        site = place_site(latent, slab, chest, rng)
+        chest = chest.with_site(site)
+        bodies.append(make_body(latent, slab, _tissue_of(nodule), rng))
+        latents[nodule.sample_id] = latent
+    tubes = grow_vessels(chest, slab, seeded_rng(seed, uid, "vessels"))
+    return Patient(slab, chest, tubes, latents, bodies)
+
+
+def scan_patient(
+    patient: Patient, noise_hu: float, rng: np.random.Generator
+) -> Iterator[NDArray[np.int16]]:
+    """Yield each slice from the lowest up, (rows, columns) [HU]. Outside the window is air."""
+    slab = patient.slab
+    rows, columns = slab.window
+    previous_noise = None
+    for start in range(0, len(slab.z_mm), _SLICES_PER_CHUNK):
+        chunk = replace(slab, z_mm=slab.z_mm[start : start + _SLICES_PER_CHUNK])
+        texture = scanner.lung_texture(chunk, rng)
+        clean = scanner.render_slices(
+            patient.chest, chunk, patient.tubes, patient.bodies, texture, first_slice=start
+        )
+        noise = scanner.noise_slices(
+            len(clean),
+            slab.window,
+            sigma_hu=noise_hu,
+            correlation=_noise_correlation(slab),
+            previous=previous_noise,
+            rng=rng,
+        )
+        previous_noise = noise[-1]
+        image = np.full((len(clean), AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
+        image[:, rows, columns] = scanner.to_pixels(clean + noise)
+        yield from image
+
+
+def _between_nodes(centers_px: Sequence[float], reach_px: float) -> slice:
+    """Return the range of rows (or columns) that covers all centres, plus `reach_px` at each end.
+
+    It is widened to multiples of `NODE_STEP_PX`, so that it begins and ends at the slab's nodes.
+    """
+    start = int(np.floor((min(centers_px) - reach_px) / NODE_STEP_PX)) * NODE_STEP_PX
+    stop = int(np.ceil((max(centers_px) + reach_px) / NODE_STEP_PX)) * NODE_STEP_PX
+    return slice(max(start, 0), min(stop, AXIAL_PIXELS))
+
+
+def _tissue_of(nodule: Nodule) -> Tissue:
+    """Return a nodule's median texture and calcification; `Tissue`'s default for an unrated one."""
+    medians = {rating: nodule.median_ratings[rating] for rating in Tissue._fields}
+    return Tissue(**{rating: value for rating, value in medians.items() if not np.isnan(value)})
+
+
+def _noise_correlation(slab: Slab) -> float:
+    """Return the correlation of the noise in neighbouring slices.
+
+    It is their overlap as a share of their thickness, up to `_MAX_NOISE_CORRELATION`.
+    """
+    if len(slab.z_mm) == 1:
+        return 0.0
+    spacing_mm = np.median(np.diff(slab.z_mm))
+    return float(np.clip(1 - spacing_mm / slab.thickness_mm, 0, _MAX_NOISE_CORRELATION))

@@ -1,0 +1,206 @@
+"""The phantom scanner: from a chest, its vessels and nodules to noisy, blurred slices in HU."""
+
+import functools
+from collections.abc import Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy import fft, ndimage
+
+from quorum.core.arrays import FloatArray, paste
+from quorum.data.datasets.phantom.chest import Chest, Surfaces, surfaces_at_nodes
+from quorum.data.datasets.phantom.nodules import Body
+from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
+from quorum.data.datasets.phantom.vessels import Tubes, draw_tubes
+
+AIR_HU = -1000.0
+_FAT_HU = -100.0
+_LEAN_TISSUE_HU = 45.0
+_VESSEL_HU = 50.0
+_MARROW_HU = 170.0
+_CORTEX_ABOVE_MARROW_HU = 450
+# ASSUME: lung is -865 HU in the middle, and 40 HU denser at the back, with a fine texture of 12 HU
+# (supine adults at full inspiration)
+_LUNG_HU = -865.0
+_LUNG_GRADIENT_HU = 40.0
+_LUNG_TEXTURE_HU = 12.0
+# ASSUME: the in-plane point spread function is a Gaussian with a sigma of 0.6 mm (a standard
+# kernel, MTF 50 % at about 3 line pairs per cm)
+_BLUR_SIGMA_MM = 0.6
+# ASSUME: noise power rises with frequency and ends at 0.6 of the Nyquist frequency (filtered back
+# projection: ramp times a smooth apodisation)
+_NOISE_CUTOFF = 0.6
+_HU_RANGE = (-1024, 3071)
+
+
+def render_slices(
+    chest: Chest,
+    slab: Slab,
+    tubes: Tubes,
+    bodies: Sequence[Body],
+    texture: FloatArray,
+    first_slice: int = 0,
+) -> FloatArray:
+    """Return the slab's window without noise, blurred in plane: float32 (z, y, x) [HU].
+
+    Args:
+        chest: The anatomy.
+        slab: The slices.
+        tubes: The vessels.
+        bodies: The nodules.
+        texture: The result of `lung_texture`.
+        first_slice: The number of the slab's first slice, as the bodies count slices.
+    """
+    step = slab.node_step_px
+    vessel_share = draw_tubes(tubes, slab)
+    surfaces = surfaces_at_nodes(chest, slab)
+    y_mm = slab.y_of(slab.rows).astype(np.float32)
+    plain_lung_hu = _LUNG_HU + (_LUNG_GRADIENT_HU * y_mm / chest.half_depth_mm)[:, None]
+    # `texture` has the nodes of whole slices; only those of the window are needed.
+    window_texture = texture[:, slab.node_rows // step][:, :, slab.node_columns // step]
+    corner = (slab.rows[0], slab.columns[0])
+    sigma_px = _BLUR_SIGMA_MM / slab.pixel_mm
+
+    image = np.empty_like(vessel_share)
+    for index in range(len(image)):
+        slice_surfaces = Surfaces(*(interpolate_nodes(nodes[index], step) for nodes in surfaces))
+        lung_hu = plain_lung_hu + _LUNG_TEXTURE_HU * interpolate_nodes(window_texture[index], step)
+        plane = _render_tissues(slice_surfaces, lung_hu, vessel_share[index])
+        _render_nodules(plane, first_slice + index, bodies, corner)
+        image[index] = ndimage.gaussian_filter(plane, sigma_px, mode="nearest", truncate=3)
+    return image
+
+
+def interpolate_nodes(nodes: FloatArray, step_px: int = NODE_STEP_PX) -> FloatArray:
+    """Return float32 values at every pixel, interpolated linearly between a slice's nodes.
+
+    `nodes` is (rows, columns), `step_px` apart. The pixels end before the last node of each axis.
+    """
+    num_rows, num_columns = ((num_nodes - 1) * step_px for num_nodes in nodes.shape)
+    # First fill in the columns of those rows that have nodes, then the rows between them.
+    node_rows = np.empty((len(nodes), num_columns), np.float32)
+    increments = np.diff(nodes, axis=1)
+    for offset in range(step_px):
+        node_rows[:, offset::step_px] = nodes[:, :-1] + np.float32(offset / step_px) * increments
+    pixels = np.empty((num_rows, num_columns), np.float32)
+    increments = np.diff(node_rows, axis=0)
+    for offset in range(step_px):
+        pixels[offset::step_px] = node_rows[:-1] + np.float32(offset / step_px) * increments
+    return pixels
+
+
+def lung_texture(slab: Slab, rng: np.random.Generator) -> FloatArray:
+    """Return smooth random structure with a standard deviation of 1.
+
+    Returns:
+        float32 (slices, nodes, nodes), for whole slices, so that it doesn't depend on the window.
+    """
+    num_nodes = slab.num_pixels // slab.node_step_px + 1
+    white_noise = rng.standard_normal((len(slab.z_mm), num_nodes, num_nodes), np.float32)
+    smooth = ndimage.gaussian_filter(white_noise, (1.0, 0.6, 0.6), mode="wrap", truncate=3)
+    texture: FloatArray = smooth / smooth.std()
+    return texture
+
+
+def noise_slices(
+    num_slices: int,
+    window: tuple[slice, slice] = WHOLE_SLICE,
+    *,
+    sigma_hu: float,
+    correlation: float,
+    previous: FloatArray | None,
+    rng: np.random.Generator,
+) -> FloatArray:
+    """Return a CT's correlated noise: float32 (slices, rows, columns) [HU].
+
+    Args:
+        num_slices: How many slices.
+        window: The rows and columns to return.
+        sigma_hu: The noise's standard deviation.
+        correlation: That between neighbouring slices; overlapping thick slices share photons.
+        previous: The noise of the slice below the first one, if there is one.
+        rng: The source of randomness.
+    """
+    planes = []
+    for _ in range(num_slices):
+        noise = _filtered_noise(window, rng) * sigma_hu
+        if previous is not None and correlation > 0:
+            noise = correlation * previous + np.sqrt(1 - correlation**2) * noise
+        previous = noise.astype(np.float32)
+        planes.append(previous)
+    return np.stack(planes)
+
+
+def to_pixels(image_hu: FloatArray) -> NDArray[np.int16]:
+    """Return HU as integers within a CT scanner's range."""
+    pixels: NDArray[np.int16] = np.clip(np.rint(image_hu), *_HU_RANGE).astype(np.int16)
+    return pixels
+
+
+def _render_tissues(
+    surfaces: Surfaces, lung_hu: FloatArray, vessel_share: FloatArray
+) -> FloatArray:
+    """Return one slice of the body without nodules [HU]. Each tissue covers the earlier ones.
+
+    All arrays are (rows, columns). `vessel_share` is the part of each pixel that vessels fill.
+    """
+    shares = Surfaces(*(np.clip(0.5 - distance, 0, 1) for distance in surfaces))
+    plane = _FAT_HU + (_LEAN_TISSUE_HU - _FAT_HU) * shares.lean_tissue
+    # Bone is denser at its surface, within about 3 pixels.
+    cortex = np.clip(1 - np.abs(surfaces.bone + 2.0) / 3.0, 0, 1)
+    plane += shares.bone * (_MARROW_HU + _CORTEX_ABOVE_MARROW_HU * cortex - plane)
+    plane = AIR_HU + shares.skin * (plane - AIR_HU)
+    plane += shares.lung * (lung_hu - plane)
+    plane += shares.airway * (AIR_HU - plane)
+    plane += vessel_share * np.maximum(_VESSEL_HU - plane, 0)
+    return plane.astype(np.float32)
+
+
+def _render_nodules(
+    plane: FloatArray, slice_index: int, bodies: Sequence[Body], corner: tuple[int, int]
+) -> None:
+    """Insert the nodules, in place, into a slice that begins at the row and column `corner`.
+
+    `plane` is that slice in HU: (y, x).
+    """
+    for body in bodies:
+        index = slice_index - body.start_zyx[0]
+        if 0 <= index < len(body.share):
+            start = np.subtract(body.start_zyx[1:], corner)
+            share = paste(body.share[index], start, plane.shape)
+            hu = paste(body.hu[index], start, plane.shape)
+            plane += share * (hu - plane)
+
+
+def _filtered_noise(window: tuple[slice, slice], rng: np.random.Generator) -> FloatArray:
+    """Return one slice's noise with unit variance: the window's (rows, columns).
+
+    White noise is filtered by `_noise_filter`. To save time, the frequencies that the filter
+    removes and the rows outside the window aren't transformed.
+    """
+    rows, columns = window
+    num_frequencies = int(_NOISE_CUTOFF * AXIAL_PIXELS / 2) + 1
+    white_noise = rng.standard_normal((AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
+    spectrum = fft.fft(fft.rfft(white_noise)[:, :num_frequencies], axis=0)
+    spectrum *= _noise_filter()[:, :num_frequencies]
+    row_spectra = fft.ifft(spectrum, axis=0, overwrite_x=True)[rows]
+    noise: FloatArray = fft.irfft(row_spectra, AXIAL_PIXELS)[:, columns]
+    return noise
+
+
+@functools.cache
+def _noise_filter() -> FloatArray:
+    """Return noise amplitude by spatial frequency, for unit variance: (rows, columns / 2 + 1)."""
+    # In units of the Nyquist frequency.
+    vertical = fft.fftfreq(AXIAL_PIXELS)[:, None] * 2
+    horizontal = fft.rfftfreq(AXIAL_PIXELS)[None, :] * 2
+    frequency = np.hypot(vertical, horizontal)
+    # Power ~ frequency, so amplitude ~ its root; the offset leaves some low-frequency noise.
+    apodisation = np.cos(np.pi / 2 * np.clip(frequency / _NOISE_CUTOFF, 0, 1))
+    amplitude = np.sqrt(frequency + 0.02) * apodisation
+    # Each column but the first and the last stands for two frequencies.
+    multiplicity = np.full(amplitude.shape[1], 2.0)
+    multiplicity[[0, -1]] = 1.0
+    variance = (amplitude**2 * multiplicity).sum() / AXIAL_PIXELS**2
+    normalized: FloatArray = (amplitude / np.sqrt(variance)).astype(np.float32)
+    return normalized

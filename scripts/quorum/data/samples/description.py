@@ -1,0 +1,71 @@
+"""What all samples of a data set have in common: `description.json` of the rule list_samples."""
+
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Annotated
+
+from pydantic import BeforeValidator, SerializeAsAny
+
+from quorum.config.types import Spacing
+from quorum.core.errors import reading
+from quorum.core.files import write_text
+from quorum.core.settings import Settings
+from quorum.data.samples.fields import SampleField
+from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.images.legend import Legend
+
+
+class DataSetDescription(Settings):
+    """What all samples of a data set have in common."""
+
+    source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)]
+    """The data set, with its settings."""
+    spacing_mm: Spacing
+    """The samples' voxel size along z, y and x [mm]."""
+    spacing_reason: str
+    """How the voxel size was chosen."""
+    structures: tuple[str, ...]
+    """The names of what readers segmented, if the data set has any."""
+    legend: Legend
+    """What the values of its images and masks stand for."""
+    fields: tuple[SampleField, ...]
+    """The data set's own fields."""
+    role_warnings: tuple[str, ...] = ()
+    """The signs that some of the user's files have the wrong role."""
+
+
+def describe_data_set(
+    source: SourceConfig,
+    spacing_mm: Sequence[float],
+    spacing_reason: str,
+    common_size_px: tuple[int, int] | None = None,
+) -> DataSetDescription:
+    """Ask a data set for its structures and fields. It may read some of its files for that."""
+    spacing_z, spacing_y, spacing_x = spacing_mm
+    return DataSetDescription(
+        source=source,
+        spacing_mm=(spacing_z, spacing_y, spacing_x),
+        spacing_reason=spacing_reason,
+        structures=source.structure_names(),
+        legend=replace(source.legend(), common_size_px=common_size_px),
+        fields=source.sample_fields(),
+        role_warnings=source.role_warnings(),
+    )
+
+
+def write_description(description: DataSetDescription, path: Path) -> None:
+    """Write a description as JSON."""
+    write_text(path, json.dumps(description.to_dict(), indent=1) + "\n")
+
+
+def read_description(path: Path) -> DataSetDescription:
+    """Read what `write_description` wrote.
+
+    Raises:
+        InputError: If the file is missing or damaged.
+    """
+    with reading(path, "the description of a data set", "make it with the rule list_samples"):
+        content = json.loads(path.read_text(encoding="utf-8"))
+    return DataSetDescription.parse(content, origin=str(path))

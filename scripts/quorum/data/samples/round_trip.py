@@ -1,0 +1,166 @@
+"""Put a stored sample back on the grid of its files, and measure what its masks have lost."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import combinations
+
+import numpy as np
+import pandas as pd
+import scipy  # Loads its parts on first use.
+
+from quorum.agreement.consensus import reader_indices
+from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
+from quorum.core.errors import InputError
+from quorum.data.samples.grid import as_stored
+from quorum.data.samples.sample import Sample
+from quorum.images.geometry import Geometry, flip_array
+from quorum.images.label_map import LabelMap
+from quorum.images.resampling import resample_all
+
+# ASSUME: a structure has vanished below a Dice of 0.25 with its file, and two have merged if less
+# than a tenth of their difference is left (choice).
+_MIN_DICE = 0.25
+_MIN_KEPT_DIFFERENCE = 0.1
+# ASSUME: a loss is systematic from two cases on, if these are a tenth of all (choice).
+_MIN_CASES = 2
+_MIN_SHARE_OF_CASES = 0.1
+_ALLOW = "or accept it with source.allows_losses: true"
+
+
+@dataclass(frozen=True)
+class RoundTrip:
+    """What became of one structure of a sample: columns of the table `structure_agreement`."""
+
+    round_trip_dice: float | None = None
+    round_trip_volume_ratio: float | None = None
+    num_lost_parts: int = 0
+    merged_with: str | None = None
+
+
+def measure_round_trip(
+    native: Sample, stored: LabelMap, grid: Geometry, structures: Sequence[str]
+) -> list[RoundTrip]:
+    """Compare each structure's masks in a shard with those that were read from the files.
+
+    Args:
+        native: The sample as it was read.
+        stored: Its masks in the shard.
+        grid: Their geometry in the shard.
+        structures: Their names.
+    """
+    if native.masks is None:
+        return []
+    geometry = native.geometry or Geometry.regular(native.shape_vox, (1, 1, 1))
+    values = flip_array(native.masks.values, geometry.canonical_flips())
+    original = LabelMap(values, native.masks.table)
+    geometry = as_stored(geometry.canonical(), grid)
+    voxel_ratio = math.prod(grid.spacing_mm) / math.prod(geometry.spacing_mm)
+    merged = _find_merged(original, stored, voxel_ratio, structures)
+    # Only the boxes around the masks are resampled, with room for the kernel.
+    ratios = np.divide(grid.spacing_mm, geometry.spacing_mm)
+    margin = 2 * math.ceil(max(*ratios, *(1 / ratios)))
+    if geometry is grid and np.array_equal(original.values, stored.values):
+        return [RoundTrip(1.0, 1.0) if bits.any() else RoundTrip() for bits in original.table.T]
+    return [
+        _compare(
+            *_crop(original, number, geometry, margin),
+            *_crop(stored, number, grid, margin),
+            merged.get(name),
+        )
+        for number, name in enumerate(structures)
+    ]
+
+
+def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
+    """Check that no channel or structure is lost in many samples.
+
+    Args:
+        samples: Table `samples`.
+        masks: Table `structure_agreement`.
+
+    Raises:
+        InputError: If one is.
+    """
+    damaged = samples.dropna(subset="lost_channels")
+    if _are_many(len(damaged), len(samples)):
+        raise InputError(
+            f"the channel {damaged['lost_channels'].iloc[0]} loses its values, by rounding or "
+            f"clipping, in {_some_of(damaged, samples)}",
+            "samples that keep the values of the files",
+            f"give it a physical unit, such as SUV, under `channels` in quorum.yaml, {_ALLOW}",
+        )
+    for structure, rows in masks.dropna(subset="round_trip_dice").groupby("structure"):
+        losses = {"vanishes": rows[rows["round_trip_dice"] < _MIN_DICE]}
+        losses |= {f"merges with {other}": part for other, part in rows.groupby("merged_with")}
+        for loss, lost in losses.items():
+            if _are_many(len(lost), len(rows)):
+                raise InputError(
+                    f"after resampling, the structure {structure} {loss} in {_some_of(lost, rows)}",
+                    "voxels that are small enough for every structure",
+                    f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+                )
+
+
+def _compare(
+    before: ReaderBits, geometry: Geometry, after: ReaderBits, grid: Geometry, merged: str | None
+) -> RoundTrip:
+    if not before.any():
+        return RoundTrip()
+    num_before = num_after = num_shared = num_lost_parts = 0
+    for reader in reader_indices(np.bitwise_or.reduce(before, axis=None)):
+        drawn = (before >> reader & 1).astype(bool)
+        restored = resample_all(after >> reader & 1, grid, geometry) >= 0.5
+        num_before += int(drawn.sum())
+        num_after += int(restored.sum())
+        num_shared += int((drawn & restored).sum())
+        num_lost_parts += _count_lost_parts(drawn, restored)
+    dice = 2 * num_shared / (num_before + num_after)
+    return RoundTrip(dice, num_after / num_before, num_lost_parts, merged)
+
+
+def _crop(
+    masks: LabelMap, structure: int, geometry: Geometry, margin: int
+) -> tuple[ReaderBits, Geometry]:
+    box = masks.box(structure, margin)
+    return masks.readers(structure, box), geometry.part([(side.start, side.stop) for side in box])
+
+
+def _count_lost_parts(drawn: BoolArray, restored: BoolArray) -> int:
+    parts, num_parts = scipy.ndimage.label(drawn, np.ones((3, 3, 3)))
+    return int(num_parts) - len(np.unique(parts[drawn & restored]))
+
+
+def _find_merged(
+    original: LabelMap, stored: LabelMap, voxel_ratio: float, structures: Sequence[str]
+) -> dict[str, str]:
+    """Return for each structure another that it differs from in the files, but not in the shard."""
+    shared_before = _count_shared(original)
+    shared_after = _count_shared(stored)
+    merged = {}
+    for first, second in combinations(range(len(structures)), 2):
+        if shared_after[first, second]:
+            kept_vox = _count_differing(shared_after, first, second) * voxel_ratio
+            if kept_vox < _MIN_KEPT_DIFFERENCE * _count_differing(shared_before, first, second):
+                merged[structures[first]] = structures[second]
+                merged[structures[second]] = structures[first]
+    return merged
+
+
+def _count_shared(masks: LabelMap) -> FloatArray:
+    """Return the number of voxels that each two structures share: (structure, structure)."""
+    is_inside = (masks.table > 0).astype(float)
+    shared: FloatArray = (is_inside.T * masks.counts) @ is_inside
+    return shared
+
+
+def _count_differing(shared: FloatArray, first: int, second: int) -> float:
+    return float(shared[first, first] + shared[second, second] - 2 * shared[first, second])
+
+
+def _are_many(count: int, total: int) -> bool:
+    return count >= max(_MIN_CASES, _MIN_SHARE_OF_CASES * total)
+
+
+def _some_of(some: pd.DataFrame, every: pd.DataFrame) -> str:
+    return f"{len(some)} of {len(every)} cases, such as {some['sample_id'].iloc[0]}"

@@ -1,0 +1,425 @@
+"""Write a shard: the arrays sample by sample, and the small columns at the end."""
+
+import hashlib
+import io
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
+
+import h5py
+import numpy as np
+from numpy.typing import ArrayLike, DTypeLike, NDArray
+
+from quorum.core.arrays import Array, reader_dtype
+from quorum.core.data_kinds import DATA_KINDS
+from quorum.core.errors import InputError
+from quorum.core.provenance import current_provenance
+from quorum.data.samples.fields import (
+    BOXES,
+    COMMON_FIELDS,
+    GRID,
+    TEXT,
+    SampleField,
+    structure_fields,
+)
+from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
+from quorum.data.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, padding_value
+from quorum.images.geometry import Geometry, flip_array, tight_box
+from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend
+
+if TYPE_CHECKING:
+    from _typeshed import ReadableBuffer
+
+# ASSUME: samples of up to 64^3 voxels, such as nodules' cubes, are read whole, as one chunk.
+MAX_SINGLE_CHUNK_VOX = 64**3
+# Crops are read from larger samples. Chunks of 24^3 voxels made that 20 times as fast, a little
+# faster than 16^3 or 32^3 (tests/bench/bench_shards.py).
+_CHUNK_VOX = 24**3
+_GZIP_LEVEL = 4
+
+
+class ShardWriter:
+    """Writes the samples of a shard, one after the other. Use it as a context manager.
+
+    Each sample goes to the disk at once, so memory doesn't grow. The shard records the provenance
+    of the running step.
+
+    Args:
+        path: The file. Make it a temporary one with `quorum.core.files.atomic_file`.
+        spacing_mm: The spacing that all samples have, along z, y, x.
+        shape_vox: The size of samples that are cut out; smaller ones are centred in it. None for
+            samples of any size.
+        structures: The names of what readers segmented. Only shards of whole images have them.
+        legend: What the values of the images and masks stand for.
+        fields: The fields of the samples' `labels`. One named like a common field replaces it.
+        attributes: Further HDF5 attributes.
+    """
+
+    def __init__(
+        self,
+        path: str | Path,
+        *,
+        spacing_mm: Iterable[float],
+        shape_vox: Iterable[int] | None = None,
+        structures: Sequence[str] = (),
+        legend: Legend | None = None,
+        fields: Iterable[SampleField] = (),
+        attributes: Mapping[str, object] | None = None,
+    ) -> None:
+        self._path = path
+        self.spacing_mm = tuple(float(step) for step in spacing_mm)
+        self.shape_vox = None if shape_vox is None else tuple(int(side) for side in shape_vox)
+        self.legend = legend or Legend()
+        self.structures = tuple(structures)
+        self.fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
+        self._label_names = set(self.fields) - {field.name for field in COMMON_FIELDS}
+        bits_dtype = reader_dtype(len(self.legend.readers)).name
+        self._num_structures = max(len(structures), 1)
+        self.fields["reader_bits"] = self.fields["reader_bits"]._replace(dtype=bits_dtype)
+        self.fields["label_table"] = self.fields["label_table"]._replace(
+            dtype=bits_dtype, shape=(None, self._num_structures)
+        )
+        if structures:
+            self.fields |= {field.name: field for field in structure_fields(len(structures))}
+        if len(structures) > 1:
+            self.fields["drawn_by"] = self.fields["reader_bits"]._replace(
+                name="drawn_by", shape=(len(structures),), meaning="reader_bits of each structure"
+            )
+        self._columns: dict[str, list[ArrayLike]] = {
+            field.name: [] for field in self.fields.values() if not field.is_array
+        }
+
+        self._stream = _ErrorKeepingFile(path, "w+")
+        self._file = h5py.File(self._stream, "w", libver=("earliest", "v110"))
+        self._file.attrs.update(
+            schema=SCHEMA,
+            schema_version=SCHEMA_VERSION,
+            axis_order=GRID,
+            spacing_mm=self.spacing_mm,
+            made_by=json.dumps(current_provenance(), sort_keys=True),
+        )
+        if structures:
+            self._file.attrs["structures"] = list(structures)
+        if self.legend != Legend():
+            self._file.attrs["legend"] = json.dumps(asdict(self.legend))
+        self._file.attrs.update(attributes or {})
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        with self._stream, self._file:
+            if error_type is None:
+                self._finish()
+        if error_type is None:
+            self._stream.raise_kept_error()
+
+    def set_length_unit(self, unit: LengthUnit) -> None:
+        """Record what lengths are in, if not in mm."""
+        self._file.attrs["length_unit"] = unit
+
+    def add(self, sample: Sample) -> tuple[LabelMap, Geometry]:
+        """Append a sample, flipped so that its axes point towards +z, +y and +x.
+
+        Returns:
+            Its masks as they are stored, and their geometry.
+
+        Raises:
+            InputError: If its labels, size, spacing or number of readers don't fit the shard.
+            OSError: If the disk is full.
+        """
+        self._require_fit(sample)
+        geometry = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
+        if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
+            raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
+
+        given = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
+        arrays = self._stored_arrays(sample, given, geometry)
+        masks = LabelMap(arrays["label_map"], given.table)
+        # The box holds ignored voxels too, since networks only see the image within it.
+        coverage_box = covered_box(arrays["coverage"])
+        if sample.ignored is not None:
+            ignored = flip_array(sample.ignored, geometry.canonical_flips())
+            ignored = _pad_around(ignored, self._stored_size(sample), repeats_edge=False)
+            arrays["coverage"] = arrays["coverage"] * ~ignored
+        for name, array in arrays.items():
+            self._append_array(sample, self.fields[name], array)
+        values = {
+            **self._column_values(sample, geometry),
+            **self._mask_values(masks),
+            "coverage_box": coverage_box,
+            "sha256": _sha256([*arrays.values(), masks.table]),
+        }
+        for name, column in self._columns.items():
+            column.append(values[name])
+        self._stream.raise_kept_error()
+        direction = np.reshape(values["direction"], (3, 3))
+        origin_lps_mm = values["origin_lps_mm"]
+        return masks, Geometry.regular(masks.shape, self.spacing_mm, origin_lps_mm, direction)
+
+    def _require_fit(self, sample: Sample) -> None:
+        """Refuse a sample whose labels, size, kind or number of readers this shard can't hold."""
+        if wrong_labels := sorted(set(sample.labels) ^ self._label_names):
+            raise _misfit(sample, f"missing or unknown labels {wrong_labels}", self._label_names)
+        size_vox = self._stored_size(sample)
+        if sample.image.ndim != 4 or np.any(np.greater(sample.shape_vox, size_vox)):
+            raise _misfit(sample, f"an image of {sample.image.shape}", size_vox)
+        if sample.masks and sample.masks.num_structures != self._num_structures:
+            raise _misfit(sample, f"{sample.masks.num_structures} structures", self._num_structures)
+        if sample.data_kind not in DATA_KINDS:
+            raise _misfit(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
+        max_readers = max(len(self.legend.readers), MAX_READERS)
+        if not 0 <= sample.num_readers <= max_readers:
+            raise _misfit(sample, f"{sample.num_readers} readers", f"0 to {max_readers}")
+
+    def _stored_size(self, sample: Sample) -> tuple[int, ...]:
+        """Return the size (z, y, x) in which a sample is stored: the shard's, or else its own."""
+        return self.shape_vox or sample.shape_vox
+
+    def _stored_arrays(
+        self, sample: Sample, masks: LabelMap, geometry: Geometry
+    ) -> dict[str, Array]:
+        """Return a sample's arrays by name, flipped and centred."""
+        coverage = sample.coverage
+        if coverage is None:
+            coverage = np.ones(sample.shape_vox, np.uint8)
+        values = {
+            **sample.labels,
+            "image": sample.image,
+            "label_map": masks.values,
+            "coverage": np.asarray(coverage, np.uint8),
+        }
+
+        flips = geometry.canonical_flips()
+        arrays = {}
+        for name, field in self.fields.items():
+            if not field.is_array:
+                continue
+            array = np.asarray(values[name])
+            if array.shape[-3:] != sample.shape_vox:
+                raise _misfit(sample, f"{name} of {array.shape}", sample.shape_vox)
+            arrays[name] = _pad_around(
+                flip_array(array, flips), self._stored_size(sample), repeats_edge=name == "image"
+            )
+        return arrays
+
+    def _mask_values(self, masks: LabelMap) -> dict[str, ArrayLike]:
+        """Return the columns that describe a sample's stored masks."""
+        if not self.structures:
+            return {"label_table": masks.table}
+        sizes_vox = masks.counts @ (masks.table > 0)
+        boxes = np.array([_corners(masks.box(number)) for number in range(masks.num_structures)])
+        boxes[sizes_vox == 0] = 0
+        return {"label_table": masks.table, "structure_vox": sizes_vox, "structure_box": boxes}
+
+    def _column_values(self, sample: Sample, geometry: Geometry) -> dict[str, ArrayLike]:
+        """Return a sample's value for each column, with positions that match its stored arrays."""
+        flips = geometry.canonical_flips()
+        size_vox = self._stored_size(sample)
+        # Where `_pad_around` has put the first voxel of the sample. Boxes and origin move with it.
+        offset_vox = np.subtract(size_vox, sample.shape_vox) // 2
+
+        labels = dict(sample.labels)
+        for name, field in self.fields.items():
+            if field.shape == BOXES:
+                boxes = _flip_boxes(labels[name], flips, sample.shape_vox)
+                labels[name] = boxes + np.tile(offset_vox, 2)
+
+        stored_geometry = geometry.flipped(flips)
+        return {
+            **labels,
+            "size_vox": size_vox,
+            "origin_lps_mm": stored_geometry.index_to_lps(-offset_vox),
+            "direction": np.ravel(stored_geometry.direction),
+            "num_readers": sample.num_readers,
+            "reader_bits": sample.reader_bits,
+            "drawn_by": [sample.readers_of(k) for k in range(len(self.structures))],
+            "sample_id": sample.sample_id,
+            "patient_id": sample.patient_id,
+            "data_kind": sample.data_kind,
+        }
+
+    def _append_array(self, sample: Sample, field: SampleField, array: Array) -> None:
+        """Append an array (..., z, y, x) to its dataset, which is created or widened as needed.
+
+        The dataset is as large as its largest array. A smaller one starts at its first voxel.
+        """
+        if field.name not in self._file:
+            self._create_array_dataset(field, array.shape, field.dtype or array.dtype)
+        dataset = self._file[field.name]
+        if field.name == "label_map" and not np.can_cast(array.dtype, dataset.dtype):
+            dataset = self._widen(field, array.dtype)
+        num_samples = dataset.shape[0]
+        leading_axes = dataset.shape[1:-3]
+        if array.shape[:-3] != leading_axes or not np.can_cast(array.dtype, dataset.dtype):
+            actual = f"{field.name} of {array.shape}, {array.dtype}"
+            raise _misfit(sample, actual, f"{leading_axes} of any size, {dataset.dtype}")
+        size_vox = array.shape[-3:]
+        largest_vox = np.maximum(dataset.shape[-3:], size_vox)
+        dataset.resize((num_samples + 1, *leading_axes, *largest_vox))
+        dataset[num_samples, ..., *map(slice, size_vox)] = array
+
+    def _widen(self, field: SampleField, dtype: DTypeLike) -> h5py.Dataset:
+        """Replace a field's dataset by a copy with a wider type, and return that."""
+        narrow = self._file[field.name]
+        # An open dataset stays readable without its name.
+        del self._file[field.name]
+        self._create_array_dataset(field, narrow.shape[1:], dtype)
+        wide = self._file[field.name]
+        wide.resize(narrow.shape)
+        for row, size_vox in enumerate(self._columns["size_vox"]):
+            box = (row, *map(slice, np.asarray(size_vox)))
+            wide[box] = narrow[box]
+        return wide
+
+    def _create_array_dataset(
+        self, field: SampleField, shape: tuple[int, ...], dtype: DTypeLike
+    ) -> None:
+        """Create an empty dataset for arrays of any size, in chunks that suit those of `shape`."""
+        leading_axes = shape[:-3]
+        dataset = self._file.create_dataset(
+            field.name,
+            shape=(0, *shape),
+            maxshape=(None, *leading_axes, None, None, None),
+            chunks=(1, *leading_axes, *_chunk_shape(shape[-3:])),
+            dtype=dtype,
+            compression="gzip",
+            compression_opts=_GZIP_LEVEL,
+            shuffle=True,
+        )
+        dataset.attrs.update(unit=field.unit, meaning=field.meaning)
+
+    def _finish(self) -> None:
+        """Write the small columns and, in an empty shard, the arrays' datasets."""
+        kinds = map(str, self._columns["data_kind"])
+        self._file.attrs["data_kind"] = common_kind(kinds, [self._path])
+        # (1, 1, 1) is the size of an empty shard.
+        sizes_vox = np.array([(1, 1, 1), *self._columns["size_vox"]])
+        shape_vox = self.shape_vox or tuple(sizes_vox.max(axis=0))
+        self._file.attrs["shape_vox"] = shape_vox
+
+        for field in self.fields.values():
+            # Only an array has a text as its shape: the names of its axes.
+            if not isinstance(field.shape, str):
+                column = _stack_column(self._columns[field.name], field.dtype, field.shape)
+                dataset = self._file.create_dataset(field.name, data=column)
+                dataset.attrs.update(unit=field.unit, meaning=field.meaning)
+            elif field.name not in self._file:
+                # No sample gave a length to the axes before z, y, x, so each gets 1.
+                leading_axes = [1 for _ in field.shape.removesuffix(GRID).split()]
+                shape = (*leading_axes, *shape_vox)
+                self._create_array_dataset(field, shape, field.dtype or "int16")
+
+
+def covered_box(coverage: Array) -> NDArray[np.int16]:
+    """Return the box z0 y0 x0 z1 y1 x1 around the covered voxels (z, y, x); zeros for none."""
+    if not coverage.any():
+        return np.zeros(6, np.int16)
+    return np.array(_corners(tight_box(coverage, margin=0)), np.int16)
+
+
+class _ErrorKeepingFile(io.FileIO):
+    """A file that keeps its first error, such as that of a full disk, instead of raising it.
+
+    If HDF5 saw the error, it would go on for a long time, and then crash the process.
+    """
+
+    _error: OSError | None = None
+
+    def write(self, content: "ReadableBuffer", /) -> int:
+        """Write all bytes unless an error has occurred, and always claim to have written them."""
+        content_bytes = memoryview(content).cast("B")
+        num_written = 0
+        try:
+            while self._error is None and num_written < len(content_bytes):
+                num_written += super().write(content_bytes[num_written:])
+        except OSError as error:
+            self._error = error
+        return len(content_bytes)
+
+    def truncate(self, size: int | None = None, /) -> int:
+        """Resize the file; an error is kept for `raise_kept_error` instead of being raised."""
+        try:
+            return super().truncate(size)
+        except OSError as error:
+            self._error = self._error or error
+            return size or 0
+
+    def raise_kept_error(self) -> None:
+        if self._error:
+            raise self._error
+
+
+def _misfit(sample: Sample, actual: str, expected: object) -> InputError:
+    """Return the error for a sample that has `actual` where the shard needs `expected`."""
+    what = f"the sample {sample.sample_id} has {actual}"
+    return InputError(what, str(expected), "correct its data set's file")
+
+
+def _flip_boxes(boxes: ArrayLike, flips: ArrayLike, shape_vox: tuple[int, ...]) -> Array:
+    """Return where boxes (n, 6) lie once their array is flipped along some axes."""
+    corners = np.reshape(boxes, (-1, 6))
+    start = corners[:, :3]
+    stop = corners[:, 3:]
+    flipped_start = np.where(flips, np.subtract(shape_vox, stop), start)
+    flipped_stop = np.where(flips, np.subtract(shape_vox, start), stop)
+    return np.hstack([flipped_start, flipped_stop])
+
+
+def _corners(box: tuple[slice, ...]) -> list[int]:
+    return [side.start for side in box] + [side.stop for side in box]
+
+
+def _sha256(arrays: Iterable[Array]) -> NDArray[np.uint8]:
+    """Return the digest of the arrays' bytes, one after the other: (32,)."""
+    digest = hashlib.sha256()
+    for array in arrays:
+        digest.update(np.ascontiguousarray(array).data)
+    return np.frombuffer(digest.digest(), np.uint8)
+
+
+def _chunk_shape(shape_vox: tuple[int, ...]) -> tuple[int, ...]:
+    """Return the HDF5 chunk (z, y, x) for arrays of a size: all of it, or about `_CHUNK_VOX`."""
+    if np.prod(shape_vox) <= MAX_SINGLE_CHUNK_VOX:
+        return shape_vox
+    chunk = [1, 1, 1]
+    remaining_vox = float(_CHUNK_VOX)
+    # The sides still to be chosen share the remaining voxels as a cube would, but none exceeds the
+    # array. The shortest comes first, so that thin volumes get wider chunks.
+    for num_open_sides, axis in zip((3, 2, 1), np.argsort(shape_vox), strict=True):
+        chunk[axis] = min(int(shape_vox[axis]), round(remaining_vox ** (1 / num_open_sides)))
+        remaining_vox /= chunk[axis]
+    return tuple(chunk)
+
+
+def _pad_around(array: Array, shape_vox: tuple[int, ...], *, repeats_edge: bool) -> Array:
+    """Return an array (..., z, y, x) centred in `shape_vox`, amid zeros or its repeated edge."""
+    if array.shape[-3:] == shape_vox:
+        return array
+    widths = [(0, 0)] * (array.ndim - 3)
+    for spare in np.subtract(shape_vox, array.shape[-3:]):
+        widths.append((spare // 2, spare - spare // 2))
+    return np.pad(array, widths, mode="edge" if repeats_edge else "constant")
+
+
+def _stack_column(
+    values: list[ArrayLike], dtype: str | None, shape: tuple[int | None, ...]
+) -> Array:
+    """Return each sample's value of a field as one array: (samples, *shape).
+
+    `dtype` and `shape` are the field's. Where a length is None, shorter values are padded.
+    """
+    if dtype == TEXT:
+        return np.array([str(value) for value in values], h5py.string_dtype("utf-8"))
+    fixed_axes = [length for length in shape if length is not None]
+    if None not in shape:
+        return np.array(values, dtype).reshape(len(values), *fixed_axes)
+    arrays = [np.asarray(value) for value in values]
+    longest = max(map(len, arrays), default=0)
+    column = np.full((len(arrays), longest, *fixed_axes), padding_value(dtype), dtype)
+    for row, array in zip(column, arrays, strict=True):
+        row[: len(array)] = array
+    return column

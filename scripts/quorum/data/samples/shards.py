@@ -1,0 +1,558 @@
+"""Read shards, the HDF5 files of samples, as one sequence.
+
+    samples = open_shards(["results/make_samples/shard00.h5", ...])
+    samples.sample_id[0], samples.image(0), samples.label_map(0), samples.columns["diameter_mm"][0]
+
+docs/explanations/shards.md lists every dataset, and shows how to read it with plain h5py.
+"""
+
+import functools
+import itertools
+import math
+import os
+from collections.abc import Iterable, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+
+import h5py
+import numpy as np
+from numpy.typing import ArrayLike, DTypeLike, NDArray
+from pydantic import TypeAdapter
+
+from quorum.agreement.consensus import consensus_mask, consensus_table, staple_table
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
+from quorum.core.errors import InputError, reading
+from quorum.core.files import is_file_name
+from quorum.core.hdf5 import open_hdf5
+from quorum.core.pseudonyms import key_id
+from quorum.data.samples.fields import COMMON_FIELDS
+from quorum.data.samples.sample import common_kind
+from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
+from quorum.images.legend import Legend
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+SCHEMA = "quorum-shard"
+SCHEMA_VERSION = 5
+
+NODULE = "nodule"
+"""The structure of samples that are cut out around a place."""
+
+LengthUnit: TypeAlias = Literal["mm", "pixel"]
+MM: LengthUnit = "mm"
+PIXEL: LengthUnit = "pixel"
+"""The unit of length in photographs, which have no physical size."""
+
+# A dataset with one array per sample has at least the axes (sample, z, y, x).
+_MIN_ARRAY_AXES = 4
+# Exports name their files after these columns.
+_ID_COLUMNS = ("sample_id", "patient_id")
+# Shards are untrusted. This limits one sample's array, and a whole column.
+_MAX_BYTES = 4 << 30
+
+_Datasets: TypeAlias = dict[str, h5py.Dataset]
+
+
+def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
+    """Return the samples of one or several shards, in the order of the paths.
+
+    Raises:
+        InputError: If a shard is damaged, if the shards differ in spacing or fields, or if they
+            mix simulated and real images.
+    """
+    return SampleSet([paths] if isinstance(paths, str | Path) else paths)
+
+
+def padding_value(dtype: DTypeLike | None) -> float:
+    """Return what fills the shorter rows of a column: nan, or 0 if it holds integers."""
+    return 0 if np.issubdtype(np.dtype(dtype), np.integer) else np.nan
+
+
+class SampleSet:
+    """The samples of several shards as one sequence. Arrays are read one sample at a time.
+
+    Each sample has its own size, `size_vox`, and its boxes count from its own first voxel.
+
+    Each process opens the files on first use, so a set can be pickled, forked and sent to workers.
+
+    Attributes:
+        paths: The shards.
+        columns: Each small field by name, with one row per sample. Those that all shards have are
+            also properties, such as `sample_id`.
+        arrays: The shape of each array at the size `shape_vox`, by the name of its field.
+        attributes: The HDF5 attributes of the first shard.
+        index_of: Each sample's index, by its `sample_id`.
+        shape_vox: The largest size of any sample along z, y and x.
+        spacing_zyx_mm: The voxels' spacing.
+        length_unit: What lengths "in mm" are really in.
+        image_unit: "HU" for CT, otherwise empty.
+        data_kind: See `quorum.data.samples.sample.common_kind`.
+        cache_bytes: Memory that each process may still fill with decompressed arrays, to crop them
+            faster. It is 0 unless a task sets it.
+    """
+
+    def __init__(self, paths: Iterable[str | Path]) -> None:
+        self.paths = [str(path) for path in paths]
+        if not self.paths:
+            raise InputError("no shard was given", "at least one .h5 file", "pass the shards")
+        self._open_shards: dict[str, _Datasets] = {}
+        self._opened_by_pid: int | None = None
+        self._staple_tables: dict[int, FloatArray] = {}
+        self.cache_bytes = 0
+        self._cache: dict[tuple[str, int], Array] = {}
+
+        headers = [_read_header(self._datasets(path), path) for path in self.paths]
+        # An empty shard knows neither the lengths of boxes nor the kind of data.
+        filled = [header for header in headers if header.num_samples] or headers[:1]
+        kinds = np.concatenate([header.columns["data_kind"] for header in filled])
+        self.data_kind = common_kind(kinds, self.paths)
+        self._require_same("spacing_mm", [header.spacing_mm for header in headers])
+        self._require_same("arrays", [header.leading_axes for header in filled])
+        self._require_same("columns", [sorted(header.columns) for header in filled])
+
+        self.attributes = headers[0].attributes
+        self.image_unit = headers[0].image_unit
+        self.length_unit: LengthUnit = filled[0].attributes.get("length_unit", MM)
+        spacing_z, spacing_y, spacing_x = headers[0].spacing_mm
+        self.spacing_zyx_mm = (spacing_z, spacing_y, spacing_x)
+        shapes_vox = [header.attributes["shape_vox"] for header in filled]
+        depth, height, width = (int(side) for side in np.max(shapes_vox, axis=0))
+        self.shape_vox = (depth, height, width)
+
+        self.arrays: dict[str, tuple[int, ...]] = {
+            name: (*axes, *self.shape_vox) for name, axes in filled[0].leading_axes.items()
+        }
+        self.columns: dict[str, Array] = {
+            name: _join_column([header.columns[name] for header in filled])
+            for name in filled[0].columns
+        }
+        self.index_of = {str(name): index for index, name in enumerate(self.sample_id)}
+
+        # Each sample's shard, and its row in that.
+        counts = [header.num_samples for header in headers]
+        self._shard_numbers = np.repeat(np.arange(len(headers)), counts)
+        self._rows = np.concatenate([np.arange(count) for count in counts])
+        self.close()
+
+    def __len__(self) -> int:
+        return len(self._rows)
+
+    def __getstate__(self) -> dict[str, object]:
+        """Return what is pickled: neither the open files, nor the arrays in memory."""
+        return {**self.__dict__, "_open_shards": {}, "_opened_by_pid": None, "_cache": {}}
+
+    @property
+    def sample_id(self) -> Array:
+        """Each sample's name: str (n,)."""
+        return self.columns["sample_id"]
+
+    @property
+    def patient_id(self) -> Array:
+        """Each sample's patient: str (n,)."""
+        return self.columns["patient_id"]
+
+    @property
+    def num_readers(self) -> NDArray[np.uint8]:
+        """How many readers segmented each sample: (n,)."""
+        return self.columns["num_readers"]
+
+    @property
+    def reader_bits(self) -> ReaderBits:
+        """Which readers segmented each sample: (n,), bit k for reader k + 1."""
+        return self.columns["reader_bits"]
+
+    @property
+    def drawn_by(self) -> ReaderBits:
+        """Which readers drew each structure of each sample: (n, structure); 0 for none."""
+        return self.columns.get("drawn_by", self.reader_bits[:, None])
+
+    @property
+    def size_vox(self) -> IntArray:
+        """Each sample's own size along z, y, x: (n, 3)."""
+        return self.columns["size_vox"]
+
+    @property
+    def coverage_box(self) -> IntArray:
+        """The box in which each image has data: (n, 6), z0 y0 x0 z1 y1 x1, half-open."""
+        return self.columns["coverage_box"]
+
+    @property
+    def origin_lps_mm(self) -> FloatArray:
+        """The centre of each sample's first voxel: (n, 3), x y z in LPS."""
+        return self.columns["origin_lps_mm"]
+
+    @property
+    def direction(self) -> FloatArray:
+        """Each sample's direction matrix as in ITK, row by row: (n, 9)."""
+        return self.columns["direction"]
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether they are whole images, not cut out around a place such as a nodule."""
+        return "structures" in self.attributes
+
+    @property
+    def is_hu(self) -> bool:
+        """Whether the images are CT, in Hounsfield units."""
+        return self.image_unit == "HU"
+
+    @property
+    def structures(self) -> list[str]:
+        """The names of what readers segmented, in the order of the masks."""
+        return [str(name) for name in self.attributes.get("structures", [NODULE])]
+
+    @property
+    def has_exclusive_labels(self) -> bool:
+        """Whether no reader put any voxel into two structures. With one structure, it is true."""
+        return are_exclusive(self.columns["label_table"])
+
+    @functools.cached_property
+    def legend(self) -> Legend:
+        """The channels' units, the structures' labels and the readers' names, as far as known."""
+        with reading(f"the legend of {self.paths[0]}", "JSON", "remove the shard and run again"):
+            return TypeAdapter(Legend).validate_json(self.attributes.get("legend", "{}"))
+
+    @property
+    def spacing_mm(self) -> float:
+        """The edge length of a voxel.
+
+        Raises:
+            InputError: If the voxels aren't cubes.
+        """
+        if len(set(self.spacing_zyx_mm)) > 1:
+            raise InputError(
+                f"the shards have voxels of {self.spacing_zyx_mm} mm",
+                "cubic voxels",
+                "recreate them with one spacing",
+            )
+        return self.spacing_zyx_mm[0]
+
+    def stable_id(self, index: int) -> str:
+        """Return what to order or seed a sample by: its ID or, under a pseudonym, its digest.
+
+        Pseudonyms follow a random key, and results must not.
+        """
+        if key_id(str(self.patient_id[index])):
+            return bytes(self.columns["sha256"][index]).hex()
+        return str(self.sample_id[index])
+
+    def image(self, index: int) -> Array:
+        """Return a sample's image: (channel, z, y, x); for CT, int16 [HU]."""
+        return self.array("image", index)
+
+    def label_map(self, index: int) -> LabelMap:
+        """Return every reader's mask of every structure of a sample."""
+        return LabelMap(self.array("label_map", index), self.columns["label_table"][index])
+
+    def readers(self, index: int) -> ReaderBits:
+        """Return a sample's masks as one array (structure, z, y, x). That suits few structures."""
+        return self.label_map(index).to_readers()
+
+    def coverage(self, index: int) -> NDArray[np.uint8]:
+        """Return where a sample's image has data: (z, y, x), 0 or 1."""
+        return self.array("coverage", index)
+
+    def consensus(self, index: int, rule: Consensus | str) -> BoolArray:
+        """Return a sample's `consensus_map` as one array (structure, z, y, x)."""
+        return self.consensus_map(index, rule).to_readers() > 0
+
+    def consensus_map(self, index: int, rule: Consensus | str) -> LabelMap:
+        """Return a sample's reference masks by a rule of `consensus_mask`, as those of one reader.
+
+        Values other than 0 may belong to no structure.
+        """
+        masks = self.label_map(index)
+        if rule == "staple" and "staple" in self.arrays:
+            # A nodule's is stored, because it may extend beyond its cube.
+            staple = self.array("staple", index)[None]
+            num_readers = int(self.num_readers[index])
+            return LabelMap.from_readers(
+                consensus_mask(masks.to_readers(), num_readers, staple, rule)
+            )
+        staples = self.staple_table(index) if rule == "staple" else None
+        table = consensus_table(masks.table, self.drawn_by[index], staples, rule)
+        return LabelMap(masks.values, table.astype(np.uint8))
+
+    def staple_table(self, index: int) -> FloatArray:
+        """Return STAPLE's probability for each row of a sample's `label_table`, in its shape."""
+        if index not in self._staple_tables:
+            self._staple_tables[index] = staple_table(
+                self.label_map(index), self.drawn_by[index], self.coverage(index)
+            )
+        return self._staple_tables[index]
+
+    def geometry(self, index: int) -> Geometry:
+        """Return where a sample's arrays are in the patient."""
+        direction = self.direction[index].reshape(3, 3)
+        origin_lps_mm = self.origin_lps_mm[index]
+        return Geometry.regular(self.size_vox[index], self.spacing_zyx_mm, origin_lps_mm, direction)
+
+    def array(self, name: str, index: int) -> Array:
+        """Return one of a sample's `arrays`, whole.
+
+        Raises:
+            KeyError: If the shards have no array of this name.
+        """
+        return self.crop(name, index, (0, 0, 0), self.size_vox[index])
+
+    def crop(
+        self,
+        name: str,
+        index: int,
+        start: ArrayLike,
+        stop: ArrayLike,
+        within: ArrayLike | None = None,
+    ) -> Array:
+        """Return a box of one of a sample's `arrays`. Only the chunks that it touches are read.
+
+        Args:
+            name: The array.
+            index: The sample.
+            start: The box's first voxel, (z, y, x). It may lie outside the sample.
+            stop: The voxel after its last.
+            within: The part of the sample to use, z0 y0 x0 z1 y1 x1; by default all of it. Beyond
+                it, the image repeats its edge, and other arrays are 0.
+
+        Raises:
+            KeyError: If the shards have no array of this name.
+        """
+        if name not in self.arrays:
+            raise KeyError(f"the shards have no array {name!r}")
+        start, stop = np.asarray(start), np.asarray(stop)
+        valid_start, valid_stop = np.zeros(3, int), self.size_vox[index]
+        if within is not None:
+            valid_start, valid_stop = np.reshape(within, (2, 3))
+        if (start >= valid_start).all() and (stop <= valid_stop).all():
+            return self._read(name, index, map(slice, start, stop))
+
+        # The valid part of the box or, along an axis on which it has none, the nearest voxel.
+        first = np.clip(start, valid_start, valid_stop - 1)
+        last = np.clip(stop - 1, valid_start, valid_stop - 1)
+        values = self._read(name, index, map(slice, first, last + 1))
+        leading_axes = values.shape[:-3]
+        if name != "image":
+            at = [*(0 for _ in leading_axes), *(first - start)]
+            return paste(values, at, [*leading_axes, *(stop - start)])
+        num_missing = stop - start - values.shape[-3:]
+        before = np.clip(first - start, 0, num_missing)
+        return np.pad(values, [(0, 0), *zip(before, num_missing - before, strict=True)], "edge")
+
+    def all_arrays(self, name: str, indices: Sequence[int] | IntArray) -> Array:
+        """Return one of the `arrays` of many small samples: (samples, ..., z, y, x).
+
+        These must have one size. If all others have it too, whole shards are read at once.
+        """
+        if (self.size_vox != self.shape_vox).any():
+            return np.stack([self.array(name, int(index)) for index in indices])
+        shard_numbers = self._shard_numbers[indices]
+        whole_datasets = {}
+        for number in np.unique(shard_numbers):
+            path = self.paths[number]
+            with _reading_shard(path):
+                whole_datasets[number] = self._datasets(path)[name][()]
+        shards_and_rows = zip(shard_numbers, self._rows[indices], strict=True)
+        values = np.stack([whole_datasets[number][row] for number, row in shards_and_rows])
+        return self._checked(name, values)
+
+    def keep_in_memory(self, name: str, index: int, array: Array) -> None:
+        """Keep one of a sample's `arrays` that has been read, so that its crops need no file."""
+        self._cache[name, index] = array
+
+    def is_in_memory(self, names: Iterable[str], indices: Iterable[int]) -> bool:
+        """Return whether `keep_in_memory` has been given these arrays of these samples."""
+        return all(key in self._cache for key in itertools.product(names, indices))
+
+    def table(self) -> "pd.DataFrame":
+        """Return one row per sample: the columns that hold one value each, and its `shard`."""
+        import pandas as pd
+
+        scalars = {name: column for name, column in self.columns.items() if column.ndim == 1}
+        shard_paths = [self.paths[number] for number in self._shard_numbers]
+        return pd.DataFrame(scalars).assign(shard=shard_paths)
+
+    def close(self) -> None:
+        """Close this process's files. They are opened again when needed."""
+        if self._opened_by_pid == os.getpid():
+            for datasets in self._open_shards.values():
+                datasets["image"].file.close()
+        self._open_shards = {}
+        self._opened_by_pid = None
+
+    def _read(self, name: str, index: int, window: Iterable[slice]) -> Array:
+        """Read a box of a sample's stored array (..., z, y, x); `window` has a `slice` per axis."""
+        key = (name, index)
+        if key not in self._cache and self.cache_bytes > 0:
+            self._cache[key] = self._read_file(name, index, map(slice, self.size_vox[index]))
+            self.cache_bytes -= self._cache[key].nbytes
+        if key in self._cache:
+            z, y, x = window
+            return self._cache[key][..., z, y, x].copy()
+        return self._read_file(name, index, window)
+
+    def _read_file(self, name: str, index: int, window: Iterable[slice]) -> Array:
+        path = self.paths[self._shard_numbers[index]]
+        with _reading_shard(path):
+            values: Array = self._datasets(path)[name][int(self._rows[index]), ..., *window]
+        return self._checked(name, values)
+
+    def _checked(self, name: str, values: Array) -> Array:
+        """Return values that were read. Those of label maps get the same type in all shards."""
+        if name != "label_map":
+            return values
+        num_values = self.columns["label_table"].shape[1]
+        if not 0 <= values.min(initial=0) <= values.max(initial=0) < num_values:
+            raise InputError(
+                f"a label map in {', '.join(self.paths)} has values that its table lacks",
+                f"values from 0 to {num_values - 1}",
+                "copy the shards from their source again, or recreate them",
+            )
+        return values.astype(label_dtype(num_values), copy=False)
+
+    def _datasets(self, path: str) -> _Datasets:
+        """Return a shard's HDF5 datasets by name. Each process opens the file once."""
+        # Opening a file takes as long as reading a crop, so files stay open.
+        if self._opened_by_pid != os.getpid():
+            self._open_shards = {}
+            self._opened_by_pid = os.getpid()
+        if path not in self._open_shards:
+            self._open_shards[path] = _open_shard(path)
+        return self._open_shards[path]
+
+    def _require_same(self, what: str, values: Sequence[object]) -> None:
+        """Refuse shards that differ in something, given its name and each shard's value."""
+        for value in values:
+            if value != values[0]:
+                raise InputError(
+                    f"the shards {', '.join(self.paths)} differ in {what}: {values[0]} and {value}",
+                    "shards of one data set, spacing and shape",
+                    "recreate all of them with the same configuration",
+                )
+
+
+@dataclass(frozen=True)
+class _ShardHeader:
+    """All of a shard except its arrays."""
+
+    attributes: dict[str, Any]
+    image_unit: str
+    leading_axes: dict[str, tuple[int, ...]]
+    """The lengths of each array's axes before z, y, x."""
+    columns: dict[str, Array]
+
+    @property
+    def num_samples(self) -> int:
+        return len(self.columns["sample_id"])
+
+    @property
+    def spacing_mm(self) -> list[float]:
+        return [float(step) for step in self.attributes["spacing_mm"]]
+
+
+def _read_header(datasets: _Datasets, path: str) -> _ShardHeader:
+    """Read a shard's attributes and small columns, and only the shapes of its arrays."""
+    leading_axes = {}
+    columns = {}
+    with _reading_shard(path):
+        for name, dataset in datasets.items():
+            if dataset.ndim >= _MIN_ARRAY_AXES:
+                # The axes between the sample and z, y, x, such as channels or structures.
+                leading_axes[name] = dataset.shape[1:-3]
+            elif h5py.check_string_dtype(dataset.dtype):
+                columns[name] = dataset.asstr()[()]
+            else:
+                columns[name] = dataset[()]
+        image = datasets["image"]
+        image_unit = str(image.attrs.get("unit", ""))
+        return _ShardHeader(dict(image.file.attrs), image_unit, leading_axes, columns)
+
+
+def _join_column(parts: list[Array]) -> Array:
+    """Concatenate a column of several shards. Shorter rows, as of boxes, are padded."""
+    longest_row = np.max([part.shape[1:] for part in parts], axis=0).astype(int)
+    padded_parts = []
+    for part in parts:
+        missing = longest_row - part.shape[1:]
+        if missing.any():
+            # The first axis counts the samples, and stays; every other is padded at its end.
+            pad_widths = [(0, 0), *((0, int(count)) for count in missing)]
+            padded_parts.append(np.pad(part, pad_widths, constant_values=padding_value(part.dtype)))
+        else:
+            padded_parts.append(part)
+    return np.concatenate(padded_parts)
+
+
+def _open_shard(path: str) -> _Datasets:
+    """Open an untrusted shard, check its layout and names, and return its datasets by name."""
+    file = open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="make_samples")
+    with _reading_shard(path):
+        # HDF5 would follow other links to any file.
+        datasets = {
+            name: file[name]
+            for name in file
+            if isinstance(file.get(name, getlink=True), h5py.HardLink)
+        }
+        faults = _layout_faults(file, datasets) or _content_faults(file, datasets)
+    if faults:
+        file.close()
+        raise InputError(
+            f"{path} is not a valid shard: {faults}",
+            "datasets of equal length, inside the file",
+            "copy it from its source again, or recreate it",
+        )
+    return datasets
+
+
+def _layout_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
+    """Return what is wrong with each dataset, by name, without reading any of them."""
+    ids_shape = getattr(datasets["sample_id"], "shape", None)
+    shape_vox = tuple(file.attrs["shape_vox"])
+    faults = {field.name: "missing" for field in COMMON_FIELDS if field.name not in datasets}
+    for name in file:
+        if fault := _dataset_fault(datasets.get(name), ids_shape, shape_vox):
+            faults[name] = fault
+    return faults
+
+
+def _dataset_fault(
+    dataset: h5py.Dataset | None, ids_shape: tuple[int, ...] | None, shape_vox: tuple[int, ...]
+) -> str | None:
+    """Return what is wrong with a dataset, or None.
+
+    Args:
+        dataset: None if its name is only a link.
+        ids_shape: The shape of the dataset `sample_id`, (samples,).
+        shape_vox: The size (z, y, x) that the shard states for its arrays.
+    """
+    if not isinstance(dataset, h5py.Dataset) or dataset.is_virtual or dataset.external:
+        return "lies outside the file"
+    if not dataset.shape or dataset.shape[:1] != ids_shape:
+        return "has another length"
+    is_array = dataset.ndim >= _MIN_ARRAY_AXES
+    if is_array and dataset.shape[-3:] != shape_vox:
+        return "has another size"
+    shape_read_at_once = dataset.shape[1:] if is_array else dataset.shape
+    if math.prod(shape_read_at_once) * dataset.dtype.itemsize > _MAX_BYTES:
+        return "is too large"
+    return None
+
+
+def _content_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
+    """Return what is wrong with a shard's values, by the name of the dataset."""
+    if (datasets["size_vox"][()] > file.attrs["shape_vox"]).any():
+        return {"size_vox": "is more than the arrays have"}
+    return {
+        name: "has names that no file can have"
+        for name in _ID_COLUMNS
+        if not all(map(is_file_name, datasets[name].asstr()[()]))
+    }
+
+
+def _reading_shard(path: str) -> AbstractContextManager[None]:
+    """Turn HDF5's errors in a block into an `InputError` that names the shard."""
+    expected = "a complete HDF5 file made by make_samples"
+    return reading(f"the shard {path}", expected, "remove it and run again", (OSError, KeyError))

@@ -1,0 +1,460 @@
+"""Add a folder of a model's masks to a description, as one more reader.
+
+Its files are read, cut and placed like the readers'. Then its labels or names are matched to their
+structures.
+"""
+
+import contextlib
+import re
+import statistics
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from quorum.core.errors import Dropped, InputError, check_name
+from quorum.core.logs import LOG
+from quorum.folders import matching, trials
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.declarations import read_declaration
+from quorum.folders.description import FolderDescription, split_segments
+from quorum.folders.file_table import FolderQuery, match_patterns, unsupported_format_error
+from quorum.folders.formats import annotations, dicom
+from quorum.folders.grouping import mask_source
+from quorum.folders.mask_facts import Fact, joined, treatment_facts
+from quorum.folders.matching import Mark, Matches
+from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem
+from quorum.folders.pairing import case_aliases, find_case
+from quorum.folders.reading import known_labels, open_scans, read_grid, read_masks
+from quorum.folders.segments import match_segment
+from quorum.folders.settings import (
+    SETTINGS_FILE,
+    FolderSettings,
+    OpenQuestionError,
+    StructureRule,
+    open_question,
+    read_settings,
+)
+from quorum.folders.structures import label_name
+from quorum.folders.survey import MaskSurveyor, MaskValues
+from quorum.images.legend import Structure
+from quorum.images.mask import Mask
+
+_NUM_COMPARED_CASES = 12
+# ASSUME: a model that mostly has over ten labels more than the readers was made for other
+# structures (choice).
+_MAX_INVENTED_LABELS = 10
+
+
+def add_reader(
+    description: FolderDescription, name: str, folder: Path, threads: int = 2
+) -> FolderDescription:
+    """Return a description in which the masks in a folder are those of one more reader.
+
+    The masks are SEG or RTSTRUCT files of the cases' series, label maps that are named like the
+    cases, or a folder per case with a file per structure. A missing or unusable one counts as not
+    drawn. A label that no reader has becomes a structure that `is_invented`.
+
+    Raises:
+        InputError: If the name is taken, no mask is usable, or the model has its own convention.
+    """
+
+    def trial(more: FolderSettings) -> trials.Outcome:
+        settings = description.settings.overridden_by(more)
+        added = _add_reader(replace(description, settings=settings), name, folder, threads)
+        return trials.Outcome(added.files.rows, bool(added.cases), added.warnings)
+
+    try:
+        return _add_reader(description, name, folder, threads)
+    except OpenQuestionError as question:
+        raise trials.with_tried_answers(question, trial) from None
+
+
+def _add_reader(
+    description: FolderDescription, name: str, folder: Path, threads: int
+) -> FolderDescription:
+    cases = description.cases
+    if name in description.readers:
+        raise InputError(
+            f"there is already a reader called {name}", "a new name", "rename the model"
+        )
+    found = _find_masks(description, folder) if folder.is_dir() else {}
+
+    model = _Model(name, folder, description)
+    model.read(cases, found, threads)
+    model.match(cases)
+    invented = [
+        Structure(label_name(label), (label,), label, is_invented=True) for label in model.invented
+    ]
+    legend = replace(
+        description.legend,
+        readers=(*description.readers, name),
+        structures=tuple(dict.fromkeys([*description.structures, *invented])),
+    )
+    added = [model.add_to(replace(case, legend=legend)) for case in cases]
+    return replace(
+        description,
+        cases=tuple(case for case in added if case.masks or case.images),
+        legend=legend,
+        models={**description.models, name: tuple(model.facts(added))},
+    )
+
+
+class _Model:
+    """A model's masks: first `read`, then matched to the readers' structures."""
+
+    def __init__(self, name: str, folder: Path, description: FolderDescription) -> None:
+        self.name = name
+        self.folder = folder
+        self.description = description
+        self.structures = [one for one in description.structures if not one.is_invented]
+        self.given_rules = (description.settings.structures_of or {}).get(name)
+        self.rules = {**_structure_rules(description), **(self.given_rules or {})}
+        self.own: dict[str, Case] = {}
+        """By name, each case with only the model's masks."""
+        self.files: dict[str, MaskValues] = {}
+        self.matches: Matches = {}
+        self.invented: list[int] = []
+        self.unused: set[Mark] = set()
+
+    def read(
+        self, cases: Sequence[Case], found: Mapping[str, Sequence[MaskSource]], threads: int
+    ) -> None:
+        found = self._needed_files(found)
+        grids = {}
+        own = []
+        for case in cases:
+            sources = tuple(
+                replace(one, reader=self.name, is_model=True) for one in found.get(case.name, ())
+            )
+            if sources:
+                whole = replace(case, masks=case.masks + sources)
+                # A case that can't be opened is skipped when it is measured, with the reason.
+                with contextlib.suppress(Dropped):
+                    grids[case.name] = read_grid(whole, open_scans(case, self.description.root))
+                    own.append(replace(case, masks=sources, unusable=()))
+
+        legend = self.description.legend
+        listed = (rule for rule in self.rules.values() if isinstance(rule, tuple))
+        known = known_labels(legend).union(*listed)
+        scales = self.description.settings.scale_of or {}
+        surveyor = MaskSurveyor(known, legend.background[0], scales, threads)
+        for surveyed in surveyor.survey(own, grids):
+            self.own[surveyed.case.name] = surveyed.case
+            self.files |= surveyed.files
+        self._require_a_mask()
+
+    def match(self, cases: Sequence[Case]) -> None:
+        sources = [source for case in self.own.values() for source in case.masks]
+        names = {part.structure for source in sources for part in self._named_parts(source)}
+        labels = {label for source in sources for label in self._labels(source)}
+        self.matches = self._match_names(names)
+        is_by_name = bool(self.matches) or not self._has_label_maps(sources)
+        marks: set[Mark] = set(names if is_by_name and names else labels)
+        if not is_by_name:
+            self.matches = self._match_declared_labels()
+            is_by_name = bool(self.matches)
+            self.matches = self.matches or self._match_labels(labels)
+        elif not self.matches and len(self.structures) == len(names) == 1:
+            self.matches = {self.structures[0].name: tuple(names)}
+        self.matches = matching.overridden(self.matches, self._match_given_rules(names))
+
+        spare = marks.difference(*self.matches.values())
+        is_complete = len(self.matches) == len(self.structures)
+        is_certain = is_complete and (is_by_name or (len(self.structures) == 1 and not spare))
+        if self.given_rules is None and not is_certain:
+            self._require_same_convention(cases)
+        if not self.matches:
+            raise self._no_match_error(marks)
+
+        if is_by_name or names or self.given_rules:
+            self.unused |= {mark for mark in spare if self._is_drawn(mark, sources)}
+        else:
+            self.invented = sorted(labels.intersection(spare))
+            self._refuse_many_invented(sources)
+
+    def add_to(self, case: Case) -> Case:
+        own = self.own.get(case.name)
+        if own is None:
+            return case
+        labels = {label for source in own.masks for label in self._labels(source)}
+        invented = {label_name(label): (label,) for label in labels.intersection(self.invented)}
+        masks = [*case.masks, *self._sources(own, self.matches | invented)]
+        # Where any model invented a label, everybody else has an empty mask of it.
+        drawn = {(source.reader, source.structure) for source in masks}
+        in_use = {source.structure for source in masks}
+        masks += [
+            replace(source, structure=structure.name, values=())
+            for source in {source.reader: source for source in masks}.values()
+            for structure in case.legend.structures
+            if structure.is_invented and structure.name in in_use
+            if (source.reader, structure.name) not in drawn
+        ]
+        unusable = [
+            file._replace(structure=name)
+            for file in own.unusable
+            for name in self._structures_of(file.structure)
+        ]
+        return replace(case, masks=tuple(masks), unusable=(*case.unusable, *unusable))
+
+    def facts(self, cases: Sequence[Case]) -> Iterator[Fact]:
+        topic = f"model {self.name}"
+        num_cases = sum(bool(case.masks) for case in self.own.values())
+        yield Fact(topic, f"masks for {num_cases} of {len(cases)} cases", str(self.folder))
+        for fact in treatment_facts(cases, self.files, [self.name]):
+            yield fact._replace(topic=f"{topic}, {fact.topic}")
+
+        usual = {one.name: {one.name, *one.values} for one in self.structures}
+        if renamed := [
+            f"{name} = {' + '.join(matching.format_marks(marks))}"
+            for name, marks in self.matches.items()
+            if not usual[name].issuperset(marks)
+        ]:
+            origin = "your settings" if self.given_rules else "assumed"
+            yield Fact(f"{topic}, structures", joined(renamed), origin)
+        remedy = "to match them, see `structures_of`"
+        if self.invented:
+            labels = joined(matching.format_marks(self.invented))
+            origin = f"scored as its mistakes; {remedy}"
+            yield Fact(f"{topic}, labels that no reader has", labels, origin)
+        if self.unused:
+            unused = joined(matching.format_marks(sorted(self.unused, key=_in_order)))
+            yield Fact(f"{topic}, not used", unused, remedy)
+        if lacking := [one.name for one in self.structures if one.name not in self.matches]:
+            yield Fact(f"{topic}, missing and so not scored", joined(lacking), remedy)
+
+    def _needed_files(
+        self, found: Mapping[str, Sequence[MaskSource]]
+    ) -> Mapping[str, Sequence[MaskSource]]:
+        """Return the files without those of other structures, and without idle names."""
+        sources = [source for one in found.values() for source in one]
+        names = {source.structure for source in sources if not source.is_dicom}
+        matches = self._match_names(names - {""})
+        if len(names) == 1 and not matches:
+            # All files have the same word, as in case1_pred.nii.gz.
+            return {
+                case: [one if one.is_dicom else replace(one, structure="") for one in own]
+                for case, own in found.items()
+            }
+        if "" in names or len(matches) == len(self.structures):
+            self.unused |= names.difference([""], *matches.values())
+        return {
+            case: [one for one in own if one.is_dicom or one.structure not in self.unused]
+            for case, own in found.items()
+        }
+
+    def _require_a_mask(self) -> None:
+        if any(case.masks for case in self.own.values()):
+            return
+        if unusable := [file for case in self.own.values() for file in case.unusable]:
+            raise InputError(
+                f"none of the {len(unusable)} masks of {self.name} is usable: {unusable[0].detail}",
+                "masks of the readers' cases, each with its image's size or with valid geometry",
+                "save the masks on the images' grids, with the images' headers",
+            )
+        query = FolderQuery(self.folder)
+        annotations.refuse_foreign_format(query)
+        others = [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]
+        if others and not query.image_paths:
+            raise unsupported_format_error(others[0])
+        raise InputError(
+            f"{self.folder} has no mask of any case in {self.description.root}",
+            "images or volumes that are named like the cases, or SEG or RTSTRUCT files",
+            "correct the folder, or rename its files",
+        )
+
+    def _named_parts(self, source: MaskSource) -> list[MaskSource]:
+        parts = split_segments(source, self.files.get(source.path))
+        return [part for part in parts if part.structure]
+
+    def _is_label_map(self, source: MaskSource) -> bool:
+        parts = self._named_parts(source)
+        is_flat = all(part.layer == 0 for part in parts)
+        return not (source.is_dicom or source.structure) and is_flat
+
+    def _has_label_maps(self, sources: Sequence[MaskSource]) -> bool:
+        return all(map(self._is_label_map, sources))
+
+    def _labels(self, source: MaskSource) -> set[int]:
+        if not self._is_label_map(source):
+            return set()
+        return set(self.files[source.path].labels) - set(self.description.legend.background)
+
+    def _is_drawn(self, mark: Mark, sources: Sequence[MaskSource]) -> bool:
+        """Return whether a mark occurs, unlike most in the table of a program with many labels."""
+        return isinstance(mark, int) or any(
+            not self._is_label_map(source) or self._labels(source).intersection(part.values or ())
+            for source in sources
+            for part in self._named_parts(source)
+            if part.structure == mark
+        )
+
+    def _match_names(self, names: Iterable[str]) -> Matches:
+        rules = {name: one if isinstance(one, str) else None for name, one in self.rules.items()}
+        return matching.match_by_rules(rules, list(names))
+
+    def _match_declared_labels(self) -> Matches:
+        """Match by the names in the model's own quorum.yaml or dataset.json."""
+        declared = read_settings(self.folder).structures or read_declaration(self.folder).structures
+        named = {name: rule for name, rule in declared.items() if isinstance(rule, tuple)}
+        return {
+            structure: tuple(label for name in names for label in named[str(name)])
+            for structure, names in self._match_names(named).items()
+        }
+
+    def _match_labels(self, labels: set[int]) -> Matches:
+        if list((self.description.settings.structures or {}).values()) == [None]:
+            return {self.structures[0].name: tuple(sorted(labels))}
+        return matching.match_by_labels(self.structures, labels)
+
+    def _match_given_rules(self, names: Iterable[str]) -> Matches:
+        known = [structure.name for structure in self.structures]
+        for name in self.given_rules or ():
+            check_name(name, known, "structure", f"correct `structures_of` for {self.name}")
+        return matching.match_by_rules(self.given_rules or {}, list(names))
+
+    def _structures_of(self, file_name: str) -> list[str]:
+        """Return the structures that a file with this name belongs to; "" stands for all."""
+        return [name for name, marks in self.matches.items() if file_name in marks] or [file_name]
+
+    def _sources(self, own: Case, matches: Mapping[str, Sequence[Mark]]) -> list[MaskSource]:
+        """Return the model's masks of a case. What a file for all structures omits is empty."""
+        sources = []
+        for source in own.masks:
+            parts = self._named_parts(source)
+            is_for_all = source.is_dicom or not source.structure
+            for name, marks in matches.items():
+                labels = tuple(mark for mark in marks if isinstance(mark, int))
+                found = [part for part in parts if part.structure in marks]
+                if is_for_all and not found:
+                    found = [replace(source, values=labels if self._is_label_map(source) else ())]
+                sources += [replace(one, structure=name) for one in found]
+        return sources
+
+    def _require_same_convention(self, cases: Sequence[Case]) -> None:
+        """Raise an `InputError` if the model's marks regularly are on other structures."""
+        shared = [case for case in cases if case.masks and case.name in self.own]
+        confusion = matching.Confusion()
+        for case in shared[:: max(len(shared) // _NUM_COMPARED_CASES, 1)]:
+            with contextlib.suppress(Dropped):
+                confusion.add(*self._read_for_comparison(case))
+        if offered := confusion.better_matches(self.matches):
+            settings = self.description.settings
+            raise matching.matching_question(self.name, offered, self.matches, settings)
+
+    def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[Mark, Mask]]:
+        """Return the first reader's mask of each structure, and the model's of each mark."""
+        own = self.own[case.name]
+        marks: set[Mark] = {label for source in own.masks for label in self._labels(source)}
+        is_by_name = any(isinstance(mark, str) for one in self.matches.values() for mark in one)
+        if is_by_name or not marks:
+            marks = {part.structure for source in own.masks for part in self._named_parts(source)}
+        mark_of = {f"{self.name}: {mark}": mark for mark in marks}
+        sources = self._sources(own, {name: [mark] for name, mark in mark_of.items()})
+        readers = [name for name in case.legend.readers if name not in self.description.models]
+        legend = replace(
+            case.legend,
+            structures=(*self.structures, *map(Structure, mark_of)),
+            readers=(*readers, self.name),
+        )
+        masks = (*(source for source in case.masks if source.reader in readers), *sources)
+        drawn = read_masks(replace(case, masks=masks, legend=legend), self.description.root).drawn
+        first = {name: next(iter(one.values())) for name, one in drawn.items() if one}
+        structures = {name: mask for name, mask in first.items() if name not in mark_of}
+        return structures, {mark_of[name]: mask for name, mask in first.items() if name in mark_of}
+
+    def _no_match_error(self, marks: Iterable[Mark]) -> InputError:
+        found = joined(matching.format_marks(sorted(marks, key=_in_order)))
+        return InputError(
+            f"the masks of {self.name} have {found}",
+            f"the readers' structures: {joined(one.name for one in self.structures)}",
+            f"say which is which with `structures_of` in {SETTINGS_FILE} in the readers' folder",
+        )
+
+    def _refuse_many_invented(self, sources: Sequence[MaskSource]) -> None:
+        count = statistics.median(len(self._labels(one) & set(self.invented)) for one in sources)
+        if count > _MAX_INVENTED_LABELS and self.given_rules is None:
+            settings = self.description.settings
+            raise open_question(
+                f"the masks of {self.name} have {len(self.invented)} labels that no reader has",
+                "to be told whether they are other structures, or its mistakes",
+                matching.structures_line(self.name, self.matches, settings),
+                matching.structures_line(self.name, {}, settings),
+            )
+
+
+def _in_order(mark: Mark) -> tuple[str, int]:
+    return (mark, 0) if isinstance(mark, str) else ("", mark)
+
+
+def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[MaskSource]]:
+    """Return the masks in a folder, by the name of their case.
+
+    They are named after the cases, unless the folder's own quorum.yaml has patterns for them.
+    """
+    cases = description.cases
+    found: dict[str, list[MaskSource]] = {case.name: [] for case in cases}
+    if any(case.is_series for case in cases):
+        by_series = dicom.segments_by_series(dicom.index_folder(folder).masks, folder)
+        for case in cases:
+            rows = by_series.get(case.images[0], [])
+            found[case.name] += [mask_source(row, folder) for row in rows]
+
+    query = FolderQuery(folder, read_settings(folder))
+    aliases = case_aliases(cases)
+    if query.settings.masks:
+        rows = [row for row in match_patterns(query, query.settings) if row.role == "mask"]
+        names = {row.path: "_".join(filter(None, [row.patient, row.case])) for row in rows}
+        named = {
+            row.path: (aliases[name], row.structure)
+            for row in rows
+            if (name := names[row.path]) in aliases or (name := row.case) in aliases
+        }
+        paths = list(names)
+    else:
+        names = annotations.find_outlines(query) or {path: path for path in query.image_paths}
+        paths = list(names)
+        named = {path: match for path in paths if (match := find_case(names[path], aliases))}
+        named = _without_lookalikes(named, description)
+        is_only_mask = len(cases) == len(paths) == 1 and not named
+        if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):
+            LOG.warning("warning: %s is assumed to be the mask of the only case", paths[0])
+            named = {paths[0]: (cases[0].name, "")}
+    for path, (name, structure) in named.items():
+        found[name].append(MaskSource(str(folder / path), structure=structure))
+    if strays := [path for path in paths if path not in named]:
+        message = "warning: %d masks in %s belong to no case, such as %s"
+        LOG.warning(message, len(strays), folder, strays[0])
+    return found
+
+
+def _names_another_case(key: str, own_keys: Iterable[str]) -> bool:
+    """Return whether a mask's name and its supposed case's both have numbers, but share none."""
+    numbers = set(map(int, re.findall(r"\d+", key)))
+    own_numbers = set(map(int, re.findall(r"\d+", " ".join(own_keys))))
+    return bool(numbers and own_numbers) and numbers.isdisjoint(own_numbers)
+
+
+def _without_lookalikes(
+    named: Mapping[str, tuple[str, str]], description: FolderDescription
+) -> dict[str, tuple[str, str]]:
+    """Remove the files whose names only resemble a case's, such as c2_2 or c2_post next to c1.
+
+    A further word is harmless if it names a structure, or if all of several files have it.
+    """
+    words = {word for _, word in named.values()}
+    num_files = Counter(case for case, _ in named.values())
+    rules = _structure_rules(description)
+
+    def is_lookalike(case: str, word: str) -> bool:
+        if not word or num_files[case] > 1 or (len(named) > 1 and len(words) == 1):
+            return False
+        is_odd = word.isdigit() or "" in words
+        return is_odd and not match_segment(MaskSource("", structure=word), rules)
+
+    return {path: match for path, match in named.items() if not is_lookalike(*match)}
+
+
+def _structure_rules(description: FolderDescription) -> dict[str, StructureRule]:
+    own = {one.name: None for one in description.structures if not one.is_invented}
+    return description.settings.structures or {**own}

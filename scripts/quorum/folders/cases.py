@@ -1,0 +1,143 @@
+"""A case: one image of a folder, with its masks and all that is needed to read them."""
+
+from dataclasses import dataclass, field, replace
+from itertools import chain
+from pathlib import Path
+from typing import Literal, NamedTuple, TypeAlias
+
+from quorum.core.data_kinds import DataKind
+from quorum.core.errors import Dropped, DropReason
+from quorum.folders.cuts import Cut
+from quorum.folders.declarations import instances_file
+from quorum.folders.outlines import file_of
+from quorum.images.legend import Legend
+from quorum.images.tiff_files import side_files
+from quorum.images.volume_files import detached_data_files
+
+Boxes: TypeAlias = list[list[float]]
+"""(n, 6): z0 y0 x0 z1 y1 x1, half-open, in voxels."""
+CaseLabel: TypeAlias = str | int | float | Boxes
+Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT"]
+
+ONLY_READER = "reader"
+"""The name of a reader whom the files don't name."""
+
+
+@dataclass(frozen=True)
+class MaskSource:
+    """Where a reader's mask of a structure is stored. Several for one mask are merged.
+
+    Where the table of files has no `reader` or `structure`, the description fills them in.
+    """
+
+    path: str
+    reader: str = ""
+    structure: str = ""
+    values: tuple[int, ...] | None = None
+    """Its labels, or its segments' numbers; None for all but the background."""
+    layer: int = 0
+    coding: Coding = "labels"
+    """With `colours`, a palette's colours count instead of its indices."""
+    repeat: str = ""
+    """Which of a reader's several drawings it is; see `Legend.repeats`."""
+    segment: str = ""
+    """The name that its file gives it; empty if it stands for the whole file."""
+    cut: Cut | None = None
+    """How its graded values become labels, if it has such."""
+    is_model: bool = False
+    """Whether it is a model's. That may have labels of no structure, and can't ignore voxels."""
+
+    @property
+    def reading(self) -> str:
+        """Its name among `Legend.readers`: the reader's, with the repeat if there is one."""
+        reader = self.reader or ONLY_READER
+        return f"{reader}, repeat {self.repeat}" if self.repeat else reader
+
+    @property
+    def is_dicom(self) -> bool:
+        """Whether it is in a SEG or RTSTRUCT file."""
+        return self.coding in ("SEG", "RTSTRUCT")
+
+
+class UnusableMask(NamedTuple):
+    """A mask file that can't be used. An empty `structure` stands for all."""
+
+    path: str
+    reader: str
+    structure: str
+    reason: str
+    detail: str
+
+    def concerns(self, reader: str, structure: str) -> bool:
+        """Return whether a reader's mask of a structure is in this file, wholly or in part."""
+        return self.reader == reader and self.structure in ("", structure)
+
+
+@dataclass(frozen=True)
+class Case:
+    """One image of a folder, in plain values, so that it can be sent to another job as JSON."""
+
+    name: str
+    patient: str
+    images: tuple[str, ...] = ()
+    """One file with all channels, or one per channel. If `is_series`, one series' UID each."""
+    series_files: tuple[tuple[str, ...], ...] = ()
+    """If the images are DICOM series: the files of each, relative to the root."""
+    masks: tuple[MaskSource, ...] = ()
+    """A reader who has none for a structure didn't draw it. That differs from an empty mask."""
+    field_of_view: str | None = None
+    """A mask file outside of which all voxels are ignored."""
+    unusable: tuple[UnusableMask, ...] = ()
+    """The mask files that were taken out of `masks`, and why."""
+    legend: Legend = field(default_factory=Legend)
+    channel_names: tuple[str, ...] = ()
+    """What its own files call its channels, such as `t1`, or DICOM's modality."""
+    spacing_mm: tuple[float, float, float] | None = None
+    """The spacing (z, y, x) to use if its files have none."""
+    category: str | None = None
+    """The image's class."""
+    published_part: str | None = None
+    labels: dict[str, CaseLabel] = field(default_factory=dict)
+    """Other values that are known, by name."""
+    data_kind: DataKind = "scan"
+    dropped: DropReason | None = None
+
+    @property
+    def is_series(self) -> bool:
+        """Whether the images are DICOM series."""
+        return bool(self.series_files)
+
+    @property
+    def mask_files(self) -> list[str]:
+        """The files of its masks, each once."""
+        return list(dict.fromkeys(mask.path for mask in self.masks))
+
+    def without_file(self, path: str, fault: Dropped) -> "Case":
+        """Return the case with a mask file moved from `masks` to `unusable`."""
+        unusable = dict.fromkeys(
+            UnusableMask(path, mask.reading, mask.structure, fault.reason, fault.detail)
+            for mask in self.masks
+            if mask.path == path
+        )
+        masks = tuple(mask for mask in self.masks if mask.path != path)
+        return replace(self, masks=masks, unusable=(*self.unusable, *unusable))
+
+    def require_a_usable_mask(self) -> None:
+        """Raise `Dropped` if the case had masks, but nothing is left to learn or compare."""
+        if self.unusable and not (self.masks or self.category):
+            raise Dropped(self.unusable[0].reason, self.unusable[0].detail)
+
+    def all_files(self) -> list[str]:
+        """Return the files, and the series' UIDs, of its images and masks."""
+        slices = chain.from_iterable(self.series_files)
+        return [*slices, *self.images, *self.mask_files, *filter(None, [self.field_of_view])]
+
+    def files_on_disk(self, root: Path) -> list[Path]:
+        """Return the files that it is read from. `series_files` are relative to `root`."""
+        slices = [root / path for path in chain.from_iterable(self.series_files)]
+        images = () if self.is_series else self.images
+        files = filter(None, (*images, *self.mask_files, self.field_of_view))
+        paths = [Path(path) for path in dict.fromkeys(map(file_of, files))]
+        others = [file for path in paths for file in detached_data_files(path) + side_files(path)]
+        others += filter(Path.is_file, (instances_file(Path(path)) for path in self.mask_files))
+        return slices + paths + others

@@ -1,0 +1,258 @@
+"""Look for signs that a folder's files have the wrong roles, however these came about."""
+
+import contextlib
+import functools
+import re
+import statistics
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import combinations, permutations
+from pathlib import Path
+from typing import TypeAlias
+
+from quorum.core.errors import Dropped
+from quorum.folders.cases import Case
+from quorum.folders.file_table import FileTable
+from quorum.folders.formats.annotations import find_foreign_format
+from quorum.folders.layouts import are_masks
+from quorum.folders.listing import NO_ROLE
+from quorum.folders.names import group_like_paths, image_stem
+from quorum.folders.patients import ASSUMED, patients_in_names
+from quorum.folders.reading import read_masks
+from quorum.images.mask import Mask
+
+# ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
+_MIN_READERS_DICE = 0.3
+_MIN_SHARE_OF_OTHERS = 0.5
+# ASSUME: masks with a Dice of 0.5 show the same thing, and those below 0.1 different things.
+_SAME_DICE = 0.5
+_DIFFERENT_DICE = 0.1
+# ASSUME: readers' contours cross. If one mask is always inside the other, but for 2 % of it, and
+# their Dice is below 0.75, they may be a structure and its part (choice).
+_MIN_NESTED_SHARE = 0.98
+_MAX_NESTED_DICE = 0.75
+# ASSUME: a structure is clearly larger than another from twice its size on (choice).
+_CLEAR_RATIO = 2
+_CASES_PER_SOURCE = 5
+_MIN_CASES_OF_HABIT = 3
+_MAX_READ_GROUPS = 10
+# ASSUME: at most a tenth of a mask is outside the field of view (choice).
+_MAX_SHARE_OUT_OF_VIEW = 0.1
+_ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
+
+_Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
+"""A case's masks that aren't empty, by reader and structure."""
+_Pairs: TypeAlias = Sequence[tuple[Mask, Mask]]
+_Read: TypeAlias = Callable[[Case], _Drawn]
+
+
+def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str]:
+    """Return a sentence for each sign that masks aren't what they were taken for.
+
+    Only a few cases are read for this.
+    """
+    case_by_name = {case.name: case for case in cases}
+
+    @functools.lru_cache(maxsize=4 * _CASES_PER_SOURCE)
+    def read_by_name(name: str) -> _Drawn:
+        return _read_drawn(case_by_name[name], root)
+
+    def read(case: Case) -> _Drawn:
+        return read_by_name(case.name)
+
+    compared = [read(case) for case in _cases_to_compare(cases)]
+    warnings = [
+        *_unread_annotations(table, root),
+        *_far_readers(compared),
+        *_swapped_between_readers(compared),
+        *_swapped_between_sites(cases, read),
+        *_masks_out_of_view(cases, root),
+    ]
+    if any(row.structure and not row.segment for row in table.rows):
+        warnings += _coinciding_structures([read(case) for case in _spread(cases)])
+    return warnings
+
+
+def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
+    """Yield a sentence if unused files look like masks."""
+    unused = [row.path for row in table.rows if row.reason == NO_ROLE]
+    groups = group_like_paths(path for path in unused if image_stem(Path(path)))[:_MAX_READ_GROUPS]
+    if masks := [path for paths in groups if are_masks(root, paths) for path in paths]:
+        yield f"nothing read {len(masks)} files that look like masks, such as {masks[0]}"
+
+
+def shared_patients(table: FileTable) -> Iterator[str]:
+    """Yield a sentence for each way in which a patient may be in training and test."""
+    if names_in_parts := table.patients_in_several_parts:
+        yield f"{len(names_in_parts)} patients' names are in several published parts, which stay"
+    names = dict.fromkeys(row.patient for row in table.rows if row.role != "unused")
+    if table.patient_origin == ASSUMED and (patient_of := patients_in_names(names)):
+        name, patient = next(iter(patient_of.items()))
+        yield f"cases seem to share patients, but no pattern says so, such as {name} ({patient})"
+
+
+def without_example(warning: str) -> str:
+    """Return a warning without the file or case that it names, for pages that are shared."""
+    return warning.partition(", such as ")[0]
+
+
+def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
+    paths = [row.path for row in table.with_role("unused")]
+    if found := find_foreign_format(root, paths):
+        known, path = found
+        yield f"nothing read {path}, which is in {known.name}"
+    elif path := next(filter(_ANNOTATION_FILE.search, paths), ""):
+        yield f"nothing read files that look like annotations, such as {path}"
+
+
+def _read_drawn(case: Case, root: Path) -> _Drawn:
+    drawn: dict[str, dict[str, Mask]] = defaultdict(dict)
+    # Whoever uses the case reports why it can't be read.
+    with contextlib.suppress(Dropped):
+        for structure, masks in read_masks(case, root).drawn.items():
+            for reader, mask in masks.items():
+                drawn[reader] |= {structure: mask} if mask.num_voxels else {}
+    return drawn
+
+
+def _spread(cases: Sequence[Case]) -> Sequence[Case]:
+    return cases[:: max(1, len(cases) // _CASES_PER_SOURCE)][:_CASES_PER_SOURCE]
+
+
+def _cases_by_reader(cases: Sequence[Case]) -> dict[str, list[Case]]:
+    by_reader = defaultdict(list)
+    for case in cases:
+        for reader in dict.fromkeys(source.reader for source in case.masks):
+            by_reader[reader].append(case)
+    return by_reader
+
+
+def _cases_to_compare(cases: Sequence[Case]) -> list[Case]:
+    """Return a few cases of each reader that others have drawn too."""
+    shared = [case for case in cases if len({source.reader for source in case.masks}) > 1]
+    chosen = (case for own in _cases_by_reader(shared).values() for case in _spread(own))
+    return list({case.name: case for case in chosen}.values())
+
+
+def empty_readers(cases: Sequence[Case], root: Path) -> Iterator[str]:
+    """Yield a sentence for each reader whose masks are all empty."""
+    by_reader = _cases_by_reader(cases)
+    for reader, own in by_reader.items():
+        if all(_read_drawn(case, root).get(reader) == {} for case in own):
+            whose = f" of {reader}" if len(by_reader) > 1 else ""
+            yield f"the masks{whose} are empty in all {len(own)} cases"
+
+
+def _masks_out_of_view(cases: Sequence[Case], root: Path) -> Iterator[str]:
+    for case in _spread([case for case in cases if case.field_of_view]):
+        with contextlib.suppress(Dropped):
+            masks = read_masks(case, root)
+            everything = (mask for drawn in masks.drawn.values() for mask in drawn.values())
+            union = Mask.merge(masks.geometry.shape, everything)
+            if masks.ignored is not None and union.num_voxels:
+                share = masks.ignored[union.box][union.inside].mean()
+                if share > _MAX_SHARE_OUT_OF_VIEW:
+                    yield f"masks are outside their field of view, such as those of {case.name}"
+                    return
+
+
+def _union(masks: Mapping[str, Mask]) -> Mask:
+    return Mask.merge(next(iter(masks.values())).shape, masks.values())
+
+
+def _far_readers(compared: Sequence[_Drawn]) -> Iterator[str]:
+    pairs = defaultdict(list)
+    for drawn in compared:
+        unions = {reader: _union(masks) for reader, masks in sorted(drawn.items()) if masks}
+        for one, other in combinations(unions, 2):
+            pairs[one, other].append((unions[one], unions[other]))
+    dice = {names: _median_dice(both) for names, both in pairs.items()}
+
+    if len(dice) == 1 and min(dice.values()) < _MIN_READERS_DICE:
+        ((one, other), value), *_ = dice.items()
+        yield f"the readers {one} and {other} hardly agree: their median Dice is {value:.2f}"
+        return
+    for reader in sorted({name for names in dice for name in names}):
+        best = max(value for names, value in dice.items() if reader in names)
+        others = [value for names, value in dice.items() if reader not in names]
+        if best < max(_MIN_READERS_DICE, _MIN_SHARE_OF_OTHERS * statistics.median(others or [0])):
+            yield f"the reader {reader} is far from all others: the best median Dice is {best:.2f}"
+            return
+    for (one, other), both in pairs.items():
+        if len(both) < _MIN_CASES_OF_HABIT:
+            continue
+        if dice[one, other] < _DIFFERENT_DICE:
+            yield f"the readers {one} and {other} drew different things"
+            return
+        if len(pairs) == 1 and _are_nested(both):
+            yield f"the masks of {one} and {other} are nested, like a structure and its part"
+
+
+def _swapped_between_readers(compared: Sequence[_Drawn]) -> Iterator[str]:
+    """Yield the first structure that one reader always has where another has a different one."""
+    matches = defaultdict(list)
+    for drawn in compared:
+        for one, other in combinations(sorted(drawn), 2):
+            for structure, mask in drawn[one].items():
+                if drawn[other]:
+                    matches[one, other, structure].append(_match(structure, mask, drawn[other]))
+    for (one, other, structure), found in matches.items():
+        is_habit = len(set(found)) == 1 and len(found) >= min(len(compared), _MIN_CASES_OF_HABIT)
+        if is_habit and found[0] != structure:
+            yield f"labels seem swapped: {one} has {structure} where {other} has {found[0]}"
+            return
+
+
+def _match(structure: str, mask: Mask, others: Mapping[str, Mask]) -> str:
+    """Return the other reader's name for a mask; its own, unless another clearly fits instead."""
+    if structure in others and mask.dice(others[structure]) >= _DIFFERENT_DICE:
+        return structure
+    return next((name for name in others if mask.dice(others[name]) >= _SAME_DICE), structure)
+
+
+def _swapped_between_sites(cases: Sequence[Case], read: _Read) -> Iterator[str]:
+    """Yield two structures whose order of size is reversed between two sites, or two parts."""
+    by_source = defaultdict(list)
+    for case in cases:
+        if case.masks and len(case.legend.structures) > 1:
+            by_source[str(case.labels.get("site") or case.published_part)].append(case)
+    sources = {name: own for name, own in by_source.items() if len(own) >= _CASES_PER_SOURCE}
+    if len(sources) < 2:
+        return
+    source_of_order: dict[tuple[str, str], str] = {}
+    for source, own in sources.items():
+        for larger, smaller in sorted(set.intersection(*map(_orders, map(read, _spread(own))))):
+            source_of_order[larger, smaller] = source
+            if other := source_of_order.get((smaller, larger)):
+                yield (
+                    f"labels seem swapped: {larger} is much larger than {smaller} in {source}, "
+                    f"but much smaller in {other}"
+                )
+                return
+
+
+def _orders(drawn: _Drawn) -> set[tuple[str, str]]:
+    """Return the pairs of structures of which the first is clearly the larger."""
+    sizes = {name: mask.num_voxels for masks in drawn.values() for name, mask in masks.items()}
+    return {(a, b) for a, b in permutations(sizes, 2) if sizes[a] >= _CLEAR_RATIO * sizes[b]}
+
+
+def _coinciding_structures(some: Sequence[_Drawn]) -> Iterator[str]:
+    """Yield the first two files that were taken for structures, but overlap as readers do."""
+    pairs = defaultdict(list)
+    for masks in (masks for drawn in some for masks in drawn.values()):
+        for one, other in combinations(masks, 2):
+            pairs[one, other].append((masks[one], masks[other]))
+    for (one, other), both in pairs.items():
+        if (dice := _median_dice(both)) >= _SAME_DICE and not _are_nested(both):
+            yield f"the structures {one} and {other} have a Dice of {dice:.2f}, as readers do"
+            return
+
+
+def _median_dice(pairs: _Pairs) -> float:
+    return statistics.median(one.dice(other) for one, other in pairs)
+
+
+def _are_nested(pairs: _Pairs) -> bool:
+    is_inside = all(one.containment(other) >= _MIN_NESTED_SHARE for one, other in pairs)
+    return is_inside and _median_dice(pairs) < _MAX_NESTED_DICE

@@ -1,0 +1,160 @@
+"""What other programs' files declare of a folder: nnU-Net's dataset.json, CVAT's labelmap.txt."""
+
+import json
+import re
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from quorum.core.errors import InputError, reading
+from quorum.core.yaml_files import Block
+from quorum.folders.names import image_stem, is_mask_name, natural_order, visible_folders
+from quorum.images.legend import colour_label
+
+DATASET_JSON = "dataset.json"
+"""nnU-Net's description of a data set, in version 1 or 2."""
+
+_MAX_JSON_MB = 64
+_CLASS_NAMES = "class_names.txt"
+_VOC_VOID = 255
+_LABELMAP = "labelmap.txt"
+_LABELMAP_LINE = re.compile(r"^([^#:\n]+):(\d+),(\d+),(\d+):", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Declaration:
+    """What a file says of all cases; by default, nothing."""
+
+    structures: dict[str, tuple[int, ...]] = field(default_factory=dict)
+    class_order: tuple[int, ...] = ()
+    """The label that each region gets in a new mask."""
+    background: tuple[int, ...] = (0,)
+    ignored: tuple[int, ...] = ()
+    channel_names: tuple[str, ...] = ()
+    file_ending: str = ""
+    file_name: str = DATASET_JSON
+
+
+def read_declaration(root: Path) -> Declaration:
+    """Return what a folder's dataset.json, labelmap.txt or class_names.txt declares, if any.
+
+    Raises:
+        InputError: If it is wrong.
+    """
+    content = read_dataset_json(root)
+    if not content:
+        if (root / _LABELMAP).is_file():
+            return _read_labelmap(root / _LABELMAP)
+        return _read_class_names(root / _CLASS_NAMES)
+    path = root / DATASET_JSON
+    labels = _parse_labels(content.get("labels", {}), path)
+    if _has_instances(root):
+        # nnDetection counts its classes from 0, and has none for the background.
+        labels = {name: (values[0] + 1,) for name, values in labels.items()}
+    ignored = labels.pop("ignore", ())
+    background = labels.pop("background", (0,))
+    structures = {name: values for name, values in labels.items() if values != background}
+    with reading(path, "nnU-Net's format", "correct it", (TypeError, ValueError)):
+        # Version 1 calls them modalities.
+        channels = dict(content.get("channel_names") or content.get("modality") or {})
+        class_order = tuple(map(int, content.get("regions_class_order") or ()))
+        if len(class_order) not in (0, len(structures)):
+            raise ValueError("regions_class_order needs one label per region")
+    return Declaration(
+        structures=structures,
+        class_order=class_order,
+        background=background,
+        ignored=ignored,
+        channel_names=tuple(str(channels[key]) for key in sorted(channels, key=natural_order)),
+        file_ending=str(content.get("file_ending", "")),
+    )
+
+
+def read_dataset_json(root: Path) -> Block:
+    """Return a folder's dataset.json; empty if it has none.
+
+    Raises:
+        InputError: If it isn't a JSON object.
+    """
+    path = root / DATASET_JSON
+    return read_json_object(path) if path.is_file() else {}
+
+
+def read_instance_classes(mask: Path) -> dict[int, int] | None:
+    """Return the class of each object in a mask, from 0, if nnDetection's side file has them."""
+    try:
+        instances = read_json_object(instances_file(mask))["instances"]
+        return {int(label): int(category) for label, category in instances.items()}
+    except (InputError, AttributeError, KeyError, TypeError, ValueError):
+        # There is none, or it is another program's.
+        return None
+
+
+def instances_file(mask: Path) -> Path:
+    """Return where nnDetection keeps the classes of a mask's objects."""
+    return mask.with_name(f"{image_stem(mask)}.json")
+
+
+def read_json_object(path: Path) -> Block:
+    """Return the object in a JSON file; raises an `InputError` for anything else."""
+    with reading(path, "a JSON object", "correct it", (OSError, ValueError, RecursionError)):
+        if path.stat().st_size > _MAX_JSON_MB << 20:
+            raise ValueError(f"more than {_MAX_JSON_MB} MB")
+        content = json.loads(path.read_text(encoding="utf-8-sig"))
+        if not isinstance(content, dict):
+            raise ValueError("not an object")
+    return content
+
+
+def _parse_labels(labels: object, path: Path) -> dict[str, tuple[int, ...]]:
+    """Return the values in the masks that each name stands for.
+
+    Version 1 has {"1": "liver"}, version 2 {"liver": 1}, and for a region {"liver": [1, 2]}.
+    """
+    expected = '{"background": 0, "liver": 1} or, of version 1, {"0": "background", "1": "liver"}'
+    with reading(f"the labels of {path}", expected, "correct them", (TypeError, ValueError)):
+        if not isinstance(labels, dict):
+            raise TypeError("they are no JSON object")
+        if all(str(key).isdigit() for key in labels):
+            return {str(name): (int(value),) for value, name in labels.items()}
+        return {
+            name: tuple(map(int, values)) if isinstance(values, list) else (int(values),)
+            for name, values in labels.items()
+        }
+
+
+def _has_instances(root: Path) -> bool:
+    parents = [folder for folder in (root, root / "raw_splitted") if folder.is_dir()]
+    folders = [folder for parent in parents for folder in visible_folders(parent)]
+    return any(
+        read_instance_classes(mask) is not None
+        for folder in folders
+        if folder.name.startswith("labels") or is_mask_name(folder.name)
+        for mask in sorted(filter(image_stem, folder.iterdir()))[:1]
+    )
+
+
+def _read_class_names(path: Path) -> Declaration:
+    """Return what labelme's export to Pascal VOC's layout declares, if the file is from it."""
+    if not path.is_file():
+        return Declaration()
+    with (
+        reading(path, "labelme's list of classes", "correct it"),
+        open(path, encoding="utf-8") as file,
+    ):
+        names = file.read(_MAX_JSON_MB << 20).strip().splitlines()
+    if names[:1] != ["_background_"]:
+        return Declaration()
+    structures = {name.strip(): (label,) for label, name in enumerate(names) if label}
+    return Declaration(dict(structures), ignored=(_VOC_VOID,), file_name=_CLASS_NAMES)
+
+
+def _read_labelmap(path: Path) -> Declaration:
+    with (
+        reading(path, "CVAT's list of colours", "correct it"),
+        open(path, encoding="utf-8") as file,
+    ):
+        lines = _LABELMAP_LINE.findall(file.read(_MAX_JSON_MB << 20))
+    labels = {name: colour_label(*map(int, colour)) for name, *colour in lines}
+    background = labels.get("background", 0)
+    structures = {name: (label,) for name, label in labels.items() if label != background}
+    return Declaration(dict(structures), background=(background,), file_name=_LABELMAP)

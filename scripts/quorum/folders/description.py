@@ -1,0 +1,458 @@
+"""The description of a folder: what its files mean, and how that is known."""
+
+import functools
+import re
+import statistics
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.folders import channels, checks, readers, segments, structures, trials
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.copies import find_copies
+from quorum.folders.declarations import read_declaration
+from quorum.folders.file_table import FileTable, FolderQuery
+from quorum.folders.formats import annotations, case_table
+from quorum.folders.grouping import to_cases
+from quorum.folders.listing import list_files
+from quorum.folders.mask_facts import Fact
+from quorum.folders.names import natural_order
+from quorum.folders.outlines import has_outlines
+from quorum.folders.settings import (
+    FolderSettings,
+    OpenQuestionError,
+    StructureRule,
+    UnclearRolesError,
+    open_question,
+    pattern_lines,
+    read_settings,
+)
+from quorum.folders.survey import CaseSurvey, MaskSurveyor, MaskValues, survey_cases
+from quorum.images.exclusions import no_samples_error
+from quorum.images.legend import Channel, Legend, Structure
+
+_SETTINGS = "your settings"
+# ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
+_MAX_SPACING_RATIO = 100
+_NUM_TRIED_CASES = 3
+_NUM_CANDIDATE_CASES = 50
+
+
+@dataclass(frozen=True, eq=False)
+class FolderDescription:
+    """All that is known of a folder. Whoever reads its cases has nothing left to guess."""
+
+    root: Path
+    settings: FolderSettings
+    """What the user said about it."""
+    files: FileTable
+    """The role of each file."""
+    warnings: tuple[str, ...]
+    """The signs that some roles are wrong."""
+    cases: tuple[Case, ...]
+    """Those that can be used."""
+    excluded: tuple[Case, ...]
+    """The others, each with the reason in `dropped`."""
+    legend: Legend
+    surveys: Mapping[str, CaseSurvey]
+    """The size and the values of each usable case, by its name."""
+    unused_segments: Mapping[str, int]
+    """The names that belong to no structure, each with its number of cases."""
+    is_missing_absent: bool
+    """Whether a structure that a reader's masks lack is absent, rather than not drawn."""
+    is_private: bool
+    """Whether the names of cases and patients come from DICOM, and so may be a hospital's."""
+    origins: Mapping[str, str]
+    """Where each fact comes from, by `cases`, `patients`, `readers`, `structures`, `ignore`,
+    `missing`, `spacing`, and `channel <name>`."""
+    models: Mapping[str, tuple[Fact, ...]] = field(default_factory=dict)
+    """The readers that `add_reader` added, each with how its masks were read."""
+
+    @property
+    def channels(self) -> tuple[Channel, ...]:
+        """The images' channels; empty if there are only masks."""
+        return self.legend.channels
+
+    @property
+    def structures(self) -> tuple[Structure, ...]:
+        """What readers segmented; empty if there are no masks."""
+        return self.legend.structures
+
+    @property
+    def readers(self) -> tuple[str, ...]:
+        """The readers' names."""
+        return self.legend.readers
+
+    @property
+    def has_spacing(self) -> bool:
+        """Whether lengths are in mm. Otherwise they are in pixels."""
+        return bool(self.legend.has_spacing)
+
+    @functools.cached_property
+    def copies(self) -> tuple[tuple[str, ...], ...]:
+        """The groups of cases that have the same image.
+
+        One patient's images may merely be alike, as two phases of a heart are.
+        """
+        prints = {name: one.fingerprint for name, one in self.surveys.items() if one.fingerprint}
+        patient_of = {case.name: case.patient for case in self.cases}
+        return tuple(
+            group
+            for group in find_copies(prints)
+            if len({patient_of.get(name) for name in group}) > 1
+            or len({prints[name].digest for name in group}) < len(group)
+        )
+
+    def require_cases(self) -> None:
+        """Raise an `InputError` with the commonest reason if no case can be used."""
+        if self.cases:
+            return
+        rows = [(case.name, *case.dropped) for case in self.excluded if case.dropped]
+        raise no_samples_error(pd.DataFrame(rows, columns=["sample_id", "reason", "detail"]))
+
+
+def describe_folder(
+    root: Path,
+    settings: FolderSettings | None = None,
+    *,
+    needs_images: bool | None = True,
+    trusts_patient_ids: bool = False,
+    skipped_folders: Sequence[Path] = (),
+    threads: int = 2,
+) -> FolderDescription:
+    """Read all files of a folder, and return what they mean.
+
+    Args:
+        root: The folder.
+        settings: What overrides its files, and its quorum.yaml.
+        needs_images: Whether the images are learned from. If not, masks need no image, and the
+            images may differ in their units. With None, they are if there are any.
+        trusts_patient_ids: Whether several examinations may all have the same PatientID.
+        skipped_folders: Folders inside it that are no part of it, such as a model's masks.
+        threads: Number of cases to read at a time.
+
+    Raises:
+        InputError: If the roles of its files are unclear, or they leave something open. The
+            message has lines that settle it, each of which was tried on a few cases.
+    """
+    settings = read_settings(root, settings)
+    query = FolderQuery(root, settings, needs_images, trusts_patient_ids, tuple(skipped_folders))
+    try:
+        return _describe(query, threads)
+    except UnclearRolesError as error:
+        if not (error.guess and error.guess.images and error.guess.masks):
+            annotations.refuse_foreign_format(query)
+        raise trials.with_offers(error, query, _trial(query, error.what)) from None
+    except OpenQuestionError as question:
+        raise trials.with_tried_answers(question, _trial(query, question.what)) from None
+
+
+def _describe(query: FolderQuery, threads: int) -> FolderDescription:
+    draft = _Draft(query)
+    has_pairs = draft.table.with_role("image") and draft.table.with_role("mask")
+    if draft.table.is_guessed and not has_pairs:
+        annotations.refuse_foreign_format(query)
+    draft.decide(threads)
+    table = draft.table
+    warnings = [
+        *checks.unread_masks(table, query.root),
+        *checks.empty_readers(draft.described_cases(), query.root),
+        *checks.check_masks(draft.described_cases(), table, query.root),
+    ]
+    if warnings and table.is_guessed:
+        guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
+        raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
+    return draft.finish([*warnings, *checks.shared_patients(table)])
+
+
+def _trial(query: FolderQuery, message: str) -> trials.Trial:
+    """Return a function that describes a few cases with more settings: also those in a message."""
+    words = set(re.findall(r"[^\s,]+", message))
+
+    def describe_some(more: FolderSettings) -> trials.Outcome:
+        draft = _Draft(replace(query, settings=query.settings.overridden_by(more)))
+        named = [
+            case
+            for case in draft.cases
+            if words & {case.name, *(Path(path).name for path in case.mask_files)}
+        ]
+        some = draft.cases[:: max(1, len(draft.cases) // _NUM_CANDIDATE_CASES)]
+        fullest = sorted(some, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
+        draft.cases = list({case.name: case for case in named + fullest}.values())
+        draft.decide(threads=1)
+        warnings = checks.check_masks(draft.described_cases(), draft.table, query.root)
+        if not draft.cases and draft.excluded:
+            reason = Dropped(*draft.excluded[-1].dropped or ("", ""))
+            warnings = [f"the cases that were tried can't be used: {reason}"]
+        return trials.Outcome(draft.table.rows, bool(draft.cases), warnings)
+
+    return describe_some
+
+
+def _mask_content(case: Case) -> tuple[int, int]:
+    """Return the number of a case's mask files, and the size of the one that has least to show."""
+    files = filter(Path.is_file, map(Path, case.mask_files))
+    return len(case.mask_files), min((file.stat().st_size for file in files), default=0)
+
+
+def split_segments(source: MaskSource, file: MaskValues | None) -> list[MaskSource]:
+    """Return a source for each segment that a file names or, if there is none, the source."""
+    if file is None or not file.segments:
+        return [source]
+    return [
+        replace(source, structure=name, layer=layer, values=(value,))
+        for name, layer, value in file.segments
+    ]
+
+
+class _Draft:
+    """A description in the making. Each decision refines `cases`, and notes its origin."""
+
+    def __init__(self, query: FolderQuery) -> None:
+        self.table = list_files(query)
+        self.query = query
+        self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
+        self.settings = query.settings
+        listed = to_cases(self.table, query)
+        self.cases = [case for case in listed if not case.dropped]
+        self.has_dicom = any(row.modality for row in self.table.rows)
+        self.excluded = [case for case in listed if case.dropped]
+        self.surveys: dict[str, CaseSurvey] = {}
+        self.unused_segments: Counter[str] = Counter()
+        self.is_missing_absent = True
+
+        declared = read_declaration(query.root)
+        self.rules = self.settings.structures or dict(declared.structures)
+        self.class_order = declared.class_order if self.rules == declared.structures else ()
+        self.legend = Legend(
+            background=self.settings.background or declared.background,
+            ignored=self.settings.ignore or declared.ignored,
+        )
+        self.origins = {
+            "cases": self.table.origin,
+            "patients": self.table.patient_origin,
+            "structures": _SETTINGS if self.settings.structures else declared.file_name,
+            "ignore": _SETTINGS if self.settings.ignore else declared.file_name,
+        }
+
+    def decide(self, threads: int) -> None:
+        self.survey(threads)
+        self.decide_channels()
+        self.decide_masks()
+        self.decide_spacing()
+
+    def described_cases(self) -> tuple[Case, ...]:
+        return tuple(replace(case, legend=self.legend) for case in self.cases)
+
+    def survey(self, threads: int) -> None:
+        known = {*self.legend.background, *self.legend.ignored}
+        known.update(*(rule for rule in self.rules.values() if isinstance(rule, tuple)))
+        scales = self.settings.scale_of or {}
+        surveyor = MaskSurveyor(known, self.legend.background[0], scales, threads)
+        cases, self.surveys = survey_cases(self.cases, self.query.root, surveyor)
+        self.cases = [case for case in cases if not case.dropped]
+        self.excluded += [case for case in cases if case.dropped]
+
+    def decide_channels(self) -> None:
+        counts = channels.count_channels(self.cases, self.surveys)
+        if not counts:
+            return
+
+        def require_channels(case: Case) -> Case:
+            count = len(self.surveys[case.name].channels)
+            if count not in counts:
+                raise Dropped("other channels", f"it has {count}, but most images {counts[0]}")
+            return case
+
+        if self.needs_images:
+            self._refine(require_channels)
+        with_images = [case for case in self.cases if case.images]
+        try:
+            found = channels.describe_channels(with_images, self.surveys, self.settings.channels)
+        except InputError:
+            if self.needs_images:
+                raise
+            return
+        self.legend = replace(self.legend, channels=tuple(found))
+        self.origins |= {f"channel {channel.name}": origin for channel, origin in found.items()}
+
+    def decide_masks(self) -> None:
+        if not any(case.masks for case in self.cases):
+            return
+        files = self._mask_files()
+        self._split_into_segments(files)
+        self._decide_structures(files)
+        self._refine(functools.partial(self._assign_structures, files=files))
+        self.origins["readers"] = self.table.reader_origin or self.table.origin
+        self.cases, repeats = readers.name_repeats(self.cases)
+        if self.is_missing_absent:
+            self.cases = [segments.fill_absent(case, self.legend.structures) for case in self.cases]
+        names = {source.reader for case in self.cases for source in case.masks}
+        in_order = tuple(sorted(names, key=natural_order))
+        self.legend = replace(self.legend, readers=in_order, repeats=repeats)
+
+    def decide_spacing(self) -> None:
+        unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]
+        if 0 < len(unknown) < len(self.cases):
+            known = next(one for one in self.surveys.values() if one.has_spacing)
+            example = "" if self.has_dicom else f", such as {unknown[0]}"
+            raise open_question(
+                f"{len(unknown)} of {len(self.cases)} images have no spacing{example}",
+                "a spacing for all images, or for none",
+                f"spacing_mm: [{', '.join(f'{step:g}' for step in known.spacing_mm)}]",
+            )
+        finest_mm = {case.name: min(self.surveys[case.name].spacing_mm) for case in self.cases}
+        usual_mm = statistics.median_high(finest_mm.values() or [1])
+
+        def require_usual_unit(case: Case) -> Case:
+            own_mm = finest_mm[case.name]
+            if max(own_mm / usual_mm, usual_mm / own_mm) > _MAX_SPACING_RATIO:
+                raise Dropped("other spacing", f"it has {own_mm:.3g} mm, but most {usual_mm:.3g}")
+            return case
+
+        self._refine(require_usual_unit)
+        self.legend = replace(self.legend, has_spacing=not unknown)
+        self.origins["spacing"] = _SETTINGS if self.settings.spacing_mm else "the files' headers"
+
+    def finish(self, warnings: Sequence[str]) -> FolderDescription:
+        return FolderDescription(
+            root=self.query.root,
+            settings=self.settings,
+            files=self.table,
+            warnings=tuple(warnings),
+            cases=self.described_cases(),
+            excluded=tuple(self.excluded),
+            legend=self.legend,
+            surveys={case.name: self.surveys[case.name] for case in self.cases},
+            unused_segments=dict(sorted(self.unused_segments.items())),
+            is_missing_absent=self.is_missing_absent,
+            is_private=self.has_dicom,
+            origins=self.origins,
+        )
+
+    def _split_into_segments(self, files: Mapping[str, MaskValues]) -> None:
+        """Replace each label file that names its segments by these."""
+
+        def split(source: MaskSource) -> Iterator[MaskSource]:
+            file = files.get(source.path)
+            if file is None or not file.segments:
+                yield source
+                return
+            for part in split_segments(source, file):
+                values = readers.match_segment_name(part.structure, self.settings.segments)
+                if values is not None and source.segment in ("", part.structure):
+                    yield replace(
+                        part,
+                        segment=part.structure,
+                        structure=source.structure or values.get("structure", part.structure),
+                        reader=values.get("reader", part.reader),
+                        repeat=values.get("repeat", part.repeat),
+                    )
+
+        cases = readers.change_masks(self.cases, split)
+        are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
+        # Declared labels count if the files only have other names, such as Segment_1.
+        if not are_labels_declared or self._matches_a_rule(cases):
+            self.cases = cases
+
+    def _matches_a_rule(self, cases: list[Case]) -> bool:
+        sources = (source for case in cases for source in case.masks)
+        return any(segments.match_segment(source, self.rules) for source in sources)
+
+    def _decide_structures(self, files: Mapping[str, MaskValues]) -> None:
+        # The structures are those of the readers who have no labels or names of their own.
+        cases = readers.change_masks(self.cases, lambda one: [] if self._own_rules(one) else [one])
+        cases = cases if any(case.masks for case in cases) else self.cases
+        sources = [source for case in cases for source in case.masks]
+        named = [source for source in sources if source.structure]
+        label_maps = {one.path: files[one.path] for one in sources if not one.structure}
+        are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
+        if not (are_labels_declared or self.settings.background):
+            structures.require_zero_background(label_maps, self.legend.ignored)
+
+        if named and not are_labels_declared:
+            if not self.rules:
+                self.rules = dict.fromkeys(segments.choose_names(cases))
+                segments.refuse_synonyms(cases, list(self.rules))
+                self._require_binary_files(named, files)
+                self.origins["structures"] = "the masks' names"
+            found = segments.named_structures(named, self.rules)
+        elif self.rules:
+            found = structures.declared_structures(self.rules, self.class_order)
+        else:
+            found = structures.find_structures(label_maps, self.legend)
+            case_table.refuse_chosen_labels(self.cases, found)
+            if len(found) > 1:
+                structures.require_shared_labels(sources, label_maps, self.legend)
+                if not self.settings.missing:
+                    structures.require_complete_readers(cases, files, self.legend)
+            self.origins["structures"] = f"the values in all {len(label_maps)} masks"
+        self.legend = replace(self.legend, structures=found)
+
+        # Annotation tools leave out the categories that an image doesn't show.
+        may_be_partial = not all(has_outlines(source.path) for source in named)
+        missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
+        self.is_missing_absent = missing == "absent"
+        self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"
+
+    def _require_binary_files(
+        self, named: Sequence[MaskSource], files: Mapping[str, MaskValues]
+    ) -> None:
+        try:
+            structures.require_binary_files(named, files, self.legend)
+        except OpenQuestionError as question:
+            if not self.table.is_guessed:
+                raise
+            raise UnclearRolesError(f"{question.what}, so it isn't one structure") from None
+
+    def _assign_structures(self, case: Case, files: Mapping[str, MaskValues]) -> Case:
+        masks = []
+        unused = set()
+        for source in case.masks:
+            if not source.structure:
+                file = files[source.path]
+                legend = structures.with_own_labels(self.legend, self._own_rules(source))
+                try:
+                    structures.require_declared_labels(source.path, file, legend)
+                    masks += structures.split_label_map(
+                        source, file, legend, is_missing_absent=self.is_missing_absent
+                    )
+                except Dropped as fault:
+                    case = case.without_file(source.path, fault)
+            elif matches := segments.match_segment(source, self.rules | self._own_rules(source)):
+                masks += matches
+            else:
+                unused.add(source.structure)
+        self.unused_segments.update(unused)
+        case = segments.name_unusable(replace(case, masks=tuple(masks)), self.rules)
+        case.require_a_usable_mask()
+        if unused and not masks and not case.category:
+            names = ", ".join(sorted(unused))
+            raise Dropped("no mask", f"its masks are called {names}, not {', '.join(self.rules)}")
+        if not masks and self.settings.segments and not case.category:
+            raise Dropped("no mask", "the setting segments matches none of its masks")
+        return case
+
+    def _own_rules(self, source: MaskSource) -> dict[str, StructureRule]:
+        return (self.settings.structures_of or {}).get(source.reader, {})
+
+    def _mask_files(self) -> dict[str, MaskValues]:
+        surveys = (self.surveys[case.name] for case in self.cases)
+        return {path: file for survey in surveys for path, file in survey.masks.items()}
+
+    def _refine(self, refine: Callable[[Case], Case]) -> None:
+        """Replace each case by what a function makes of it; exclude it if that raises `Dropped`."""
+
+        def attempt(case: Case) -> Case:
+            try:
+                return refine(case)
+            except Dropped as dropped:
+                return replace(case, dropped=DropReason(dropped.reason, dropped.detail))
+
+        cases = list(map(attempt, self.cases))
+        self.cases = [case for case in cases if not case.dropped]
+        self.excluded += [case for case in cases if case.dropped]

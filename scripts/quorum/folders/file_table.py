@@ -1,0 +1,240 @@
+"""The table of files: the role of each file or segment in a folder, or why it is unused."""
+
+import csv
+import difflib
+import functools
+import io
+import os
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Literal, TypeAlias
+
+from quorum.core.data_kinds import DataKind
+from quorum.core.errors import InputError
+from quorum.core.files import MANIFEST_NAME
+from quorum.folders.cases import CaseLabel, Coding
+from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidden
+from quorum.folders.outlines import has_outlines
+from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
+from quorum.folders.settings import FolderSettings
+from quorum.images.image_files import SUFFIXES
+from quorum.images.local_files import walk_files
+
+TABLE_NAME = "files.csv"
+COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
+
+Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
+
+# Quorum writes one of these into each of its results.
+_OUTPUT_MARKERS = ("source.json", MANIFEST_NAME)
+# DICOM files can have any name, so it is easier to say which files aren't DICOM.
+_NOT_DICOM = re.compile(
+    r"\.(?:json(?:#[^/]+)?|xml|txt|[ct]sv|xlsx?|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$",
+    re.IGNORECASE,
+)
+_NUM_NEAREST_PATHS = 3
+_MAX_COMPARED_PATHS = 500
+
+
+@dataclass(frozen=True)
+class FolderQuery:
+    """A folder, and how to interpret it."""
+
+    root: Path
+    settings: FolderSettings = field(default_factory=FolderSettings)
+    needs_images: bool | None = True
+    """Whether masks without an image are excluded. With None, they are if there are images."""
+    trusts_patient_ids: bool = False
+    """Whether all DICOM files may be one patient's, as in a shard of a public collection."""
+    skipped_folders: tuple[Path, ...] = ()
+    """Folders that are no part of it even if they are inside, such as a model's masks."""
+
+    @functools.cached_property
+    def paths(self) -> list[str]:
+        """The relative paths of its files, sorted, except hidden ones and Quorum's own results."""
+        paths = sorted(walk_files(self.root))
+        folders = {path.rpartition("/")[0] for path in paths} - {""}
+        skipped = tuple(
+            f"{folder}/"
+            for folder in _with_parents(folders)
+            for marker in _OUTPUT_MARKERS
+            if os.path.lexists(f"{self.root}/{folder}/{marker}")
+        )
+        for folder in self.skipped_folders:
+            skipped += (f"{os.path.relpath(folder.resolve(), self.root.resolve())}/",)
+        return [path for path in paths if not (path.startswith(skipped) or is_hidden(path))]
+
+    @functools.cached_property
+    def image_paths(self) -> list[str]:
+        """Those of `paths` that are in an image format other than DICOM."""
+        return [path for path in self.paths if path.lower().endswith(SUFFIXES)]
+
+
+@dataclass(slots=True)
+class FileRow:
+    """A file, or one segment of a file. What a format doesn't know stays empty.
+
+    The fields from `case` to `site` are the wildcards; `category` is `class`.
+    """
+
+    path: str
+    """Relative to the folder, unless a user's table has an absolute one."""
+    role: Role
+    case: str = ""
+    patient: str = ""
+    reader: str = ""
+    repeat: str = ""
+    structure: str = ""
+    channel: str = ""
+    category: str = ""
+    part: str = ""
+    site: str = ""
+    segment: str = ""
+    """The segment's name in the file; empty for the whole file."""
+    merge: bool = False
+    """Whether it is merged with the other masks of its case, reader and structure."""
+    reason: str = ""
+    """Why it is unused or, if it has a role, why its case is excluded."""
+    detail: str = ""
+    labels: Mapping[str, CaseLabel] | None = None
+    """The further columns of a user's table."""
+
+    # What the headers of DICOM files add.
+    series: str = ""
+    modality: str = ""
+    coding: Coding = "labels"
+    numbers: tuple[int, ...] | None = None
+    """The numbers of the segments that have this name."""
+    data_kind: DataKind = "scan"
+
+    def set_unused(self, reason: str) -> None:
+        """Take its role away."""
+        self.role = "unused"
+        self.reason = reason
+
+
+@dataclass(eq=False)
+class FileTable:
+    """The files of a folder, and how their roles are known."""
+
+    rows: list[FileRow]
+    origin: str
+    """Where the roles come from, such as `your patterns`."""
+    patterns: FolderSettings | None = None
+    """The patterns that filled it, whether the user's or proposed ones."""
+    is_guessed: bool = False
+    """Whether Quorum proposed the patterns."""
+    has_dicom: bool = False
+    """Whether some rows are still to be completed from DICOM headers."""
+    patient_origin: str = ""
+    reader_origin: str = ""
+    patients_in_several_parts: Sequence[str] = ()
+    """The names that were told apart by their part."""
+
+    def with_role(self, role: Role) -> list[FileRow]:
+        """Return the rows that have a role."""
+        return [row for row in self.rows if row.role == role]
+
+
+def may_be_dicom(path: str) -> bool:
+    """Return whether a file's name is that of no other known format."""
+    is_image = path.lower().endswith((*SUFFIXES, *UNSUPPORTED_SUFFIXES))
+    return not is_image and not _NOT_DICOM.search(path)
+
+
+def match_patterns(
+    query: FolderQuery, patterns: FolderSettings, *, strict: bool = True
+) -> list[FileRow]:
+    """Return a row for each image file that one of the `patterns` matches.
+
+    If several match, the most specific counts: `{case}_mask.png` rather than `{case}.png`.
+
+    Raises:
+        InputError: If `strict`, and a pattern matches nothing.
+    """
+    entries = {
+        "field_of_view": patterns.field_of_view,
+        "mask": patterns.masks,
+        "image": patterns.images,
+    }
+    compiled = [(parse_pattern(one), role) for role in entries for one in entries[role] or ()]
+    compiled.sort(key=lambda pair: pair[0].specificity, reverse=True)
+    rows = []
+    remaining = [*query.image_paths, *_dicom_candidates(query)]
+    if any(role == "mask" and one.text.lower().endswith(".json") for one, role in compiled):
+        remaining += filter(has_outlines, query.paths)
+    for pattern, role in compiled:
+        unmatched = []
+        for path in remaining:
+            # macOS writes letters and their accents apart.
+            values = pattern.match(unicodedata.normalize("NFC", path))
+            if values is None:
+                unmatched.append(path)
+                continue
+            values["category"] = values.pop("class", "")
+            rows.append(FileRow(path, role, merge=pattern.merges, **values))  # type: ignore[arg-type]
+        if strict and len(unmatched) == len(remaining):
+            raise _no_match_error(pattern, query)
+        remaining = unmatched
+    return sorted(rows, key=lambda row: row.path)
+
+
+def to_csv(rows: Sequence[FileRow]) -> str:
+    """Return rows as the text of a files.csv, which `formats.files_csv` reads back."""
+    label_names = list(dict.fromkeys(name for row in rows for name in row.labels or ()))
+    text = io.StringIO()
+    writer = csv.writer(text, lineterminator="\n")
+    writer.writerow([*COLUMNS, *label_names])
+    for row in rows:
+        # A file's name need not be UTF-8.
+        path = os.fsencode(row.path).decode(errors="replace")
+        cells = {"path": path, "class": row.category, "merge": "yes" if row.merge else ""}
+        own = [cells[name] if name in cells else getattr(row, name) for name in COLUMNS]
+        writer.writerow([*own, *(_cell((row.labels or {}).get(name)) for name in label_names)])
+    return text.getvalue()
+
+
+def _cell(value: CaseLabel | None) -> str:
+    if isinstance(value, list):
+        # Boxes are z0 y0 x0 z1 y1 x1 here, and x0 y0 z0 x1 y1 z1 in tables.
+        return "; ".join(" ".join(f"{box[k]:g}" for k in (2, 1, 0, 5, 4, 3)) for box in value)
+    return "" if value is None or str(value) == "nan" else str(value)
+
+
+def _with_parents(folders: set[str]) -> set[str]:
+    parents = {folder.rpartition("/")[0] for folder in folders} - {""}
+    return folders | _with_parents(parents) if parents else folders
+
+
+def _dicom_candidates(query: FolderQuery) -> list[str]:
+    images = set(query.image_paths)
+    return [path for path in query.paths if path not in images and may_be_dicom(path)]
+
+
+def _no_match_error(pattern: Pattern, query: FolderQuery) -> InputError:
+    what = f"the pattern {pattern.text} matches no file in {query.root}"
+    if path := next(filter(pattern.regex.fullmatch, query.paths), None):
+        if path in query.image_paths or may_be_dicom(path):
+            return InputError(
+                f"the pattern {pattern.text} only matches files of another pattern, such as {path}",
+                "patterns that tell the files apart",
+                "make one more specific, for example with {reader,ann|bob}",
+            )
+        return unsupported_format_error(path)
+    examples = [paths[0] for paths in group_like_paths(query.paths)][:_MAX_COMPARED_PATHS]
+    literal = re.sub(r"\{[^/]*?\}|\*", "", pattern.text)
+    nearest = difflib.get_close_matches(literal, examples, _NUM_NEAREST_PATHS, cutoff=0)
+    expected = f"a pattern for paths such as {', '.join(nearest)}" if nearest else "some files"
+    return InputError(what, expected, "correct it; it must match the whole path below the folder")
+
+
+def unsupported_format_error(path: str) -> InputError:
+    """Return the error for a folder whose images are in the format of this file."""
+    return InputError(
+        f"the folder has {Path(path).suffix} files, which Quorum doesn't read, such as {path}",
+        "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
+        "convert them, with their spacing and orientation",
+    )

@@ -1,0 +1,267 @@
+"""A CSV with a row per image: its patient, each reader's mask, its class, boxes and more."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.errors import InputError, reading
+from quorum.folders.cases import Boxes, Case, CaseLabel
+from quorum.folders.csv_files import (
+    PART_COLUMNS,
+    PATIENT_COLUMNS,
+    CsvFile,
+    find_column,
+    find_csv_files,
+)
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
+from quorum.folders.settings import SETTINGS_FILE
+from quorum.images.image_files import SUFFIXES
+from quorum.images.legend import Structure
+
+_SPECIAL_COLUMNS = ("image", "patient", "class", "part", "site")
+# Other names of columns, as patterns for `find_column`.
+_FILE = "(file)?(path|name)?s?"
+_IMAGE_COLUMNS = ("image", f"(image|img|scan){_FILE}", f"(?=[fp]){_FILE}", "(image|img)(id|index)")
+_MASK_COLUMNS = (f"(mask|label|seg|segmentation|gt|annotation){_FILE}",)
+_CLASS_COLUMNS = ("class", "label", "diagnosis", "dx", "category", "target")
+
+
+def list_files(query: FolderQuery) -> FileTable | None:
+    """Return the files that a CSV lists, unless it merely says more about the folder's images.
+
+    Raises:
+        InputError: If there are several tables, or a row has no image of its own.
+    """
+    if not any(find_column(file.columns, _IMAGE_COLUMNS) for file in find_csv_files(query.root)):
+        return None
+    files = _FileIndex(query)
+    tables = _find_tables(query.root, files)
+    if not tables:
+        return None
+    table = _join_tables(tables, files)
+    file = next(iter(tables))
+    labels = parse_labels(table[_other_columns(table.columns)], file.delimiter)
+    images = [files.find(cell) for cell in table["image"]]
+    names = [image_stem(Path(image)) or Path(image).stem for image in images]
+    if len(set(names)) < len(names):
+        names = images
+
+    rows = []
+    for index, cells in enumerate(table.to_dict("records")):
+        image = FileRow(images[index], "image", names[index], labels=labels[index])
+        image.patient = cells.get("patient", "")
+        image.category = cells.get("class", "")
+        image.site = cells.get("site", "")
+        first_folder = image.path.partition("/")[0]
+        image.part = cells.get("part", first_folder if PART_NAME.fullmatch(first_folder) else "")
+        masks = [
+            FileRow(files.find(cells[name], image.path), "mask", image.case, reader=_reader(name))
+            for name in _mask_columns(table.columns)
+            if cells[name]
+        ]
+        for row in (image, *masks):
+            if not (query.root / row.path).exists():
+                row.reason = "missing file"
+                row.detail = f"line {table.index[index]} names {query.root / row.path}"
+            rows.append(row)
+    return FileTable(rows, f"your table {file.path.name}")
+
+
+def parse_labels(columns: pd.DataFrame, delimiter: str) -> list[dict[str, CaseLabel]]:
+    """Return each row of a user's own columns: as boxes, as numbers if all can be, or as text.
+
+    Raises:
+        InputError: If a box is malformed.
+    """
+    labels: list[dict[str, CaseLabel]] = [{} for _ in columns.index]
+    for name, cells in columns.items():
+        # In a table with semicolons, the comma is the decimal point.
+        texts = cells.str.replace(",", ".") if delimiter == ";" else cells
+        numbers = pd.to_numeric(texts.replace("", np.nan), errors="coerce")
+        are_numbers = numbers.notna().any() and (numbers.notna() | (texts == "")).all()
+        values = (numbers if are_numbers else cells).tolist()
+        if name == "boxes":
+            values = [_parse_boxes(cell, line) for line, cell in cells.items()]
+        for row, value in zip(labels, values, strict=True):
+            row[str(name)] = value
+    return labels
+
+
+def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure]) -> None:
+    """Refuse a column `label` that picks one of the masks' several labels, as in PyRadiomics.
+
+    Raises:
+        InputError: If all its numbers are labels of the structures.
+    """
+    labels = {structure.label for structure in structures}
+    cells = (case.labels.get("label") for case in cases)
+    chosen = {cell for cell in cells if isinstance(cell, int | float) and not np.isnan(cell)}
+    if len(labels) < 2 or not chosen or not chosen <= labels:
+        return
+    remedy = "save each mask with only its row's label, as 1"
+    if len(chosen) == 1:
+        background = [0, *sorted(labels - chosen)]
+        lines = f"`structures: {{roi: {int(min(chosen))}}}` and `background: {background}`"
+        remedy = f"add the lines {lines} to {SETTINGS_FILE} in the folder"
+    raise InputError(
+        f"the table's column label seems to choose among the masks' {len(labels)} labels",
+        "structures that are declared for all masks",
+        f"{remedy}; or rename the column, to use all labels",
+    )
+
+
+def _find_tables(root: Path, index: "_FileIndex") -> dict[CsvFile, pd.DataFrame]:
+    """Return the tables that list images, with our names for their columns."""
+    tables = {}
+    for file in find_csv_files(root):
+        if not find_column(file.columns, _IMAGE_COLUMNS):
+            continue
+        table = _with_standard_columns(file.read())
+        has_targets = bool(_mask_columns(table.columns))
+        if "image" in file.columns:
+            has_targets |= "class" in file.columns or "boxes" in file.columns
+            lists_images = has_targets or not index.has_masks
+        else:
+            has_targets |= "class" in table and not index.has_masks
+            paths = (root / index.find(cell) for cell in table["image"])
+            lists_images = has_targets and any(map(Path.is_file, paths))
+        if lists_images:
+            tables[file] = table
+    return {file: table for file, table in tables.items() if "image" in file.columns} or tables
+
+
+def _with_standard_columns(table: pd.DataFrame) -> pd.DataFrame:
+    with_files = [name for name in table if any(image_stem(Path(cell)) for cell in table[name])]
+    with_parts = [
+        name for name in table if name == "part" or any(map(PART_NAME.fullmatch, table[name]))
+    ]
+    renamed = {
+        find_column(table.columns, _IMAGE_COLUMNS): "image",
+        find_column(table.columns, (*PATIENT_COLUMNS, "id")): "patient",
+        find_column(with_parts, PART_COLUMNS): "part",
+    }
+    mask_column = find_column(with_files, _MASK_COLUMNS)
+    if set(_mask_columns(table.columns)) <= {mask_column}:
+        renamed[mask_column] = "mask"
+    table = table.rename(columns=renamed)
+    class_column = find_column(table.columns, _CLASS_COLUMNS)
+    if class_column and not _mask_columns(table.columns):
+        are_measurements = table[class_column].str.fullmatch(r"-?\d*[.,]0*[1-9]\d*").any()
+        if not are_measurements:
+            table["class"] = table[class_column]
+    return table
+
+
+def _join_tables(tables: dict[CsvFile, pd.DataFrame], index: "_FileIndex") -> pd.DataFrame:
+    """Return the only table, or train.csv and test.csv as one, indexed by their lines."""
+    file, *other_files = tables
+    table = tables[file]
+    if other_files:
+        parts = {one: found[0] for one in tables if (found := PART_NAME.search(one.path.stem))}
+        if len(parts) < len(tables):
+            names = f"{file.path} and {other_files[0].path.name}"
+            raise InputError(
+                f"there are two tables of images, {names}", "a single table", "merge the tables"
+            )
+        table = pd.concat(tables[one].assign(part=part) for one, part in parts.items()).fillna("")
+    if "part" in table:
+        table["image"] = list(map(index.find_in_part, table["image"], table["part"]))
+    _require_one_row_per_image(table, file.path)
+    if {"patient", "part"} <= set(table):
+        known = table[table["patient"] != ""]
+        num_parts = known["part"].map(published_part).groupby(known["patient"]).nunique()
+        if (num_parts > 1).any():
+            raise InputError(
+                f"{file.path} has the patient {num_parts.idxmax()} in several parts",
+                "each patient in one part, so that test patients are unseen in training",
+                "correct the column part, or remove it",
+            )
+    return table
+
+
+def _require_one_row_per_image(table: pd.DataFrame, path: Path) -> None:
+    num_without_image = (table["image"] == "").sum()
+    num_repeated = table["image"].duplicated().sum()
+    if table.empty or num_without_image or num_repeated:
+        raise InputError(
+            f"{path} has {len(table)} rows, of which {num_without_image} name no image and "
+            f"{num_repeated} repeat an earlier row's image",
+            "one row per image, with a column mask_<reader> for each of several masks",
+            "correct the table",
+        )
+
+
+def _mask_columns(columns: Iterable[str]) -> list[str]:
+    return [name for name in columns if name == "mask" or name.startswith("mask_")]
+
+
+def _reader(mask_column: str) -> str:
+    return mask_column.removeprefix("mask").removeprefix("_")
+
+
+def _other_columns(columns: Iterable[str]) -> list[str]:
+    """Return the user's own columns: those that have no meaning for this format."""
+    known = {*_SPECIAL_COLUMNS, *_mask_columns(columns)}
+    return [name for name in columns if name not in known]
+
+
+class _FileIndex:
+    """Finds the files that a table's cells name."""
+
+    def __init__(self, query: FolderQuery) -> None:
+        self._root = query.root
+        self._by_role_and_name: dict[tuple[bool, str], list[str]] = defaultdict(list)
+        for path in query.paths:
+            if path.lower().endswith((*SUFFIXES, ".dcm")):
+                file = Path(path)
+                for name in (file.name, image_stem(file) or file.stem):
+                    self._by_role_and_name[is_mask_name(path), name].append(path)
+        self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
+
+    def find_in_part(self, cell: str, part: str) -> str:
+        """Return the path in a part's folder, if several images have a name; else the cell."""
+        namesakes = self._by_role_and_name.get((False, cell), [])
+        in_part = [path for path in namesakes if part.lower() in PART_NAME.findall(path.lower())]
+        return in_part[0] if len(namesakes) > 1 and len(in_part) == 1 else cell
+
+    def find(self, cell: str, mask_of: str | None = None) -> str:
+        """Return the path of an image, or of an image's mask; the cell itself if there is none.
+
+        The table may come from Windows, or from a computer where its folder was elsewhere. So
+        leading folders are removed one by one, until the rest exists below the root. A bare name,
+        even without its extension, is found in any folder, if only one has it.
+        """
+        parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
+        path = Path(cell)
+        own = path.relative_to(self._root) if path.is_relative_to(self._root) else path
+        candidates = [own.as_posix(), *("/".join(parts[start:]) for start in range(len(parts)))]
+        namesakes = self._by_role_and_name.get((mask_of is not None, cell), [])
+        if len(namesakes) == 1:
+            candidates += namesakes
+        # A missing masks/1.png must not become its own image, 1.png.
+        existing = (one for one in candidates if (self._root / one).exists() and one != mask_of)
+        return next(existing, candidates[0])
+
+
+def _parse_boxes(cell: str, line: object) -> Boxes:
+    """Return a cell's boxes as z0 y0 x0 z1 y1 x1; `line` is for the error message.
+
+    The cell has `x0 y0 x1 y1` or `x0 y0 z0 x1 y1 z1`, several separated by `;`.
+    """
+    expected = "x0 y0 x1 y1, or x0 y0 z0 x1 y1 z1, in pixels; several separated by ;"
+    boxes = []
+    with reading(f"the boxes {cell!r} in line {line}", expected, "correct them"):
+        for text in filter(str.strip, cell.split(";")):
+            match [float(number) for number in text.split()]:
+                case [x0, y0, x1, y1]:
+                    boxes.append([0.0, y0, x0, 1.0, y1, x1])
+                case [x0, y0, z0, x1, y1, z1]:
+                    boxes.append([z0, y0, x0, z1, y1, x1])
+                case numbers:
+                    raise ValueError(f"a box has {len(numbers)} numbers")
+    return boxes

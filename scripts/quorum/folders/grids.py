@@ -1,0 +1,264 @@
+"""Put a case's files on one grid: masks by their world coordinates, channels by interpolation."""
+
+import itertools
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Literal, NamedTuple, TypeAlias
+
+import numpy as np
+import SimpleITK as sitk
+
+from quorum.core.arrays import Array, FloatArray, paste
+from quorum.core.errors import Dropped
+from quorum.folders.label_files import LabelFile
+from quorum.folders.outlines import has_outlines
+from quorum.images.geometry import Geometry, flip_array
+from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, as_itk
+from quorum.images.usable_files import require_same_grid
+from quorum.images.volume_files import MAX_VALUES, is_nifti, read_nifti_header
+from quorum.images.whole_series import axial_array, axial_geometry
+
+Placement: TypeAlias = Literal["as stored", "rounded header", "cropped", "resampled"]
+"""How a mask came onto its case's grid. Only `resampled` changes its shape."""
+
+# ASSUME: images of one examination belong together if they share at least half of the first one's
+# volume; those of another part of the body share nothing.
+_MIN_SHARED_VOLUME = 0.5
+# ASSUME: rounding moves a header's origin by at most half a voxel, and changes its steps by at most
+# 2 %, as from 0.333 to 0.33. Less than a hundredth of a voxel isn't worth a word (choice).
+_MAX_ROUNDING_VOX = 0.501
+_MAX_STEP_ERROR = 0.02
+_NEGLIGIBLE_VOX = 0.01
+# ASSUME: a crop's voxels are within a tenth of a voxel of its image's. A mask that lacks only
+# a slice or two wasn't cropped on purpose (choice).
+_MAX_LATTICE_ERROR_VOX = 0.1
+_MAX_LOST_SLICES = 2
+# ASSUME: a resampled grid covers its image to within one and a half of the coarser voxels, and at
+# most a twentieth of what a mask marks is outside its image (choice).
+_MAX_BORDER_ERROR_VOX = 1.5
+_MAX_SHARE_OUTSIDE = 0.05
+
+
+class CaseGrid(NamedTuple):
+    """The grid on which a case's masks are compared.
+
+    Attributes:
+        path: The file or series that defines it.
+        stored: The geometry of that file.
+        geometry: The same or, if the file is a cropped mask, continued to hold the other masks.
+    """
+
+    path: str
+    stored: Geometry
+    geometry: Geometry
+
+
+def has_spacing(path: str, geometry: Geometry) -> bool:
+    """Return whether a file says how large its pixels are. In a picture, 1 stands for unknown."""
+    is_picture = _has_no_position(path) or geometry.shape[0] == 1
+    return not (is_picture and set(geometry.spacing_mm) == {1.0})
+
+
+def to_canonical(array: Array, geometry: Geometry) -> Array:
+    """Return a view of an array (.., z, y, x) whose axes run towards +z, +y and +x of LPS."""
+    return flip_array(axial_array(array, geometry), axial_geometry(geometry).canonical_flips())
+
+
+def from_canonical(array: Array, geometry: Geometry) -> Array:
+    """Undo `to_canonical`."""
+    axial = flip_array(array, axial_geometry(geometry).canonical_flips())
+    return np.moveaxis(axial, [-3, -2, -1], [axis - 3 for axis in geometry.axial_order()])
+
+
+def labels_on_grid(
+    file: LabelFile, path: str, grid: CaseGrid, background: int = 0
+) -> tuple[Array, Placement]:
+    """Return a mask's layers (layer, z, y, x) on its case's grid, and how they came there.
+
+    Its axes may be stored in any order and direction. Another spacing is resampled to the nearest
+    voxel. Where it doesn't reach, the result is `background`.
+
+    Raises:
+        Dropped: If its header can't be true, or it marks much outside the grid.
+    """
+    layers, geometry = file.layers, file.geometry
+    placement: Placement = "as stored"
+    if _is_stored_alike(path, geometry, grid):
+        geometry = grid.stored
+    else:
+        placement = _find_placement(path, geometry, grid)
+    layers, own = to_canonical(layers, geometry), _canonical(geometry)
+    if placement in ("as stored", "rounded header"):
+        own = _canonical(grid.stored)
+
+    wanted = _canonical(grid.geometry)
+    if placement == "resampled":
+        is_covered = _resample(np.ones(wanted.shape, np.uint8), wanted, own, 0)
+        _require_inside(layers, layers[:, is_covered > 0], background, path, grid)
+        layers = np.stack([_resample(layer, own, wanted, background) for layer in layers])
+    elif placement == "cropped" or own.shape != wanted.shape:
+        start = np.rint(_corners(own, wanted)[0]).astype(int)
+        pasted = np.stack([paste(layer, start, wanted.shape, background) for layer in layers])
+        _require_inside(layers, pasted, background, path, grid)
+        layers = pasted
+    return from_canonical(layers, grid.geometry), placement
+
+
+def enclosing_grid(path: str, headers: Mapping[str, Geometry]) -> CaseGrid:
+    """Return the grid of the mask `path`, continued until it holds the crops among all masks."""
+    first = headers[path]
+    grid = CaseGrid(path, first, first)
+    crops = [geometry for other, geometry in headers.items() if _is_crop(other, geometry, grid)]
+    indices = np.rint(np.vstack([_corners(one, first) for one in (first, *crops)])).astype(int)
+    shape = np.ptp(indices, axis=0) + 1
+    if not crops or np.prod(shape, dtype=float) > MAX_VALUES:
+        return grid
+    return grid._replace(geometry=first.continued(indices.min(axis=0), shape))
+
+
+def channels_on_grid(
+    values: Array, geometry: Geometry, path: str, grid: Geometry, grid_path: str
+) -> Array:
+    """Return the channels (channel, z, y, x) of a file or series on the grid of another.
+
+    If the grids differ, as with PET and CT, they are interpolated linearly. Where they don't reach,
+    they have their lowest value.
+
+    Raises:
+        Dropped: If they show another place, or are pictures of another size.
+    """
+    try:
+        require_same_grid(path, geometry, f"its image {grid_path}", grid)
+    except Dropped:
+        if not has_spacing(path, geometry):
+            raise
+        return np.stack([_interpolate(channel, geometry, grid) for channel in values])
+    return values
+
+
+def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
+    """Return whether a mask matches its grid voxel for voxel, whatever ITK makes of its header."""
+    if geometry.shape != grid.stored.shape:
+        return False
+    if _has_no_position(path) or _has_no_position(grid.path):
+        return True
+    return _share_a_transform(Path(path), Path(grid.path))
+
+
+def _find_placement(path: str, geometry: Geometry, grid: CaseGrid) -> Placement:
+    """Return how a mask's header relates to its grid's; raises `Dropped` if it can't be true."""
+    own, wanted = _canonical(geometry), _canonical(grid.stored)
+    is_segmentation = path.lower().endswith(".seg.nrrd")
+    if _has_no_position(path) or _has_no_position(grid.path):
+        is_true = own.shape == wanted.shape
+        placement: Placement = "as stored"
+    elif own.shape == wanted.shape and _is_rounded(geometry, wanted):
+        shifts = _corners(own, wanted) - _corners(wanted, wanted)
+        return "rounded header" if np.abs(shifts).max() > _NEGLIGIBLE_VOX else "as stored"
+    elif _is_on_lattice(own, wanted):
+        # A mask that was resized or transposed, or lost a slice at either end, often gets a copy of
+        # its image's header. One of its image's size that is elsewhere has lost its header.
+        excess = np.abs(np.subtract(own.shape, wanted.shape))
+        is_shortened = np.count_nonzero(excess) == 1 and excess.max() > _MAX_LOST_SLICES
+        is_copied = _has_same_origin(geometry, grid.stored) and not is_shortened
+        is_true = is_segmentation or (own.shape != wanted.shape and not is_copied)
+        placement = "cropped"
+    else:
+        is_copied = _has_same_origin(geometry, grid.stored)
+        is_lost = set(own.spacing_mm) == {1.0} and not geometry.index_to_lps((0, 0, 0)).any()
+        is_true = own.shape != wanted.shape and (_covers(own, wanted) or not (is_copied or is_lost))
+        placement = "resampled"
+    if not is_true:
+        require_same_grid(path, own, f"its image {grid.path}", wanted, tolerance_vox=0)
+    return placement
+
+
+def _is_crop(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
+    try:
+        return _find_placement(path, geometry, grid) == "cropped"
+    except Dropped:
+        return False
+
+
+def _is_rounded(geometry: Geometry, wanted: Geometry) -> bool:
+    """Return whether a header of the same size as a canonical grid differs only by rounding."""
+    own = _canonical(geometry)
+    shift = wanted.lps_to_index(geometry.index_to_lps((0, 0, 0))) - _corners(wanted, wanted)
+    step_errors = np.abs(_steps(own, wanted) - np.eye(3))[np.array(own.shape) > 1]
+    is_near = np.abs(shift).max(axis=1).min() <= _MAX_ROUNDING_VOX
+    return bool(is_near and (step_errors <= _MAX_STEP_ERROR).all())
+
+
+def _is_on_lattice(own: Geometry, wanted: Geometry) -> bool:
+    corners = _corners(own, wanted)
+    expected = np.rint(corners[0]) + _corners(own, own)
+    return bool(np.abs(corners - expected).max() <= _MAX_LATTICE_ERROR_VOX)
+
+
+def _has_same_origin(geometry: Geometry, other: Geometry) -> bool:
+    return bool(np.abs(_corners(geometry, other)[0]).max() <= _NEGLIGIBLE_VOX)
+
+
+def _covers(own: Geometry, wanted: Geometry) -> bool:
+    """Return whether two canonical grids have the same field of view."""
+    errors_vox = np.abs(_corners(own, wanted) - _corners(wanted, wanted))
+    coarser_vox = np.maximum(np.divide(own.spacing_mm, wanted.spacing_mm), 1)
+    return bool((errors_vox <= _MAX_BORDER_ERROR_VOX * coarser_vox).all())
+
+
+def _require_inside(layers: Array, kept: Array, background: int, path: str, grid: CaseGrid) -> None:
+    num_marked = np.count_nonzero(layers != background)
+    num_outside = num_marked - np.count_nonzero(kept != background)
+    if num_outside > _MAX_SHARE_OUTSIDE * num_marked:
+        detail = f"{num_outside / num_marked:.0%} of {path} is outside its image {grid.path}"
+        raise Dropped("other position", detail)
+
+
+def _canonical(geometry: Geometry) -> Geometry:
+    return axial_geometry(geometry).canonical()
+
+
+def _corners(geometry: Geometry, grid: Geometry) -> FloatArray:
+    """Return the indices (8, 3) in a grid of a geometry's corner voxels, the first one first."""
+    corners = itertools.product(*((0, length - 1) for length in geometry.shape))
+    return np.array([grid.lps_to_index(geometry.index_to_lps(corner)) for corner in corners])
+
+
+def _steps(geometry: Geometry, grid: Geometry) -> FloatArray:
+    """Return a step along each of a geometry's axes, in voxels of a grid: (3, 3)."""
+    indices = [grid.lps_to_index(geometry.index_to_lps(index)) for index in np.eye(3)]
+    steps: FloatArray = np.array(indices) - _corners(geometry, grid)[0]
+    return steps
+
+
+def _resample(labels: Array, geometry: Geometry, grid: Geometry, outside: int) -> Array:
+    reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
+    moving = as_itk(labels, geometry)
+    moved = sitk.Resample(moving, reference, sitk.Transform(), sitk.sitkNearestNeighbor, outside)
+    resampled: Array = sitk.GetArrayFromImage(moved)
+    return resampled
+
+
+def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> Array:
+    reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
+    moving = as_itk(channel.astype(np.float32), geometry)
+    resampled = sitk.Resample(moving, reference, sitk.Transform(), sitk.sitkLinear, np.nan)
+    values: Array = sitk.GetArrayFromImage(resampled)
+    shared_volume = np.isfinite(values).mean()
+    if shared_volume < _MIN_SHARED_VOLUME:
+        detail = f"share {shared_volume:.0%} of the first one's volume; register them"
+        raise Dropped("channels apart", detail)
+    return np.nan_to_num(values, nan=np.nanmin(channel))
+
+
+def _has_no_position(path: str) -> bool:
+    return path.lower().endswith(PHOTOGRAPH_SUFFIXES) or has_outlines(path)
+
+
+def _share_a_transform(path: Path, other: Path) -> bool:
+    """Return whether two NIfTI files have the same sform. ITK may prefer a stale qform."""
+    if not (is_nifti(path) and is_nifti(other)):
+        return False
+    sform, code = read_nifti_header(path).get_sform(coded=True)
+    other_sform, other_code = read_nifti_header(other).get_sform(coded=True)
+    return bool(code and other_code and np.allclose(sform, other_sform))

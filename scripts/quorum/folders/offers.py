@@ -1,0 +1,353 @@
+"""Work out patterns to offer for a folder whose layout isn't ordinary.
+
+Nothing here is ever used without the user. `description` tries each offer before it is printed.
+
+1. Paths that differ only in their numbers form a group, which holds images or masks.
+2. Groups of one role and shape form a family. Each place where its paths differ is a variable.
+3. Variables that images and masks share tell the cases; the others are channels, readers and so on.
+"""
+
+import operator
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import product
+from pathlib import Path
+
+from quorum.core.errors import Dropped
+from quorum.folders.cases import MaskSource
+from quorum.folders.file_table import FolderQuery
+from quorum.folders.label_files import read_labels
+from quorum.folders.layouts import are_masks, split_affixes
+from quorum.folders.names import (
+    NUMBER,
+    PART_NAME,
+    group_like_paths,
+    image_suffix,
+)
+from quorum.folders.settings import FolderSettings
+from quorum.images.image_files import PHOTOGRAPH_SUFFIXES
+
+_MAX_GROUPS = 150
+_MAX_SHOWN_GROUPS = 12
+_MAX_ALTERNATIVES = 4
+_MAX_LISTED_VALUES = 6
+_ID = "\0"
+_WORD = re.compile(r"[^\W\d_]+")
+# What the masks' own variables may mean, in their order. `*` numbers instances, which are merged.
+_MEANINGS = (["reader", "structure"], ["structure", "reader"], ["structure", "*", "reader"])
+
+
+@dataclass(frozen=True, eq=False)
+class _Group:
+    """Like files. Each path is split into pieces: text, slashes, IDs, and its extension."""
+
+    shape: tuple[str, ...]
+    """`/`, `_ID`, or empty for any other piece."""
+    pieces: list[list[str]]
+    is_mask: bool
+
+    @property
+    def is_volume(self) -> bool:
+        return not self.example.lower().endswith(PHOTOGRAPH_SUFFIXES)
+
+    @property
+    def example(self) -> str:
+        return "".join(self.pieces[0])
+
+
+@dataclass(eq=False)
+class _Variable:
+    """A place where the paths of a family differ."""
+
+    values: list[str]
+    """That of each file."""
+    is_id: bool
+    is_folder: bool
+    name: str = ""
+    """Its wildcard, or `*`."""
+
+
+_Family = list[str | _Variable]
+
+
+class FolderOffers:
+    """The groups of like paths in a folder, and patterns that may describe them."""
+
+    def __init__(self, query: FolderQuery) -> None:
+        self._query = query
+        self._groups = _find_groups(query)
+
+    def group_lines(self) -> list[str]:
+        """Return a line for each group of like paths, with its count."""
+        lines = [
+            f"{len(group.pieces):>7}  {'masks ' if group.is_mask else 'images'}  {group.example}"
+            for group in self._groups[:_MAX_SHOWN_GROUPS]
+        ]
+        if rest := self._groups[_MAX_SHOWN_GROUPS:]:
+            lines.append(f"{sum(len(one.pieces) for one in rest):>7}  in {len(rest)} more groups")
+        return lines
+
+    def candidates(self) -> Iterator[FolderSettings]:
+        """Yield settings with patterns, those that use the most files first. Some won't work."""
+        images = [group for group in self._groups if not group.is_mask]
+        masks = [group for group in self._groups if group.is_mask]
+        widest = self._widest(masks) if images and len(masks) > 1 else masks
+        for chosen in _choices([group for group in masks if group not in widest])[:1]:
+            chosen_images = _nearest(images, chosen)[0]
+            # Unlike a large lesion, a field of view comes with every image.
+            if _num_files(widest) >= _num_files(chosen_images):
+                yield from _settings(chosen_images, chosen, widest)
+        for chosen in _choices(masks) or [[]]:
+            for chosen_images in _nearest(images, chosen):
+                yield from _settings(chosen_images, chosen, [])
+
+    def _widest(self, masks: list[_Group]) -> list[_Group]:
+        """Return the groups that may be fields of view: they cover twice as much as any other."""
+        shares = {group: _covered_share(self._query.root / group.example) for group in masks}
+        widest = [group for group in masks if 2 * shares[group] > max(shares.values())]
+        return widest if len(set(map(_without_parts, widest))) == 1 else masks
+
+
+def _covered_share(path: Path) -> float:
+    try:
+        return float((read_labels(MaskSource(str(path))).layers != 0).mean())
+    except Dropped:
+        return 0.0
+
+
+def _find_groups(query: FolderQuery) -> list[_Group]:
+    """Return the groups, the largest first."""
+    # The largest group of a form leads: beside kidney_1 and kidney_2, the 1 of tumor_1 is an ID.
+    ids_by_form: dict[str, list[bool]] = {}
+    paths_by_template = defaultdict(list)
+    for paths in group_like_paths(query.image_paths):
+        own_ids = _find_ids(paths)
+        form = _WORD.sub("a", NUMBER.sub("0", paths[0]))
+        largest_ids = ids_by_form.setdefault(form, own_ids)
+        are_ids = list(map(operator.or_, own_ids, largest_ids))
+        for path in paths:
+            pieces = _split(path, are_ids)
+            template = tuple(_ID if piece.startswith(_ID) else piece for piece in pieces)
+            paths_by_template[template].append([piece.removeprefix(_ID) for piece in pieces])
+
+    # Names without numbers, such as those of structures, are alike if they share their folder.
+    by_folder: dict[tuple[str, ...], list[list[str]]] = defaultdict(list)
+    for template, files in paths_by_template.items():
+        is_named = len(files) == 1 and "/" in template
+        by_folder[(*template[:-2], "", template[-1]) if is_named else template] += files
+    groups = []
+    for template, files in sorted(by_folder.items(), key=lambda item: -len(item[1]))[:_MAX_GROUPS]:
+        shape = tuple(piece if piece in ("/", _ID) else "" for piece in template)
+        groups.append(_Group(shape, files, are_masks(query.root, list(map("".join, files)))))
+    return groups
+
+
+def _find_ids(paths: Sequence[str]) -> list[bool]:
+    """Return for each number in like paths whether it is an ID, unlike those of t1 and 2nd."""
+    columns = [set(values) for values in zip(*map(NUMBER.findall, paths), strict=True)]
+    most = max(map(len, columns), default=0)
+    are_ids: list[bool] = []
+    for values, number in zip(columns, NUMBER.finditer(paths[0]), strict=True):
+        around = paths[0][max(number.start() - 1, 0) : number.end() + 1]
+        is_in_word = max(map(len, values)) == 1 and _WORD.search(around)
+        is_widest = len(values) == most > 1 and (most > 2 or not any(are_ids))
+        is_constant = len(values) == 1 < len(paths)
+        are_ids.append(is_widest or not (is_in_word or is_constant))
+    return are_ids
+
+
+def _split(path: str, are_ids: Sequence[bool]) -> list[str]:
+    """Return a path's pieces. IDs start with `_ID`; those that follow each other become one."""
+    flags = iter(are_ids)
+    extension = path[-len(image_suffix(Path(path))) :]
+    marked = NUMBER.sub(
+        lambda number: f"{_ID}{number[0]}{_ID}" if next(flags) else number[0],
+        path.removesuffix(extension),
+    )
+    marked = re.sub(f"{_ID}([.-]){_ID}", r"\1", marked)
+    pieces = re.split(f"(/|{_ID}[^{_ID}]*{_ID})", marked)
+    return [*(piece.removesuffix(_ID) for piece in pieces), extension]
+
+
+def _without_parts(group: _Group) -> str:
+    template = (kind or piece for kind, piece in zip(group.shape, group.pieces[0], strict=True))
+    return PART_NAME.sub("", "".join(template))
+
+
+def _choices(groups: Sequence[_Group]) -> list[list[_Group]]:
+    """Return the sets of groups that one pattern can cover: families, kinds, and namesakes."""
+    families = defaultdict(list)
+    kinds = defaultdict(list)
+    namesakes = defaultdict(list)
+    for group in groups:
+        families[group.shape].append(group)
+        kinds[_without_parts(group)].append(group)
+        namesakes[group.shape, Path(group.example).name].append(group)
+    choices = [*families.values(), *kinds.values()]
+    choices += [chosen for chosen in namesakes.values() if len(chosen) > 1]
+    distinct = [one for index, one in enumerate(choices) if one not in choices[:index]]
+    distinct.sort(key=lambda chosen: -sum(len(group.pieces) for group in chosen))
+    return distinct[:_MAX_ALTERNATIVES]
+
+
+def _nearest(images: Sequence[_Group], masks: Sequence[_Group]) -> list[list[_Group]]:
+    """Return the choices of images that share the most folders with some masks."""
+
+    def nearness(chosen: Sequence[_Group]) -> int:
+        pairs = product(chosen, masks)
+        shared = (os.path.commonpath([one.example, other.example]) for one, other in pairs)
+        return max((len(Path(path).parts) for path in shared), default=0)
+
+    is_volume = any(group.is_volume for group in masks)
+    alike = [group for group in images if group.is_volume == is_volume]
+    choices = _choices(alike if masks and alike else images) or [[]]
+    best = max(map(nearness, choices))
+    return [chosen for chosen in choices if nearness(chosen) == best]
+
+
+def _family(groups: Sequence[_Group]) -> _Family:
+    """Return the literal texts and the variables of some groups' paths."""
+    if not groups:
+        return []
+    shape = groups[0].shape
+    files = [pieces for group in groups for pieces in group.pieces]
+    *columns, extensions = zip(*files, strict=True)
+    family: _Family = []
+    for index, values in enumerate(columns):
+        distinct = set(values)
+        if len(distinct) == 1:
+            family.append(values[0])
+            continue
+        is_id = shape[index] == _ID
+        start, end = ("", "") if is_id else split_affixes(distinct)
+        middles = [value[len(start) : len(value) - len(end)] for value in values]
+        family += [start, _Variable(middles, is_id, is_folder="/" in shape[index:]), end]
+    return [*family, extensions[0] if len(set(extensions)) == 1 else ".*"]
+
+
+def _variables(family: _Family) -> list[_Variable]:
+    return [piece for piece in family if isinstance(piece, _Variable)]
+
+
+def _settings(
+    images: Sequence[_Group], masks: Sequence[_Group], fields: Sequence[_Group]
+) -> Iterator[FolderSettings]:
+    """Yield the patterns of some groups, once for each meaning that the masks' names may have."""
+    for spare in _MEANINGS:
+        image_family, mask_family, field_family = map(_family, (images, masks, fields))
+        of_masks = _variables(mask_family)
+        leaders = _variables(image_family) if images else [one for one in of_masks if one.is_id]
+        _name_leaders(leaders, of_masks)
+        _name_followers(of_masks, leaders, spare)
+        _name_followers(_variables(field_family), leaders, [])
+        if _count_distinct(_named(leaders)) < _num_files(images) and masks:
+            return
+        if "*" in spare and "reader" not in _names(of_masks):
+            return
+        entry = _pattern(mask_family)
+        is_told_apart = _count_distinct(_named(of_masks)) >= _num_files(masks)
+        if is_told_apart or any(one.name in ("case", "patient") for one in of_masks):
+            yield FolderSettings.with_patterns(
+                images=_pattern(image_family),
+                masks=entry if is_told_apart else {"pattern": str(entry), "merge": True},
+                field_of_view=_pattern(field_family),
+            )
+
+
+def _name_leaders(variables: Sequence[_Variable], of_masks: Sequence[_Variable]) -> None:
+    """Name the variables of the images."""
+    shared: list[_Variable] = []
+    for one in variables:
+        if _is_part(one) and not any(other.name == "part" for other in variables):
+            one.name = "part"
+        elif not of_masks or any(_overlaps(one, other) for other in of_masks):
+            shared.append(one)
+    # Only the variables that tell further cases apart get a wildcard.
+    needed = [one for one in variables if one.name]
+    for one in shared:
+        if _count_distinct([*needed, one]) > _count_distinct(needed):
+            needed.append(one)
+    unnamed = [one for one in needed if not one.name]
+    for one in unnamed:
+        is_word_folder = one.is_folder and not one.is_id
+        if one is unnamed[-1] and not (is_word_folder and not of_masks):
+            one.name = "case"
+        else:
+            # Patients are many, and have few images each.
+            are_many = len(set(one.values)) ** 3 >= len(one.values)
+            free = ["class"] if is_word_folder else ["patient"] if are_many else []
+            free.append("site")
+            one.name = next((name for name in free if name not in _names(variables)), "*")
+    _name_followers(variables, [], ["channel"] if of_masks else [])
+
+
+def _name_followers(
+    variables: Sequence[_Variable], leaders: Sequence[_Variable], spare_names: Sequence[str]
+) -> None:
+    """Give variables the names of like ones among the leaders, or else the spare names."""
+    for leader in leaders:
+        free = [one for one in variables if not one.name and _overlaps(leader, one)]
+        if free and leader.name not in ("*", "channel", *_names(variables)):
+            free[0].name = leader.name
+    for one in (one for one in variables if not one.name):
+        named = _named(variables)
+        if twin := next((other for other in named if other.values == one.values), None):
+            one.name = twin.name
+        elif _count_distinct([*named, one]) == _count_distinct(named):
+            is_class = one.is_folder and not one.is_id and spare_names == ["channel"]
+            one.name = "class" if is_class and "class" not in _names(variables) else "*"
+        elif one.is_id and (len(set(one.values)) > _MAX_LISTED_VALUES or not named):
+            one.name = "*"
+        else:
+            one.name = next((name for name in spare_names if name not in _names(variables)), "*")
+
+
+def _pattern(family: _Family) -> str | None:
+    """Return a family's pattern. Wildcards that would match too much get a regular expression."""
+    texts = []
+    seen = set()
+    for index, piece in enumerate(family):
+        if isinstance(piece, str) or piece.name == "*":
+            texts.append(piece if isinstance(piece, str) else "*")
+            continue
+        values = sorted(set(piece.values))
+        rest_of_name = "".join(one if isinstance(one, str) else _ID for one in family[index + 1 :])
+        has_neighbour = _ID in rest_of_name.partition("/")[0]
+        regex = ""
+        if piece.name in seen:
+            pass
+        elif piece.is_id and has_neighbour and all(map(str.isdigit, values)):
+            regex = r",\d+"
+        elif piece.name in ("reader", "channel") and len(values) <= _MAX_LISTED_VALUES:
+            regex = "," + "|".join(map(re.escape, values))
+        seen.add(piece.name)
+        texts.append(f"{{{piece.name}{regex}}}")
+    return re.sub(r"\*+", "*", "".join(texts)) or None
+
+
+def _is_part(variable: _Variable) -> bool:
+    return all(map(PART_NAME.search, set(variable.values)))
+
+
+def _overlaps(one: _Variable, other: _Variable) -> bool:
+    values, other_values = set(one.values), set(other.values)
+    return 2 * len(values & other_values) > min(len(values), len(other_values))
+
+
+def _names(variables: Sequence[_Variable]) -> list[str]:
+    return [one.name for one in variables]
+
+
+def _named(variables: Sequence[_Variable]) -> list[_Variable]:
+    return [one for one in variables if one.name not in ("", "*")]
+
+
+def _count_distinct(variables: Sequence[_Variable]) -> int:
+    return len(set(zip(*(one.values for one in variables), strict=True))) or 1
+
+
+def _num_files(groups: Sequence[_Group]) -> int:
+    return sum(len(group.pieces) for group in groups)

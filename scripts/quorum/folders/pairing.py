@@ -1,0 +1,49 @@
+"""Find the case that a file is named after, where no pattern says so: a model's masks."""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from quorum.folders.cases import Case
+from quorum.folders.names import MASK_WORD, SEPARATORS, image_stem, plain_name
+
+_ROLE_WORD = re.compile(rf"(?<![a-z\d])(?:{MASK_WORD})(?![a-z\d])", re.IGNORECASE)
+
+
+def find_case(path: str, aliases: Mapping[str, str]) -> tuple[str, str] | None:
+    """Return the case that a relative path names, and the other words of the file's name.
+
+    The alias must be the file's name, one of its folders, or the start or end of the file's name.
+    """
+    *folders, name = path.split("/")
+    stem = image_stem(Path(name))
+    gaps = list(re.finditer(f"[{SEPARATORS}]+", stem))
+    at_start = [(stem[: gap.start()], stem[gap.end() :]) for gap in reversed(gaps)]
+    # A number before an alias is more likely a part of another case's name.
+    at_end = [(last, first) for first, last in reversed(at_start) if not first.isdigit()]
+    in_folders = [(folder, stem.removeprefix(folder)) for folder in reversed(folders)]
+    for alias, rest in [(stem, ""), *at_start, *in_folders, *at_end]:
+        if alias in aliases:
+            return aliases[alias], _ROLE_WORD.sub("", rest).strip(SEPARATORS)
+    return None
+
+
+def case_aliases(cases: Iterable[Case]) -> dict[str, str]:
+    """Return the cases' names by what masks may be named after: a case, file, patient or folder."""
+    names = {}
+    for case in cases:
+        files = case.mask_files if case.is_series else [*case.images, *case.mask_files]
+        stems = [image_stem(Path(path)) for path in files]
+        folders = Path(case.series_files[0][0]).parent.parts if case.is_series else ()
+        patients = [case.patient, plain_name(case.patient)]
+        names[case.name] = [*stems, *folders, "_".join(folders), *patients]
+    return unique_aliases(names)
+
+
+def unique_aliases(names: Mapping[str, Iterable[str]]) -> dict[str, str]:
+    """Return each case by its own name, and by those of its other `names` that no case shares."""
+    pairs = {(alias, case) for case, aliases in names.items() for alias in aliases if alias}
+    counts = Counter(alias for alias, _ in pairs)
+    others = {alias: case for alias, case in pairs if counts[alias] == 1}
+    return others | {case: case for case in names}

@@ -1,0 +1,212 @@
+"""What a user can say about a folder, in its file quorum.yaml."""
+
+import math
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated, Literal, Self, TypeAlias
+
+import yaml
+from pydantic import AfterValidator, BeforeValidator, PositiveFloat
+
+from quorum.core.errors import InputError
+from quorum.core.settings import Settings
+from quorum.folders.patterns import PatternEntry, parse_pattern
+from quorum.images.legend import colour_label
+
+SETTINGS_FILE = "quorum.yaml"
+
+
+def _parse_label(value: object) -> object:
+    if isinstance(value, str) and re.fullmatch("#[0-9a-fA-F]{6}", value):
+        return colour_label(*bytes.fromhex(value[1:]))
+    # Snakemake's --config passes numbers as text.
+    return int(value) if isinstance(value, str) and re.fullmatch(r"-?\d+", value) else value
+
+
+def _parse_labels(value: object) -> object:
+    """Return labels as a tuple, also a single one. Anything else, such as a pattern, stays."""
+    if isinstance(value, list | tuple):
+        return tuple(map(_parse_label, value))
+    label = _parse_label(value)
+    return (label,) if isinstance(label, int) else label
+
+
+def _check_regex(pattern: str) -> str:
+    try:
+        re.compile(pattern)
+    except re.error as error:
+        raise ValueError(f"not a regular expression: {error}") from error
+    return pattern
+
+
+def _parse_entries(value: object) -> object:
+    """Return patterns as a tuple, also a single one. Fixed values become texts."""
+    entries: list[PatternEntry] = []
+    for entry in value if isinstance(value, list | tuple) else [value]:
+        if isinstance(entry, dict):
+            entries.append({k: v if isinstance(v, bool) else str(v) for k, v in entry.items()})
+        else:
+            entries.append(str(entry))
+        parse_pattern(entries[-1])
+    return tuple(entries)
+
+
+_Regex: TypeAlias = Annotated[str, AfterValidator(_check_regex)]
+_Entries: TypeAlias = Annotated[tuple[PatternEntry, ...], BeforeValidator(_parse_entries)]
+_Labels: TypeAlias = Annotated[tuple[int, ...], BeforeValidator(_parse_labels)]
+StructureRule: TypeAlias = Annotated[
+    tuple[int, ...] | _Regex | None, BeforeValidator(_parse_labels)
+]
+"""A structure's labels, a regular expression for its names, or None for its own name."""
+
+
+class FolderSettings(Settings):
+    """Where a folder's files are, and what they leave open. An ordinary folder needs none of it."""
+
+    images: _Entries | None = None
+    """One or more patterns of the images' paths, such as `{part}/images/{case}.png`.
+
+    The wildcards are case, patient, reader, repeat, structure, channel, class, part and site. Each
+    can have a regular expression, as in Snakemake. `*` matches anything within a name. An entry
+    such as `{pattern: ..., site: bern}` gives all of its files a fixed value.
+    """
+    masks: _Entries | None = None
+    """One or more patterns of the masks' paths, such as `{reader}/{case}.png`.
+
+    With `{pattern: ..., merge: true}`, the files of one case, reader and structure are merged.
+    """
+    field_of_view: _Entries | None = None
+    """One or more patterns of masks outside of which all voxels are ignored."""
+    segments: _Entries | None = None
+    """One or more patterns of the names of segments, such as `{structure}_{reader}`.
+
+    Segments that match none aren't used.
+    """
+    files: str | None = None
+    """A table of files to use instead of patterns, as `quorum inspect` writes it."""
+    patient: _Regex | None = None
+    """Regular expression that finds the patient in a case's name; for DICOM, in a file's path.
+
+    If it has a group, that is the patient.
+    """
+    channels: dict[str, str] | None = None
+    """Each channel's name and unit: `HU`, `8-bit`, `relative`, or a physical unit such as `SUV`.
+
+    Values that are `relative`, as in MR, are scaled image by image.
+    """
+    structures: dict[str, StructureRule] | None = None
+    """Each structure's name with its labels, its colour, or a regular expression for its names.
+
+    With `null`, it is the segment of that name or, in masks without names, all labels together.
+    """
+    structures_of: dict[str, dict[str, StructureRule]] | None = None
+    """For a model or reader with other labels or names than the rest: its own, as in `structures`.
+
+    For example, `{nnunet: {liver: 5, kidney: 'kidney_(left|right)'}}`.
+    """
+    scale_of: dict[str, PositiveFloat | Literal["logits"]] | None = None
+    """For a reader or model with graded masks: the value for a probability of 1, or `logits`.
+
+    Masks are cut at half of it. The scales 1 and 255 are recognised.
+    """
+    background: _Labels | None = None
+    """The labels that belong to no structure; by default 0."""
+    ignore: _Labels | None = None
+    """The labels of voxels that count in neither the loss nor the scores."""
+    missing: Literal["absent", "not_drawn"] | None = None
+    """What it means if a reader's masks of a case lack a structure.
+
+    By default, a missing label is `absent`, and a missing segment or file is `not_drawn`.
+    """
+    spacing_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat] | None = None
+    """The spacing along z, y and x of images whose files have none, such as PNGs [mm]."""
+    joins_copies: bool | None = None
+    """Whether cases with the same image stay in one part of the split; by default they do."""
+
+    @classmethod
+    def with_patterns(cls, **patterns: PatternEntry | Sequence[PatternEntry] | None) -> Self:
+        """Return settings with only these patterns, such as `images`."""
+        return cls.parse(patterns, "the list of patterns")
+
+    def overridden_by(self, overrides: "FolderSettings") -> Self:
+        """Return these settings with those that are set in others."""
+        keys = set(FolderSettings.model_fields)
+        return self.replace(**overrides.model_dump(include=keys, exclude_none=True))
+
+
+class OpenQuestionError(InputError):
+    """Something that the files leave open.
+
+    Attributes:
+        answers: The alternatives that settle it. Each is one or more lines of a quorum.yaml.
+    """
+
+    def __init__(self, what: str, expected: str, answers: Sequence[str]) -> None:
+        choices = " or ".join(f"`{answer}`" for answer in answers)
+        fix = f"add the line {choices} to {SETTINGS_FILE} in the folder"
+        super().__init__(what, expected, fix if answers else "correct the files")
+        self.answers = tuple(answers)
+
+
+class UnclearRolesError(InputError):
+    """The roles of a folder's files are unknown, or a guess of them has failed a check.
+
+    Attributes:
+        guess: The patterns of that guess.
+        advice: Further lines: the groups of like paths, and patterns to paste.
+    """
+
+    def __init__(
+        self, what: str, guess: FolderSettings | None = None, advice: Sequence[str] = ()
+    ) -> None:
+        fix = f"write them into {SETTINGS_FILE} in the folder; `quorum inspect` offers some"
+        super().__init__(what, "patterns that say where the images and masks are", fix)
+        self.guess = guess
+        self.advice = tuple(advice)
+
+    def __str__(self) -> str:
+        return "\n".join([super().__str__(), *self.advice])
+
+
+def read_settings(root: Path, overrides: FolderSettings | None = None) -> FolderSettings:
+    """Return the settings in a folder's quorum.yaml, if it has one, with those that override them.
+
+    Raises:
+        InputError: If the file is wrong.
+    """
+    path = root / SETTINGS_FILE
+    settings = FolderSettings.read(path) if path.is_file() else FolderSettings()
+    return settings.overridden_by(overrides) if overrides else settings
+
+
+def settings_from_flags(
+    description: Path | None, images: Sequence[str], masks: Sequence[str]
+) -> FolderSettings:
+    """Return the settings of the flags `--description`, `--images` and `--masks`.
+
+    Raises:
+        InputError: If the file or a pattern is wrong.
+    """
+    settings = FolderSettings.read(description) if description else FolderSettings()
+    flags = FolderSettings.with_patterns(images=images or None, masks=masks or None)
+    return settings.overridden_by(flags)
+
+
+def pattern_lines(settings: FolderSettings) -> list[str]:
+    """Return the lines of a quorum.yaml that hold some settings' patterns."""
+    keys = ("images", "masks", "field_of_view", "segments")
+    return [pattern_line(key, entries) for key in keys if (entries := getattr(settings, key))]
+
+
+def pattern_line(key: str, entries: Sequence[PatternEntry]) -> str:
+    """Return a line of a quorum.yaml, such as `masks: 'masks/{case}.png'`."""
+    text = yaml.safe_dump(
+        list(entries), default_flow_style=True, sort_keys=False, allow_unicode=True, width=math.inf
+    ).strip()
+    return f"{key}: {text[1:-1] if len(entries) == 1 else text}"
+
+
+def open_question(what: str, expected: str, *lines: str) -> InputError:
+    """Return the error for something that the files leave open, with the lines that settle it."""
+    return OpenQuestionError(what, expected, lines)

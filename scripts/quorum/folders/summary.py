@@ -1,0 +1,181 @@
+"""A folder's description for people: in a few lines, and as a file that they can correct."""
+
+import json
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from quorum.folders.description import FolderDescription
+from quorum.folders.file_table import FileRow
+from quorum.folders.grouping import FOR_PREDICTION
+from quorum.folders.listing import NOT_AN_IMAGE
+from quorum.folders.mask_facts import Fact, counted, joined, treatment_facts
+from quorum.folders.readers import UNMATCHED
+from quorum.folders.settings import SETTINGS_FILE, pattern_lines
+from quorum.folders.structures import yaml_label
+from quorum.images.legend import Structure, format_label
+
+_GIVEN_KEYS = {"files", "patient", "spacing_mm", "joins_copies", "structures_of", "scale_of"}
+
+
+def list_facts(description: FolderDescription) -> list[Fact]:
+    """Return what is known of a folder. Cases and patients of DICOM files aren't named."""
+    cases = description.cases
+    origins = description.origins
+    facts = [
+        *_pattern_facts(description),
+        Fact("cases", str(len(cases)), origins["cases"]),
+        Fact("patients", str(len({case.patient for case in cases})), origins["patients"]),
+    ]
+    if parts := Counter(case.published_part for case in cases if case.published_part):
+        facts.append(Fact("parts", counted(parts), origins["cases"]))
+    if sites := Counter(str(case.labels["site"]) for case in cases if case.labels.get("site")):
+        facts.append(Fact("sites", counted(sites), origins["cases"]))
+    if classes := Counter(case.category for case in cases if case.category):
+        facts.append(Fact("classes", counted(classes), origins["cases"]))
+    if channels := description.channels:
+        units = joined(f"{channel.name} [{channel.unit}]" for channel in channels)
+        evidence = dict.fromkeys(origins[f"channel {channel.name}"] for channel in channels)
+        facts.append(Fact("channels", units, "; ".join(evidence)))
+    if cases:
+        facts.append(Fact("spacing", _spacing(description), origins["spacing"]))
+    if description.structures:
+        facts += _mask_facts(description)
+    if copies := description.copies:
+        named = joined(" = ".join(group) for group in copies)
+        value = f"{len(copies)} groups" if description.is_private else named
+        facts.append(Fact("copies", value, "their texture"))
+    if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
+        facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
+    facts += _unused_facts(description.files.with_role("unused"))
+    facts += [Fact("warning", text, "check the roles") for text in description.warnings]
+    return facts + [fact for model in description.models.values() for fact in model]
+
+
+def summarize(description: FolderDescription) -> list[str]:
+    """Return a line for each fact."""
+    return [str(fact) for fact in list_facts(description)]
+
+
+def to_yaml(description: FolderDescription) -> str:
+    """Return a description as the text of a quorum.yaml, with all facts as comments."""
+    settings = description.settings
+    legend = description.legend
+    lines = [f"# {' '.join(line.split())}" for line in summarize(description)]
+    lines += [
+        "",
+        f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",
+    ]
+    lines += pattern_lines(description.files.patterns or settings)
+    given = settings.model_dump(include=_GIVEN_KEYS, exclude_none=True)
+    lines += [f"{key}: {_quoted(value)}" for key, value in given.items()]
+    if legend.channels:
+        lines.append("channels:")
+        lines += [f"  {_quoted(one.name)}: {_quoted(one.unit)}" for one in legend.channels]
+    if legend.structures:
+        lines.append("structures:")
+        for structure in legend.structures:
+            rule = (settings.structures or {}).get(structure.name)
+            text = _quoted(rule) if isinstance(rule, str) else _labels(structure.values)
+            lines.append(f"  {_quoted(structure.name)}: {text}")
+        lines.append(f"background: {_labels(legend.background)}")
+        lines.append(f"ignore: {_labels(legend.ignored)}")
+        lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
+    return "\n".join(lines) + "\n"
+
+
+def final_rows(description: FolderDescription) -> list[FileRow]:
+    """Return the table of files, sorted, with what reading them has shown.
+
+    A label file that names its segments gets a row for each. Files of excluded cases and unusable
+    masks keep their role, and get a reason.
+    """
+    reasons = {case.name: case.dropped.reason for case in description.excluded if case.dropped}
+    faults = {file.path: file.reason for case in description.cases for file in case.unusable}
+    files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
+    in_use = {(one.path, one.segment) for case in description.cases for one in case.masks}
+    rows = []
+    for row in description.files.rows:
+        path = str(description.root / row.path)
+        reason = row.reason or faults.get(path) or reasons.get(row.case, "")
+        names = [row.segment]
+        if path in files and not row.segment and (path, "") not in in_use:
+            names = [segment.name for segment in files[path].segments] or names
+        for name in dict.fromkeys(names):
+            rows.append(replace(row, segment=name, reason=reason))
+            if row.role == "mask" and not reason and (path, name) not in in_use:
+                rows[-1].set_unused("not among the structures")
+    return sorted(rows, key=lambda row: row.path)
+
+
+def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:
+    table = description.files
+    for line in pattern_lines(table.patterns or description.settings):
+        key, _, text = line.partition(": ")
+        yield Fact(key, text, "proposed" if table.is_guessed else "yours")
+    if merged := {row.case for row in table.with_role("mask") if row.merge}:
+        num_files = Counter(row.case for row in table.with_role("mask") if row.case in merged)
+        if count := sum(number > 1 for number in num_files.values()):
+            yield Fact("merged", f"the mask files of {count} cases", "merge: true")
+
+
+def _unused_facts(unused: Sequence[FileRow]) -> Iterator[Fact]:
+    if images := {(row.case, row.patient) for row in unused if row.reason == FOR_PREDICTION}:
+        yield Fact("for prediction", f"{len(images)} cases", "test images without masks")
+    missed = (row.reason for row in unused if not row.segment)
+    if reasons := Counter(one for one in missed if one not in (FOR_PREDICTION, NOT_AN_IMAGE)):
+        yield Fact("unused files", counted(reasons), "`quorum inspect` lists them in files.csv")
+
+
+def _mask_facts(description: FolderDescription) -> list[Fact]:
+    origins = description.origins
+    readers = [name for name in description.readers if name not in description.models]
+    repeats = description.legend.repeats
+    people = dict.fromkeys(repeats[name][0] if name in repeats else name for name in readers)
+    structures = [one for one in description.structures if not one.is_invented]
+    facts = [
+        Fact("readers", joined(people) if len(people) > 1 else "one", origins["readers"]),
+        Fact("structures", joined(map(_structure, structures)), origins["structures"]),
+    ]
+    if repeats:
+        names = sorted({repeat for _, repeat in repeats.values()})
+        facts.insert(1, Fact("repeats", joined(names), origins["readers"]))
+    if ignored := description.legend.ignored:
+        facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
+    meaning = "absent" if description.is_missing_absent else "not drawn, neither learned nor scored"
+    facts.append(Fact("missing structures", meaning, origins["missing"]))
+    files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
+    everyone = {file.reader for case in description.cases for file in case.unusable}.union(readers)
+    facts += treatment_facts(description.cases, files, everyone - description.models.keys())
+    if unmatched := {row.segment for row in description.files.rows if row.reason == UNMATCHED}:
+        facts.append(Fact("unused segments", joined(sorted(unmatched)), "see `segments`"))
+    if unused := description.unused_segments:
+        facts.append(Fact("unused segments", joined(unused), "to use them, list `structures`"))
+    return facts
+
+
+def _structure(structure: Structure) -> str:
+    labels = " + ".join(map(format_label, structure.values))
+    says_it = not labels or structure.name.endswith(f" {labels.removeprefix('#')}")
+    return structure.name if says_it else f"{structure.name} = {labels}"
+
+
+def _spacing(description: FolderDescription) -> str:
+    if not description.has_spacing:
+        return "unknown, so lengths are in pixels"
+    surveys = description.surveys.values()
+    num_axes = 3 if any(survey.shape_vox[0] > 1 for survey in surveys) else 2
+    spacings_mm = np.array([survey.spacing_mm[-num_axes:] for survey in surveys])
+    ends = (spacings_mm.min(axis=0), spacings_mm.max(axis=0))
+    texts = dict.fromkeys(" x ".join(f"{step:.3g}" for step in end) for end in ends)
+    return f"{' to '.join(texts)} mm"
+
+
+def _labels(values: Sequence[int]) -> str:
+    return f"[{', '.join(map(yaml_label, values))}]" if values else "null"
+
+
+def _quoted(value: object) -> str:
+    return json.dumps(value, ensure_ascii=False)

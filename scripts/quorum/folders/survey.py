@@ -1,0 +1,375 @@
+"""Read each file of a case once, and keep the few numbers that say what it holds."""
+
+import json
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from pathlib import Path
+from typing import Self, TypeVar
+
+import numpy as np
+
+from quorum.core.arrays import Array, distinct_values
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.core.logs import progress
+from quorum.folders.cases import ONLY_READER, Case, MaskSource
+from quorum.folders.copies import Fingerprint, central_slices, fingerprint
+from quorum.folders.cuts import WHITE, Cut, Scale, Shades, choose_cut
+from quorum.folders.grids import (
+    CaseGrid,
+    Placement,
+    has_spacing,
+    labels_on_grid,
+    to_canonical,
+)
+from quorum.folders.label_files import LabelFile, NeedsCut, read_labels
+from quorum.folders.outlines import NamedLabel
+from quorum.folders.reading import open_scans, read_grid, read_mask_headers
+from quorum.folders.settings import open_question
+from quorum.images.legend import FIRST_COLOUR
+from quorum.images.mask import Mask
+from quorum.images.scans import Scan
+from quorum.images.usable_files import read_usable_image
+from quorum.images.volume_files import is_nifti
+from quorum.images.whole_series import axial_geometry
+
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
+
+# ASSUME: an image with a thousandth of its values below -500 is a CT that shows air (choice).
+_AIR_HU = -500
+_MIN_AIR_SHARE = 1e-3
+# ASSUME: a CT with fat has a hundredth of its values below -50. An MR has fewer, even where its
+# interpolation overshoots (choice).
+FAT_HU = -50
+_MIN_FAT_SHARE = 0.01
+# ASSUME: without its intercept, a CT has a tenth of its values near 1024, as soft tissue (choice).
+_STORED_TISSUE_RANGE = (824, 1224)
+_MIN_STORED_TISSUE_SHARE = 0.1
+_MIN_FRAMES_DICE = 0.5
+# ASSUME: a model writes graded values if a tenth of its files show it. In the others, it may have
+# found nothing (choice).
+_MIN_GRADED_SHARE = 0.1
+
+
+@dataclass(frozen=True)
+class ChannelValues:
+    """The values in one channel of one image."""
+
+    dtype: str
+    low: float
+    high: float
+    has_air: bool
+    has_fat: bool
+    """Whether it has values as low as fat's in CT, or lower."""
+    are_whole: bool
+    lacks_intercept: bool
+    """Whether it has a CT's padding, but is 1024 too high."""
+
+    @classmethod
+    def of(cls, values: Array) -> Self:
+        """Summarise an array.
+
+        Raises:
+            Dropped: If none of its values is a number.
+        """
+        is_float = values.dtype.kind == "f"
+        if is_float:
+            values = values[np.isfinite(values)]
+        if not values.size:
+            raise Dropped("empty image", "it has no values")
+        has_air = np.count_nonzero(values < _AIR_HU) >= _MIN_AIR_SHARE * values.size
+        has_fat = has_air or np.count_nonzero(values < FAT_HU) >= _MIN_FAT_SHARE * values.size
+        lacks_intercept = has_air and _lacks_intercept(values)
+        return cls(
+            dtype=values.dtype.name,
+            low=float(values.min()),
+            high=float(values.max()),
+            has_air=bool(has_air and not lacks_intercept),
+            has_fat=bool(has_fat),
+            lacks_intercept=bool(lacks_intercept),
+            are_whole=not is_float or np.array_equal(values, np.rint(values)),
+        )
+
+
+@dataclass(frozen=True)
+class MaskValues:
+    """The values in one mask file; see `LabelFile`."""
+
+    labels: tuple[int, ...]
+    corner_label: int | None
+    """The label in all corners, if they have the same."""
+    segments: tuple[NamedLabel, ...]
+    palette: dict[int, int]
+    placement: Placement
+    num_frames: int
+    """The number of its layers if they show one structure as it moves; otherwise 0."""
+
+    @classmethod
+    def of(cls, file: LabelFile, path: str, placed: Array, placement: Placement) -> Self:
+        """Summarise a file, whose layers are `placed` on its case's grid."""
+        labels = distinct_values(file.layers).tolist()
+        corners = set(placed[0][np.ix_([0, -1], [0, -1], [0, -1])].ravel().tolist())
+        return cls(
+            labels=tuple(label for label in labels if label not in file.ignored) or (0,),
+            corner_label=corners.pop() if len(corners) == 1 else None,
+            segments=file.segments,
+            palette=file.palette,
+            placement=placement,
+            num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,
+        )
+
+
+@dataclass(frozen=True, eq=False)
+class CaseSurvey:
+    """What a case's files hold."""
+
+    shape_vox: tuple[int, ...]
+    """Along the patient's z, y and x, like `spacing_mm`."""
+    spacing_mm: tuple[float, ...]
+    has_spacing: bool
+    channels: tuple[ChannelValues, ...]
+    """Empty without an image. Of a DICOM series, only the central slices are decoded."""
+    fingerprint: Fingerprint | None
+    masks: dict[str, MaskValues] = field(default_factory=dict)
+    """By path, for all usable files but DICOM's."""
+
+
+@dataclass(frozen=True, eq=False)
+class SurveyedMasks:
+    """A case whose masks have their `cut` and `coding`, or are `unusable`; and what they hold."""
+
+    case: Case
+    files: dict[str, MaskValues]
+    graded: dict[str, Shades]
+    """The files that are unusable for want of a cut."""
+
+
+@dataclass(frozen=True)
+class MaskSurveyor:
+    """Reads the masks of all readers, or of one model.
+
+    Attributes:
+        known: The values that are declared as labels.
+        background: The label of where a mask doesn't reach.
+        scales: The declared scales of graded values, by reader or model.
+        threads: Number of cases to read at a time.
+    """
+
+    known: Collection[int]
+    background: int
+    scales: Mapping[str, Scale]
+    threads: int
+
+    def survey(self, cases: Sequence[Case], grids: Mapping[str, CaseGrid]) -> list[SurveyedMasks]:
+        """Read the cases' masks, and again those whose values prove to be graded, or colours.
+
+        Raises:
+            InputError: If the scale of a model's graded values is unclear.
+        """
+        first = _map(lambda case: self._read(case, grids[case.name]), cases, self.threads, "masks")
+        cuts = self._choose_cuts(cases, first)
+        files = [file for one in first for file in one.files.values()]
+        names_colours = max(self.known, default=0) >= FIRST_COLOUR
+        by_colour = names_colours or _are_palettes_arbitrary(files)
+
+        def settle(source: MaskSource, found: SurveyedMasks) -> MaskSource:
+            file = found.files.get(source.path)
+            if by_colour and file and file.palette:
+                source = replace(source, coding="colours")
+            return replace(source, cut=cuts.get(source.path))
+
+        def read_again(pair: tuple[Case, SurveyedMasks]) -> SurveyedMasks:
+            case, found = pair
+            settled = replace(case, masks=tuple(settle(source, found) for source in case.masks))
+            return found if settled.masks == case.masks else self._read(settled, grids[case.name])
+
+        return _map(read_again, list(zip(cases, first, strict=True)), self.threads, "masks")
+
+    def _choose_cuts(self, cases: Sequence[Case], found: Sequence[SurveyedMasks]) -> dict[str, Cut]:
+        """Return the cut of each file that gets one. All of a reader's get the same."""
+        graded = {path: shades for one in found for path, shades in one.graded.items()}
+        highest = {path: file.labels[-1] for one in found for path, file in one.files.items()}
+        paths_of = defaultdict(list)
+        for case in cases:
+            for source in case.masks:
+                if not source.is_dicom:
+                    paths_of[source.reader or ONLY_READER].append(source.path)
+
+        # Unlike a reader's, a model's files may be unsure everywhere.
+        is_model = any(source.is_model for case in cases for source in case.masks)
+        cuts: dict[str, Cut] = {}
+        for reader, paths in paths_of.items():
+            shades = {path: graded[path] for path in paths if path in graded}
+            declared = self.scales.get(reader)
+            if not (declared or is_model):
+                shades = {path: one for path, one in shades.items() if not one.may_be_image}
+            is_habit = is_model and len(shades) >= _MIN_GRADED_SHARE * len(paths)
+            cut = choose_cut(list(shades.values()), declared) if shades or declared else None
+            if cut:
+                cuts |= dict.fromkeys(paths if declared or is_habit else shades, cut)
+                if 2 * len(shades) > len(paths):
+                    # A small mask's soft edge may have too few levels to tell.
+                    cuts |= {path: cut for path in paths if highest.get(path) == cut.scale}
+            elif is_model and 2 * len(shades) > len(paths):
+                raise self._scale_question(reader, shades.values())
+        return cuts
+
+    def _scale_question(self, model: str, files: Collection[Shades]) -> InputError:
+        low, high = min(file.low for file in files), max(file.high for file in files)
+        usual = [scale for scale in (100, WHITE, 1000, 65535) if scale >= high]
+        choices: Sequence[Scale] = ["logits"] if low < 0 else usual[:2] or [high]
+        return open_question(
+            f"the masks of {model} have graded values from {low:.4g} to {high:.4g}",
+            "labels, or to be told which value is a probability of 1",
+            *(f"scale_of: {json.dumps({**self.scales, model: scale})}" for scale in choices),
+        )
+
+    def _read(self, case: Case, grid: CaseGrid) -> SurveyedMasks:
+        files = {}
+        graded = {}
+        sources = {source.path: source for source in case.masks if not source.is_dicom}
+        for path, source in sources.items():
+            try:
+                file = read_labels(source, self.known)
+                layers, placement = labels_on_grid(file, path, grid, self.background)
+            except Dropped as fault:
+                case = case.without_file(path, fault)
+                if isinstance(fault, NeedsCut):
+                    graded[path] = fault.shades
+                continue
+            files[path] = MaskValues.of(file, path, layers, placement)
+        return SurveyedMasks(case, files, graded)
+
+
+def survey_cases(
+    cases: Sequence[Case], root: Path, surveyor: MaskSurveyor
+) -> tuple[list[Case], dict[str, CaseSurvey]]:
+    """Read cases as they are listed.
+
+    Returns:
+        All cases, of which those without a usable image or mask are `dropped`; and the surveys of
+        the others, by name.
+    """
+    opened = _map(lambda case: _open_case(case, root), cases, surveyor.threads, "cases read")
+    grids = {case.name: grid for case, grid, _ in opened if grid}
+    surveys = {case.name: survey for case, _, survey in opened if survey}
+    results = [case for case, _, _ in opened if case.dropped]
+    for found in surveyor.survey([case for case, _, _ in opened if not case.dropped], grids):
+        case = found.case
+        survey = replace(surveys.pop(case.name), masks=found.files)
+        try:
+            case.require_a_usable_mask()
+            _refuse_frames(case, survey)
+            surveys[case.name] = survey
+        except Dropped as fault:
+            case = replace(case, dropped=DropReason(fault.reason, fault.detail))
+        results.append(case)
+    return results, surveys
+
+
+def _map(
+    work: Callable[[_Item], _Result], items: Sequence[_Item], threads: int, label: str
+) -> list[_Result]:
+    with ThreadPoolExecutor(threads) as pool:
+        return list(progress(pool.map(work, items), label, len(items)))
+
+
+def _open_case(case: Case, root: Path) -> tuple[Case, CaseGrid | None, CaseSurvey | None]:
+    """Return a case with its grid and the survey of its image, or else as `dropped`."""
+    try:
+        if not case.images:
+            case = _with_usual_grid_first(case)
+        scans = open_scans(case, root)
+        grid = read_grid(case, scans)
+        return case, grid, _survey_image(case, scans, grid)
+    except Dropped as fault:
+        return replace(case, dropped=DropReason(fault.reason, fault.detail)), None, None
+
+
+def _with_usual_grid_first(case: Case) -> Case:
+    """Order masks by how many share their grid, so that an odd one doesn't define the case's."""
+    if len(case.mask_files) < 3:
+        return case
+    grids = {
+        path: (geometry.shape, *np.round([geometry.spacing_mm, geometry.origin_lps_mm], 1).flat)
+        for path, geometry in read_mask_headers(case).items()
+    }
+    counts = Counter(grids.values())
+    masks = sorted(case.masks, key=lambda source: -counts[grids.get(source.path, ())])
+    return replace(case, masks=tuple(masks))
+
+
+def _survey_image(case: Case, scans: Sequence[Scan], grid: CaseGrid) -> CaseSurvey:
+    channels: list[ChannelValues] = []
+    image_print = None
+    if scans:
+        slab = _central_slab(scans[0])
+        channels.append(ChannelValues.of(slab))
+        image_print = fingerprint(slab)
+    else:
+        for path in case.images:
+            values, geometry = read_usable_image(path)
+            channels += map(ChannelValues.of, values)
+            if path == case.images[0]:
+                upright = to_canonical(values, geometry)
+                slab = upright[:, central_slices(upright.shape[1])]
+                image_print = fingerprint(slab, whole=upright[0])
+
+    axial = axial_geometry(grid.geometry)
+    return CaseSurvey(
+        shape_vox=axial.shape,
+        spacing_mm=axial.spacing_mm,
+        has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
+        channels=tuple(channels),
+        fingerprint=image_print,
+    )
+
+
+def _refuse_frames(case: Case, survey: CaseSurvey) -> None:
+    for path, file in survey.masks.items():
+        if file.num_frames == len(survey.channels) > len(case.images):
+            raise Dropped("time series", f"{path} and its image have {file.num_frames} frames")
+
+
+def _are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
+    """Return whether the colours of palettes count, because their indices mean nothing.
+
+    That is so after a PNG optimiser, which orders each file's colours anew.
+    """
+    palettes = [file.palette for file in files if file.palette]
+    if not palettes or any(len(set(one.values())) < len(one) for one in palettes):
+        return False
+    entries = {entry for palette in palettes for entry in palette.items()}
+    colours = {colour for _, colour in entries}
+    has_plain_colours = any(not file.palette and file.labels[-1] >= FIRST_COLOUR for file in files)
+    return len(colours) < len(entries) or colours <= {0, WHITE} or has_plain_colours
+
+
+def _central_slab(scan: Scan) -> Array:
+    num_slices, num_rows, num_columns = scan.geometry.shape
+    slices = central_slices(num_slices)
+    try:
+        values, _ = scan.read([(slices.start, slices.stop), (0, num_rows), (0, num_columns)])
+    except InputError as error:
+        raise Dropped("unusable file", error.what) from error
+    return values[None]
+
+
+def _lacks_intercept(values: Array) -> bool:
+    lowest, highest = _STORED_TISSUE_RANGE
+    num_like_tissue = np.count_nonzero((values > lowest) & (values < highest))
+    if num_like_tissue < _MIN_STORED_TISSUE_SHARE * values.size:
+        return False
+    # Padding has one value, unlike the air around dense bone.
+    return not np.ptp(values[values < _AIR_HU])
+
+
+def _are_frames(layers: Array, path: str) -> bool:
+    """Return whether the layers of a NIfTI file show one structure as it moves."""
+    if len(layers) == 1:
+        return False
+    pairs = pairwise(Mask.of(layer != 0) for layer in layers)
+    return is_nifti(Path(path)) and all(one.dice(other) > _MIN_FRAMES_DICE for one, other in pairs)

@@ -1,0 +1,1 @@
+"""The pipeline's second part: from shards of samples to trained models."""

@@ -1,0 +1,272 @@
+"""Images for nnU-Net: the samples, or nodules' fields of view at their original resolution.
+
+Both are images with their geometry, parallel to the sample's. On the series' own grid, only
+unevenly spaced slices are resampled, and nnU-Net chooses spacing and anisotropy itself.
+"""
+
+import dataclasses
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+
+from quorum.agreement.consensus import consensus_mask, staple_probability
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray, paste
+from quorum.core.errors import Dropped, InputError
+from quorum.core.tables import read_table, read_tables
+from quorum.data.samples.reader_masks import rasterize_readers, resample_readers
+from quorum.data.samples.shards import SampleSet
+from quorum.images.contours import Contour, contours_by_annotation, pieces_of
+from quorum.images.cropping import crop_with_margin
+from quorum.images.geometry import Axis, Geometry, Range
+from quorum.images.resampling import apply_weights, axis_weights
+from quorum.images.scans import Scan, choose_scan, read_cube, scans_of
+
+# In nnU-Net, 2D images are volumes of one slice, with this spacing.
+_SLICE_SPACING_2D_MM = 999.0
+_ROUNDING_VOX = 1e-6
+
+
+@dataclass(frozen=True, eq=False)
+class PlacedImage:
+    """An image with its geometry, whose axes point towards +z, +y, +x."""
+
+    image: Array
+    """(channel, z, y, x). Uncovered voxels repeat the nearest covered one."""
+    geometry: Geometry
+
+    def crop(self, grid: Geometry) -> "PlacedImage":
+        """Return the voxels whose centres are inside the extent of a parallel grid.
+
+        Along an axis on which no centre does, the voxel nearest to the grid's middle is kept.
+        """
+        box = []
+        # Adding these turns positions along the grid's axes into positions along the image's.
+        shifts_mm = self.geometry.along_axes_mm(grid.origin_lps_mm)
+        for axis, wanted, shift_mm in zip(self.geometry.axes, grid.axes, shifts_mm, strict=True):
+            start, stop = axis.index_range(
+                wanted.lower_mm[0] + shift_mm, wanted.upper_mm[-1] + shift_mm
+            )
+            if start == stop:
+                # The slice spacing exceeds the grid's height.
+                start = int(axis.nearest(wanted.centers_mm.mean() + shift_mm))
+                stop = start + 1
+            box.append((start, stop))
+        return PlacedImage(self.image[:, *_window(box)], self.geometry.part(box))
+
+
+@dataclass(frozen=True, eq=False)
+class Example:
+    """An image to train on."""
+
+    placed: PlacedImage
+    masks: BoolArray
+    """The consensus: (structure, z, y, x)."""
+    coverage: Array
+    """Where the image has data: (z, y, x), 0 or 1."""
+
+
+class SampleInputs:
+    """The samples as they are stored, without what fills a cube."""
+
+    def __init__(self, samples: SampleSet, consensus: Consensus) -> None:
+        self.samples = samples
+        self.consensus = consensus
+
+    def image(self, index: int) -> PlacedImage:
+        """Return a sample's image. A photograph is one slice, with nnU-Net's spacing for that."""
+        box = self.box(index)
+        geometry = self.samples.geometry(index).part(box)
+        if self.samples.size_vox[index][0] == 1:
+            _, rows, columns = geometry.axes
+            geometry = dataclasses.replace(
+                geometry, axes=(Axis.regular(1, _SLICE_SPACING_2D_MM), rows, columns)
+            )
+        return PlacedImage(self.samples.image(index)[:, *_window(box)], geometry)
+
+    def example(self, index: int) -> Example:
+        """Return a sample's image with its masks."""
+        coverage = self.samples.coverage(index)[_window(self.box(index))]
+        return Example(self.image(index), self._masks(index), coverage)
+
+    def structure_combinations(self, index: int) -> set[int]:
+        """Return the `combination_map` values that occur in a sample."""
+        return set(np.unique(combination_map(self._masks(index))).tolist())
+
+    def box(self, index: int) -> list[Range]:
+        """Return the (start, stop) along z, y and x between which a sample's arrays have data.
+
+        A cut-out volume may fill a few percent of its cube. Given the whole cube, nnU-Net would
+        plan its patches for that, and spend its time on voxels that it must ignore.
+        """
+        starts, stops = self.samples.coverage_box[index].reshape(2, 3).tolist()
+        return list(zip(starts, stops, strict=True))
+
+    def _masks(self, index: int) -> BoolArray:
+        """Return a sample's consensus without the padding: (structure, z, y, x)."""
+        return self.samples.consensus(index, self.consensus)[:, *_window(self.box(index))]
+
+
+class NativeInputs(SampleInputs):
+    """The nodules' fields of view on the grids of their series.
+
+    Args:
+        cubes: The nodules.
+        consensus: How the readers' masks are combined.
+        nodules: The table `nodules` that the cubes were made from.
+        slices: The tables `series_slices`, one per shard.
+        contours: The table `contours`.
+        root: The folder that the slices' paths are relative to.
+
+    Raises:
+        InputError: If the table `nodules` lacks one of the cubes.
+    """
+
+    def __init__(
+        self,
+        cubes: SampleSet,
+        consensus: Consensus,
+        *,
+        nodules: Path,
+        slices: Sequence[Path],
+        contours: Path,
+        root: Path,
+    ) -> None:
+        super().__init__(cubes, consensus)
+        self._root = root
+        nodule_rows = read_table(nodules, "nodules").itertuples()
+        self._nodules = {row.sample_id: row for row in nodule_rows}
+        if absent := sorted(set(cubes.index_of) - set(self._nodules)):
+            raise InputError(
+                f"{nodules} lacks the nodule {absent[0]} ({len(absent)} in all) of the shards",
+                "the nodules that the cubes were made from",
+                "use shards and nodules of the same run",
+            )
+        slice_rows = read_tables(slices, "series_slices")
+        slice_rows = slice_rows[slice_rows["series_uid"].isin(cubes.columns["series_uid"])]
+        self._slices_by_series = dict(list(slice_rows.groupby("series_uid")))
+        annotation_ids = {
+            piece
+            for sample_id in cubes.index_of
+            for annotation_id in self._nodules[sample_id].annotation_ids
+            for piece in pieces_of(annotation_id)
+        }
+        self._contours = contours_by_annotation(read_table(contours, "contours"), annotation_ids)
+
+    def image(self, index: int) -> PlacedImage:
+        """Return a nodule's image on its series' own grid."""
+        scan = self._scan(index)
+        grid = self._grid(scan, index)
+        image_hu, _ = read_cube(scan, grid)
+        return PlacedImage(image_hu[None], grid)
+
+    def example(self, index: int) -> Example:
+        """Return a nodule's image with the consensus of the contours as they were drawn on it."""
+        scan = self._scan(index)
+        grid = self._grid(scan, index)
+        image_hu, coverage = read_cube(scan, grid)
+        mask = self._consensus_on(grid, scan, index)
+        return Example(PlacedImage(image_hu[None], grid), mask[None], coverage)
+
+    def structure_combinations(self, index: int) -> set[int]:
+        """Return {1}, the combination of the nodule alone: there is no other structure."""
+        return {1}
+
+    def _grid(self, scan: Scan, index: int) -> Geometry:
+        """Return the series' own grid over the part of a nodule's cube that has data."""
+        return _native_grid(scan.geometry, self.samples.geometry(index).part(self.box(index)))
+
+    def _scan(self, index: int) -> Scan:
+        """Return the scan that a nodule's cube was made from."""
+        sample_id = str(self.samples.sample_id[index])
+        series_uid = str(self.samples.columns["series_uid"][index])
+        try:
+            if series_uid not in self._slices_by_series:
+                raise Dropped("no images", "check_images lists no file of its series")
+            scans = scans_of(self._slices_by_series[series_uid], self._root)
+            return choose_scan(scans, self._nodules[sample_id])
+        except Dropped as dropped:
+            raise InputError(
+                f"the nodule {sample_id} has no native images ({dropped.detail})",
+                "the images used for its cube",
+                "run make_samples and check_images again, or use train_nnunet.inputs: [cubes]",
+            ) from dropped
+
+    def _consensus_on(self, grid: Geometry, scan: Scan, index: int) -> BoolArray:
+        """Return the readers' consensus mask of a nodule, (z, y, x) on `grid`.
+
+        The contours are filled on the pixels of `scan`, resampled to `grid`, and then combined.
+        """
+        annotation_ids = self._nodules[str(self.samples.sample_id[index])].annotation_ids
+        contours = [self._contours_of(annotation_id) for annotation_id in annotation_ids]
+        drawn = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))
+        padding_vox = int(self.samples.attributes["staple_padding_vox"])
+        readers, start = crop_with_margin(*resample_readers(drawn, grid), padding_vox)
+
+        num_readers = int(self.samples.num_readers[index])
+        staple = None
+        if self.consensus == "staple":
+            staple = paste(staple_probability(readers, num_readers), start, grid.shape)
+        return consensus_mask(
+            paste(readers, start, grid.shape), num_readers, staple, self.consensus
+        )
+
+    def _contours_of(self, annotation_id: str) -> list[Contour]:
+        return [contour for piece in pieces_of(annotation_id) for contour in self._contours[piece]]
+
+
+def combination_map(masks: BoolArray) -> Array:
+    """Return each voxel's combination of structures, with one bit for each.
+
+    Args:
+        masks: (structure, z, y, x).
+
+    Returns:
+        int64 (z, y, x).
+    """
+    combinations = np.zeros(masks.shape[1:], np.int64)
+    for bit, mask in enumerate(masks):
+        combinations |= mask.astype(np.int64) << bit
+    return combinations
+
+
+def resample_probability(probability: FloatArray, geometry: Geometry, grid: Geometry) -> FloatArray:
+    """Return a probability (z, y, x) on a parallel grid, resampled with the kernel for images.
+
+    The outermost values are repeated beyond their centres.
+    """
+    axes = zip(geometry.axes, geometry.positions_of(grid), grid.spacing_mm, strict=True)
+    weights = [axis_weights(axis, positions_mm, step_mm) for axis, positions_mm, step_mm in axes]
+    return apply_weights(probability, weights)
+
+
+def _window(box: Sequence[Range]) -> tuple[slice, ...]:
+    return tuple(slice(start, stop) for start, stop in box)
+
+
+def _native_grid(series: Geometry, cube: Geometry) -> Geometry:
+    """Return the series' own grid over the extent of a cube: equal steps, axes towards +z, +y, +x.
+
+    It passes through the voxel nearest to the cube's centre, and extends beyond the series if the
+    cube does. Unevenly spaced slices only match it where they fit its steps. The cube must be
+    parallel to the series, with its axes in those directions too.
+    """
+    canonical = series.canonical()
+    # Adding these turns positions along the cube's axes into positions along the series'.
+    shifts_mm = canonical.along_axes_mm(cube.origin_lps_mm)
+    first_voxel_mm = []
+    shape = []
+    for axis, wanted, shift_mm in zip(canonical.axes, cube.axes, shifts_mm, strict=True):
+        low_mm = wanted.lower_mm[0] + shift_mm
+        high_mm = wanted.upper_mm[-1] + shift_mm
+        anchor_mm = float(axis.centers_mm[axis.nearest((low_mm + high_mm) / 2)])
+        # Voxel k is centred at anchor + k * spacing. Those from low to high are kept, including
+        # one that misses an end only by a rounding error.
+        start = int(np.ceil((low_mm - anchor_mm) / axis.spacing_mm - _ROUNDING_VOX))
+        stop = int(np.floor((high_mm - anchor_mm) / axis.spacing_mm + _ROUNDING_VOX)) + 1
+        first_voxel_mm.append(anchor_mm + start * axis.spacing_mm)
+        shape.append(stop - start)
+    origin_lps_mm = canonical.to_lps_mm(first_voxel_mm)
+    return Geometry.regular(shape, canonical.spacing_mm, origin_lps_mm, canonical.direction)

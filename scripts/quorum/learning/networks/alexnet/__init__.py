@@ -1,0 +1,23 @@
+"""AlexNet."""
+
+from pydantic import PositiveInt
+
+from quorum.config.network import NETWORKS
+from quorum.learning.networks.blocks.settings import Channels, DenseHeadConfig
+
+
+@NETWORKS.register
+class AlexNetConfig(DenseHeadConfig):
+    """Five convolutions, overlapping pooling, and dense layers with dropout.
+
+    The first layer is padded to support small crops. The dense layers are smaller than the paper's
+    4096, which would have 200 million weights in 3D.
+    """
+
+    title = "AlexNet"
+    source = "Krizhevsky 2012, ImageNet classification with deep CNNs (10.1145/3065386)"
+
+    channels: Channels = (96, 256, 384, 384, 256)
+    """Channels of each convolution."""
+    grid: PositiveInt = 2
+    """Positions along each axis to which the last features are averaged."""

@@ -1,0 +1,116 @@
+"""Base classes of networks that learn without labels (`quorum.learning.networks.SelfSupervised`)."""
+
+from abc import abstractmethod
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+from typing_extensions import override
+
+from quorum.learning.networks.blocks.added_inputs import prepare_inputs
+from quorum.learning.networks.blocks.convolution import Layers
+from quorum.learning.networks.blocks.stack_settings import ConvEncoderConfig
+from quorum.learning.networks.blocks.tensors import spatial_mean
+
+_MIN_MASK_AREA = 1e-6
+
+
+class CoarsePixels(nn.Module):
+    """Averages images, from -1 to 1, to `grid` pixels along each axis, from 0 to 1.
+
+    Attributes:
+        num_pixels: The number of values per image, of all channels together.
+    """
+
+    def __init__(self, dimensions: int, num_channels: int, grid: int) -> None:
+        super().__init__()
+        self.dimensions = dimensions
+        self.num_pixels: int = num_channels * grid**dimensions
+        self.pool = Layers(dimensions).AdaptiveAvgPool(grid)
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return (batch, num_pixels) for images (batch, channel, z, y, x); z is optional in 2D."""
+        batch, channels = image.shape[:2]
+        size = image.shape[-self.dimensions :]
+        image = image.reshape(batch, channels, *size)
+        return (self.pool(image).flatten(1) + 1) / 2
+
+
+class Encoder(nn.Module):
+    """A network that learns to reconstruct coarse pixels. A subclass adds `forward` and `loss`."""
+
+    def __init__(self, dimensions: int, num_inputs: int, grid: int) -> None:
+        super().__init__()
+        self.dimensions = dimensions
+        self.to_pixels = CoarsePixels(dimensions, num_inputs, grid)
+
+    def coarse_pixels(self, inputs: Tensor) -> Tensor:
+        """Return the downsampled images that the encoder reconstructs: (batch, n), from 0 to 1."""
+        return self.to_pixels(inputs)
+
+    def self_supervised_loss(self, inputs: Tensor, progress: float) -> Tensor:
+        """Return the scalar loss of crops (batch, channel, z, y, x).
+
+        `progress` is the share of the training that is done, from 0 to 1.
+        """
+        return self.loss(prepare_inputs(self, inputs, self.dimensions), progress)
+
+    @abstractmethod
+    def loss(self, image: Tensor, progress: float) -> Tensor:
+        """Return the loss, a scalar, of images (batch, channel, z, y, x), without z in 2D."""
+
+
+class ConvEncoder(Encoder):
+    """A stack of blocks, whose mean features are the code. A subclass adds `pretext_task`.
+
+    A linear layer shows a code as a coarse picture. The features don't learn from that.
+    """
+
+    def __init__(self, config: ConvEncoderConfig, num_inputs: int) -> None:
+        super().__init__(config.dimensions, num_inputs, config.grid)
+        self.features = config.make_backbone(num_inputs)
+        self.picture = nn.Linear(config.channels[-1], self.to_pixels.num_pixels)
+
+    def forward(self, image: Tensor, mask: Tensor | None = None) -> list[Tensor]:
+        """Return the images' features (batch, feature), and their coarse pixels (batch, pixel).
+
+        Args:
+            image: (batch, channel, z, y, x), without z in 2D.
+            mask: (batch, 1, z, y, x). If given, the features are averaged inside the mask, at every
+                resolution. Otherwise, they are the result of `encode`.
+        """
+        code = self.encode(image)
+        features = code if mask is None else self._features_inside(image, mask)
+        return [features, self.picture(code).sigmoid()]
+
+    @override
+    def loss(self, image: Tensor, progress: float) -> Tensor:
+        """Return the pretext task's loss, plus the error of the picture drawn from the code."""
+        code, pretext_loss = self.pretext_task(image)
+        picture = self.picture(code.detach()).sigmoid()
+        return pretext_loss + functional.mse_loss(picture, self.to_pixels(image))
+
+    @abstractmethod
+    def pretext_task(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the images' codes (batch, channels[-1]), and the features' loss, a scalar."""
+
+    def encode(self, image: Tensor) -> Tensor:
+        """Return the code of each image: (batch, channels[-1])."""
+        return spatial_mean(self.features(image))
+
+    def levels(self, image: Tensor) -> list[Tensor]:
+        """Return the last features at each resolution, from the finest to the coarsest."""
+        return self.features.levels(image)
+
+    def _features_inside(self, image: Tensor, mask: Tensor) -> Tensor:
+        """Return the mean features inside masks (batch, 1, z, y, x): (batch, feature).
+
+        The means of all resolutions are concatenated, because the last one alone is too coarse.
+        """
+        means = []
+        for level in self.levels(image):
+            share_inside = functional.interpolate(mask, level.shape[2:], mode="area")
+            total = (level * share_inside).flatten(2).sum(2)
+            area = share_inside.flatten(2).sum(2)
+            means.append(total / area.clamp(min=_MIN_MASK_AREA))
+        return torch.cat(means, dim=1)

@@ -1,0 +1,57 @@
+"""Heads of classifiers: an average with a class activation map, or dense layers."""
+
+from itertools import pairwise
+from typing import Generic, TypeVar
+
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.core.depth_axis import add_depth
+from quorum.learning.networks.blocks.added_inputs import prepare_inputs
+from quorum.learning.networks.blocks.convolution import Layers, make_activation
+from quorum.learning.networks.blocks.settings import DenseHeadConfig
+from quorum.learning.networks.blocks.tensors import spatial_mean
+
+_Features = TypeVar("_Features", bound=nn.Module)
+
+
+class AveragingClassifier(nn.Module, Generic[_Features]):
+    """Features, a linear layer at each position, and global average pooling.
+
+    The linear layer comes before the pooling, so that its map explains the logit (Zhou 2016, arXiv
+    1512.04150).
+
+    Args:
+        features: The layers before the head.
+        width: The number of channels that they return.
+        num_outputs: The number of logits.
+        dimensions: 2 or 3.
+    """
+
+    def __init__(self, features: _Features, width: int, num_outputs: int, dimensions: int) -> None:
+        super().__init__()
+        self.dimensions = dimensions
+        self.features = features
+        self.head = Layers(dimensions).Conv(width, num_outputs, 1)
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, num_outputs) for images (batch, channel, z, y, x)."""
+        return spatial_mean(self.head(self.features(image)))
+
+    def class_map(self, inputs: Tensor) -> Tensor:
+        """Return the maps whose means are the logits: (batch, num_outputs, z, y, x)."""
+        image = prepare_inputs(self, inputs, self.dimensions)
+        coarse_maps = self.head(self.features(image))
+        return add_depth(functional.interpolate(coarse_maps, image.shape[2:], mode="nearest"))
+
+
+def dense_head(config: DenseHeadConfig, width: int, num_outputs: int) -> list[nn.Module]:
+    """Return layers from `width` maps of any size to logits (batch, num_outputs)."""
+    sizes = [width * config.grid**config.dimensions, *config.dense]
+    head: list[nn.Module] = [Layers(config.dimensions).AdaptiveAvgPool(config.grid), nn.Flatten()]
+    for num_in, num_out in pairwise(sizes):
+        head.append(nn.Linear(num_in, num_out))
+        head.append(make_activation(config.activation))
+        head.append(nn.Dropout(config.dropout))
+    head.append(nn.Linear(sizes[-1], num_outputs))
+    return head

@@ -1,0 +1,23 @@
+"""EfficientNet-Lite0."""
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.learning.networks.blocks.settings import Dropout
+
+
+@NETWORKS.register
+class EfficientNetLiteConfig(NetworkConfig):
+    """EfficientNet-Lite0 from MONAI's blocks. Its weights are named as those from ImageNet."""
+
+    title = "EfficientNet-Lite0"
+    source = "Tan 2019 (arXiv 1905.11946); Lite: without squeeze-and-excitation, ReLU6 for swish"
+    kind = "classifier"
+    allows_one_voxel = True
+
+    dropout: Dropout = 0.2
+    """Probability of dropout before the head."""
+
+    @override
+    def total_stride(self) -> int:
+        return 32  # the padding in MONAI's blocks requires sides that can be halved this often

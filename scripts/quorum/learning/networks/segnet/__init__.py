@@ -1,0 +1,22 @@
+"""SegNet."""
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.learning.networks.blocks.settings import Channels
+
+
+@NETWORKS.register
+class SegNetConfig(NetworkConfig):
+    """An encoder, and a mirrored decoder that unpools with the encoder's pooling indices."""
+
+    title = "SegNet"
+    source = "Badrinarayanan 2017, SegNet (arXiv 1511.00561)"
+    allows_one_voxel = True
+
+    channels: Channels = (16, 32, 64, 128)
+    """Channels of each level, from the finest to the coarsest."""
+
+    @override
+    def total_stride(self) -> int:
+        return 2 ** len(self.channels)

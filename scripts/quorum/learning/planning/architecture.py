@@ -1,0 +1,354 @@
+"""Choose the network, its crops and its starting weights.
+
+To segment, there are three recipes:
+
+- DINOv2, pretrained on photographs, for 2D images that it can see whole;
+- nnU-Net's U-Net, for a budget that only a GPU affords;
+- otherwise the compact U-Net, in 2D for thick slices.
+
+To classify, 2D images get DINOv2 too, and volumes and thumbnails a small network.
+"""
+
+import bisect
+import math
+
+import numpy as np
+from numpy.typing import ArrayLike
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.training import GPU_BUDGET
+from quorum.config.types import Shape
+from quorum.core.arrays import FloatArray
+from quorum.core.yaml_files import Block
+from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
+from quorum.learning.planning.costs import (
+    GROWTH_EXPONENT,
+    NetworkCost,
+    affordable_crop_voxels,
+    affordable_voxels,
+)
+from quorum.learning.planning.draft import Draft
+from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.resolution import are_slices_thick
+from quorum.learning.planning.topology import (
+    MIN_SIDE_VOX,
+    Levels,
+    as_shape,
+    nearest_multiples,
+    next_multiples,
+    plan_levels,
+    widest_crop,
+)
+
+# ASSUME: in 2D, a structure is thin below half of one of DINOv2's patches.
+_THIN_PX = DINOV2_PATCH_PX / 2
+# ASSUME: DINOv2 needs 8 x 8 patches.
+_MIN_PRETRAINED_PIXELS = (8 * DINOV2_PATCH_PX) ** 2
+# ASSUME: while the budget is small, the first half of its 12 blocks is better left as it is.
+_NUM_FROZEN_BLOCKS = 6
+_BUDGET_TO_TRAIN_ALL_BLOCKS = 20
+# ASSUME: an image that is this much larger than the budget affords is still seen whole.
+_SIZE_TOLERANCE = 2
+
+# ASSUME: the compact U-Net at a budget of 1. At full resolution, its crops are smaller.
+_CHANNELS_3D = (24, 48, 64, 96, 128)
+_CHANNELS_2D = (24, 32, 48, 64, 96, 128)
+_CHANNELS_FOR_THIN = (16, 32, 48, 64)
+_CHANNEL_MULTIPLE = 8
+_CROP_SHARE_FOR_THIN = 9 / 16
+# ASSUME: a network of convolutions predicts 2D images of up to this size in one piece.
+_MAX_PREDICTED_PIXELS = 768 * 768
+
+# ASSUME: nnU-Net's constants (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+_NNUNET_CHANNELS = 32
+_NNUNET_MAX_CHANNELS = {2: 512, 3: 320}
+_NNUNET_FIRST_CROP_VOXELS = {2: 2048**2, 3: 256**3}
+_NNUNET_MIN_LEVELS = 3
+MIN_BATCH_SIZE = 2
+# ASSUME: with fewer steps than this, a smaller crop is the better use of the budget.
+_MIN_GPU_STEPS = 20_000
+
+# ASSUME: a classifier's crop is at most twice as wide as the median image, so that one very large
+# image doesn't leave the others mostly padding.
+_MAX_SIDE_OVER_MEDIAN = 2
+
+
+def choose_architecture(draft: Draft) -> None:
+    """Choose `network`, `start_from`, `crop_vox` and what follows from them."""
+    if isinstance(draft.settings.task, ImageLevelTaskConfig):
+        _plan_classifier(draft)
+    elif _suits_pretrained_segmenter(draft):
+        _choose_dinov2(draft, "dinov2_segmenter")
+        draft.choose({"crop_vox": draft.data.large_vox}, "the whole image")
+    elif _suits_nnunet(draft):
+        _plan_nnunet(draft)
+    else:
+        _plan_unet(draft)
+
+    draft.choose(
+        {"start_from.weights": None}, "no published weights are known to help this network here"
+    )
+    draft.choose({"training_crop_vox": None}, "it trains on the crop that it predicts on")
+    # Half of the spare voxels, rounded up: the crop can then reach both ends of the sample.
+    spare_vox = np.subtract(draft.data.largest_vox, draft.settings.train_crop_vox)
+    draft.choose(
+        {"max_shift_vox": np.maximum(spare_vox + 1, 0) // 2}, "crops reach every part of an image"
+    )
+    input_vox = draft.settings.task.input_vox(draft.settings.crop_vox)
+    draft.choose({"network.grid": max(input_vox)}, "the network gets every pixel, and no averages")
+
+
+def fits_gpu(draft: Draft, cost: NetworkCost, batch_size: int) -> bool:
+    """Return whether a batch fits into the GPU's memory, and leaves the budget for enough steps."""
+    fits_memory = cost.memory_gb(batch_size) <= draft.settings.gpu_memory_gb
+    return fits_memory and cost.work(batch_size) * _MIN_GPU_STEPS <= draft.total_work
+
+
+def _may_start_from_dinov2(draft: Draft) -> bool:
+    """Return whether the images suit DINOv2, and the settings leave room for it."""
+    data = draft.data
+    start_from = draft.settings.start_from
+    # A user without access to the hub gives the same weights as a file.
+    has_weights = draft.is_open("start_from.weights") or (
+        start_from.weights not in (None, "pretrained") and not start_from.experiment
+    )
+    is_free = draft.is_open("network") and draft.given_crop_vox is None and has_weights
+    is_picture = data.is_2d and data.num_channels in (1, 3)
+    return is_free and is_picture and math.prod(data.median_vox) >= _MIN_PRETRAINED_PIXELS
+
+
+def _suits_pretrained_segmenter(draft: Draft) -> bool:
+    """Return whether DINOv2 can see the images whole, and their structures are thick enough."""
+    data = draft.data
+    if not (draft.settings.task.predicts_masks and _may_start_from_dinov2(draft)):
+        return False
+    max_pixels = _SIZE_TOLERANCE * affordable_voxels(draft.budget, is_2d=True, is_segmented=True)
+    return not _has_thin_structures(data) and math.prod(data.median_vox) <= max_pixels
+
+
+def _has_thin_structures(data: Fingerprint) -> bool:
+    """Return whether any structure is only a few pixels thick within a slice."""
+    thicknesses_px = (np.divide(one.thickness_mm, data.spacing_mm)[1:] for one in data.structures)
+    return any(thickness_px.min() < _THIN_PX for thickness_px in thicknesses_px)
+
+
+def _choose_dinov2(draft: Draft, name: str) -> None:
+    num_frozen = _NUM_FROZEN_BLOCKS if draft.budget < _BUDGET_TO_TRAIN_ALL_BLOCKS else 0
+    draft.choose(
+        {"network": {"name": name, "num_frozen_blocks": num_frozen}},
+        "the images are 2D and can be seen whole, so a pretrained transformer learns them fastest",
+    )
+    draft.choose(
+        {"start_from.weights": DINOV2_WEIGHTS}, "DINOv2 has learned from 142 million photographs"
+    )
+    if draft.settings.start_from.weights == DINOV2_WEIGHTS:
+        draft.settings = draft.settings.with_changes(
+            {"start_from": {"sha256": DINOV2_SHA256}}, "the plan"
+        )
+
+
+def _plan_classifier(draft: Draft) -> None:
+    """Plan a task with one answer per image, whose crop is the whole image."""
+    data = draft.data
+    task = draft.settings.task
+    assert isinstance(task, ImageLevelTaskConfig)
+    if _may_start_from_dinov2(draft):
+        _choose_dinov2(draft, "dinov2_classifier")
+    draft.choose(
+        {"network": {"name": "class_map"}},
+        "volumes, thumbnails and other channels than grey or colour get a small network",
+    )
+    if not draft.is_open("crop_vox"):
+        return
+
+    if max(task.downsampling) == 1 and draft.given_crop_vox is None:
+        task = task.replace(downsampling=_choose_downsampling(draft))
+        draft.settings = draft.settings.replace(task=task)
+    whole_vox = np.minimum(data.largest_vox, np.multiply(_MAX_SIDE_OVER_MEDIAN, data.median_vox))
+    divisors = np.multiply(task.downsampling, _divisors(draft, whole_vox))
+    reason = "the whole image"
+    if max(task.downsampling) > 1:
+        reason += f", downsampled by {list(task.downsampling)} to fit the budget"
+    draft.choose({"crop_vox": _within_cubes(draft, whole_vox, divisors)}, reason)
+
+
+def _choose_downsampling(draft: Draft) -> list[int]:
+    """Return the factors (z, y, x) with which the budget affords the median image."""
+    data = draft.data
+    median_vox = np.array(data.median_vox)
+    max_voxels = affordable_voxels(draft.budget, is_2d=data.is_2d, is_segmented=False)
+    factors = np.ones(3, int)
+    while np.prod(median_vox / factors) > _SIZE_TOLERANCE * max_voxels:
+        is_long = median_vox / factors >= 2 * MIN_SIDE_VOX
+        spacing_mm = np.where(is_long, factors * data.spacing_mm, np.inf)
+        # The finest axes come first, so thick slices stay.
+        factors += np.isclose(spacing_mm, spacing_mm.min(), rtol=0.1)
+    return [int(factor) for factor in factors]
+
+
+def _suits_nnunet(draft: Draft) -> bool:
+    levels = plan_levels(draft.data.median_vox, draft.data.spacing_mm)
+    is_free = draft.is_open("network") and draft.settings.task.predicts_masks
+    return is_free and draft.budget >= GPU_BUDGET and len(levels.kernels) >= _NNUNET_MIN_LEVELS
+
+
+def _plan_nnunet(draft: Draft) -> None:
+    """Plan as nnU-Net does: shrink the crop until a batch of two fits into memory and budget."""
+    data = draft.data
+    settings = draft.settings
+    if crop_vox := draft.given_crop_vox:
+        levels = plan_levels(crop_vox, data.spacing_mm)
+        draft.choose({"network": _nnunet_network(levels)}, "nnU-Net's U-Net for this crop")
+        draft.choose({"crop_vox": crop_vox}, "it predicts on the crop that it trains on")
+        return
+
+    def fits(crop_vox: Shape) -> bool:
+        network = NETWORKS.parse(_nnunet_network(plan_levels(crop_vox, data.spacing_mm)))
+        return fits_gpu(draft, draft.cost_of(network, crop_vox), MIN_BATCH_SIZE)
+
+    crops_vox = _nnunet_crops(draft)
+    # If none fits, this is the smallest.
+    crop_vox = crops_vox[bisect.bisect_left(crops_vox[:-1], True, key=fits)]
+    network = _nnunet_network(plan_levels(crop_vox, data.spacing_mm))
+    draft.choose({"network": network}, "the budget is a GPU's, so this is nnU-Net's U-Net")
+    draft.choose(
+        {"crop_vox": crop_vox},
+        f"the largest crop of which the budget and {settings.gpu_memory_gb:g} GB afford two",
+    )
+
+
+def _nnunet_crops(draft: Draft) -> list[Shape]:
+    """Return the crops that nnU-Net tries, from the largest to the smallest.
+
+    The first has equal sides in mm, but is cut off at the borders of the median image.
+    """
+    data = draft.data
+    num_dimensions = 2 if data.is_2d else 3
+    aspect = np.where(np.greater(data.median_vox, 1), np.reciprocal(data.spacing_mm), 1)
+    scale = (_NNUNET_FIRST_CROP_VOXELS[num_dimensions] / aspect.prod()) ** (1 / num_dimensions)
+    wanted_vox = np.minimum(np.rint(aspect * scale), data.median_vox)
+    crops_vox: list[Shape] = []
+    while True:
+        levels = plan_levels(wanted_vox, data.spacing_mm)
+        if crops_vox and len(levels.kernels) < _NNUNET_MIN_LEVELS:
+            return crops_vox
+        crops_vox.append(next_multiples(wanted_vox, levels.divisors))
+        wanted_vox = _shorten_widest_side(crops_vox[-1], draft)
+
+
+def _shorten_widest_side(crop_vox: Shape, draft: Draft) -> FloatArray:
+    """Return the next smaller crop: the side that covers most of the median image loses a step."""
+    spacing_mm = draft.data.spacing_mm
+    sides_vox = np.array(crop_vox, float)
+    coverage = np.where(sides_vox > 1, sides_vox / draft.data.median_vox, 0)
+    axis = np.argsort(coverage, kind="stable")[-1]
+    # A shorter side may be halved less often, and then loses less.
+    shortened_vox = sides_vox.copy()
+    shortened_vox[axis] -= plan_levels(sides_vox, spacing_mm).divisors[axis]
+    sides_vox[axis] -= plan_levels(shortened_vox, spacing_mm).divisors[axis]
+    return sides_vox
+
+
+def _nnunet_network(levels: Levels) -> Block:
+    max_channels = _NNUNET_MAX_CHANNELS[2 if levels.kernels[-1][0] == 1 else 3]
+    return {
+        "name": "dynunet",
+        "channels": [
+            min(_NNUNET_CHANNELS * 2**level, max_channels) for level in range(len(levels.kernels))
+        ],
+        "strides": [(1, 1, 1), *levels.strides],
+        "kernels": levels.kernels,
+        "deep_supervision": True,
+    }
+
+
+def _plan_unet(draft: Draft) -> None:
+    """Plan the compact U-Net, or the crops of a network that the user has chosen."""
+    data = draft.data
+    settings = draft.settings
+    has_thick_slices = are_slices_thick(data.spacing_mm)
+    may_take_slices = draft.is_open("network") and settings.task.predicts_masks
+    is_2d = data.is_2d or (has_thick_slices and may_take_slices) or settings.network.dimensions == 2
+
+    crop_voxels = affordable_crop_voxels(draft.budget, is_2d=is_2d)
+    wanted_vox: ArrayLike
+    if draft.given_crop_vox:
+        wanted_vox = draft.given_crop_vox
+    else:
+        share = _CROP_SHARE_FOR_THIN if _needs_full_resolution(data) else 1
+        shape_vox = (1, *data.median_vox[1:]) if is_2d else data.median_vox
+        wanted_vox = widest_crop(shape_vox, data.spacing_mm, share * crop_voxels)
+
+    is_compact = draft.is_open("network")
+    strides = plan_levels(np.rint(wanted_vox), data.spacing_mm).strides or [(1, 1, 1)]
+    if draft.given_crop_vox:
+        strides = _dividing_strides(strides, draft.given_crop_vox)
+    if not draft.is_open("crop_vox"):
+        strides = _dividing_strides(strides, settings.crop_vox)
+    _choose_compact_unet(draft, strides, is_2d=as_shape(np.rint(wanted_vox))[0] == 1)
+    if draft.is_open("network.strides"):
+        num_strides = settings.network.num_strides
+        padded = [*strides, *[(1, 1, 1)] * num_strides][:num_strides]
+        draft.choose({"network.strides": padded}, "an axis is halved while it is long and fine")
+
+    if not draft.is_open("crop_vox"):
+        return
+    divisors = _divisors(draft, np.rint(wanted_vox))
+    crop_vox = _within_cubes(draft, wanted_vox, divisors)
+    reason = "as much of an image as the budget affords, with equal sides in mm"
+    whole_vox = next_multiples((1, *data.large_vox[1:]) if is_2d else data.large_vox, divisors)
+    max_voxels = _MAX_PREDICTED_PIXELS if is_2d else _SIZE_TOLERANCE * crop_voxels
+    if is_compact and draft.is_open("training_crop_vox") and math.prod(whole_vox) <= max_voxels:
+        draft.choose({"training_crop_vox": crop_vox}, reason)
+        draft.choose({"crop_vox": whole_vox}, "it predicts most images, or slices, in one piece")
+    draft.choose({"crop_vox": crop_vox}, reason)
+
+
+def _needs_full_resolution(data: Fingerprint) -> bool:
+    """Return whether convolutions at full resolution are worth their cost. In volumes, never."""
+    return data.is_2d and _has_thin_structures(data)
+
+
+def _choose_compact_unet(draft: Draft, strides: list[Shape], *, is_2d: bool) -> None:
+    data = draft.data
+    widths: tuple[int, ...] = _CHANNELS_2D if is_2d else _CHANNELS_3D
+    reason = "a U-Net that is quick on a CPU"
+    if _needs_full_resolution(data):
+        widths = _CHANNELS_FOR_THIN
+        strides = [(1, 1, 1), *strides]
+        reason += "; its first level has the full resolution, for the thin structures"
+    if is_2d and not data.is_2d:
+        ratio = data.spacing_mm[0] / max(data.spacing_mm[1:])
+        reason += f"; in 2D, as slices are {ratio:.1f} times as thick as their pixels are wide"
+
+    num_levels = min(len(widths), len(strides))
+    grown = np.array(widths[:num_levels]) * draft.budget**GROWTH_EXPONENT
+    channels = _CHANNEL_MULTIPLE * np.rint(grown / _CHANNEL_MULTIPLE).clip(min=1).astype(int)
+    network = {"name": "compact_unet", "channels": channels, "strides": strides[:num_levels]}
+    draft.choose({"network": network}, reason)
+
+
+def _dividing_strides(strides: list[Shape], sides_vox: ArrayLike) -> list[Shape]:
+    """Return the strides, but with 1 wherever a side of a given crop can't be halved evenly."""
+    remaining_vox = np.array(sides_vox)
+    dividing = []
+    for stride in strides:
+        dividing.append(as_shape(np.gcd(stride, remaining_vox)))
+        remaining_vox //= dividing[-1]
+    return dividing
+
+
+def _divisors(draft: Draft, crop_vox: ArrayLike) -> Shape:
+    """Return what the sides of a crop of about this size must be multiples of."""
+    network: NetworkConfig = draft.settings.network.for_crop(as_shape(crop_vox))
+    return network.crop_divisors()
+
+
+def _within_cubes(draft: Draft, wanted_vox: ArrayLike, divisors: ArrayLike) -> Shape:
+    """Return the nearest crop that the network takes. Only whole images may be padded for it."""
+    crop_vox = nearest_multiples(wanted_vox, divisors)
+    if not draft.data.are_cubes:
+        return crop_vox
+    largest_vox = np.floor_divide(draft.data.largest_vox, divisors).clip(min=1) * divisors
+    return as_shape(np.minimum(crop_vox, largest_vox))

@@ -1,0 +1,130 @@
+"""Choose normalisation and augmentation. No augmentation may change what a label means."""
+
+import itertools
+
+import numpy as np
+
+from quorum.config.training import GPU_BUDGET
+from quorum.config.types import Axis
+from quorum.images.intensities import FULL_SCALE
+from quorum.learning.planning.draft import Draft
+from quorum.learning.planning.fingerprint import Fingerprint, StructureFingerprint
+
+_AXES: tuple[Axis, ...] = ("z", "y", "x")
+_EIGHT_BIT_WINDOW = (0.0, 255.0)
+# ASSUME: intensities vary in proportion to the window: for nodules, 50 and 20 of 1400 HU.
+_SHIFT_SHARE = 0.036
+_NOISE_SHARE = 0.014
+# ASSUME: intensities without a physical unit also vary by this share of their contrast.
+_MAX_CONTRAST_CHANGE = 0.2
+_MAX_CT_CONTRAST_CHANGE = 0.1
+# ASSUME: a structure keeps to one side if its mean position is this many standard deviations, and
+# this share of the image, away from the middle.
+_MIN_SIDED_SPREADS = 1.0
+_MIN_SIDED_OFFSET = 0.05
+# ASSUME: two structures could be each other's mirror image if their sizes differ by less than this.
+_MAX_PAIR_SIZE_RATIO = 1.5
+_ANY_ANGLE_DEG = 180.0
+_SMALL_ANGLE_DEG = 15.0
+_FIELD_OF_VIEW = (0.8, 1.25)
+_MAX_TRANSLATION = 0.06
+# ASSUME: nnU-Net's probabilities (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+_NNUNET_DEGRADATIONS = {
+    "blur.probability": 0.2,
+    "low_resolution.probability": 0.25,
+    "gamma.probability": 0.4,
+}
+
+
+def choose_intensities(draft: Draft) -> None:
+    """Choose the window, and how much the intensities vary in training."""
+    data = draft.data
+    if data.is_scaled_per_image:
+        draft.choose(
+            {"hu_window": (0, FULL_SCALE)},
+            "the intensities have no unit, so each image is scaled by its own percentiles",
+        )
+    is_picture = data.window == _EIGHT_BIT_WINDOW
+    draft.choose(
+        {"hu_window": data.window},
+        "the whole range of 8 bits" if is_picture else "the range of intensities inside the masks",
+    )
+
+    lower, upper = draft.settings.hu_window
+    has_unit = not (is_picture or data.is_scaled_per_image)
+    draft.choose(
+        {
+            "intensity.max_shift_hu": round(_SHIFT_SHARE * (upper - lower), 4),
+            "intensity.max_scale": _MAX_CT_CONTRAST_CHANGE if has_unit else _MAX_CONTRAST_CHANGE,
+            "intensity.noise_hu": 0.0 if is_picture else round(_NOISE_SHARE * (upper - lower), 4),
+        },
+        "brightness, contrast and noise vary in proportion to the window",
+    )
+
+
+def choose_spatial_augmentation(draft: Draft) -> None:
+    """Choose flips, rotation, scaling and translation, and for long runs blur and the like."""
+    _choose_flips(draft)
+    is_isotropic = {"y", "x"} <= set(draft.settings.flip_axes)
+    if draft.settings.train_crop_vox[0] == 1 and is_isotropic:
+        angle_deg = _ANY_ANGLE_DEG
+        reason = "the images may be flipped both ways, so any angle is plausible"
+    else:
+        angle_deg = _SMALL_ANGLE_DEG
+        reason = "the images have an upright position, so they are only tilted"
+    draft.choose({"rotation.probability": 1.0, "rotation.max_angle_deg": [angle_deg] * 3}, reason)
+    draft.choose(
+        {
+            "scaling.probability": 1.0,
+            "scaling.field_of_view": _FIELD_OF_VIEW,
+            "max_translation": _MAX_TRANSLATION,
+        },
+        "structures vary in size and place",
+    )
+    if draft.budget >= GPU_BUDGET:
+        draft.choose(_NNUNET_DEGRADATIONS, "a long run would overfit; these are nnU-Net's")
+    if draft.data.window == _EIGHT_BIT_WINDOW and not draft.settings.start_from.weights:
+        draft.choose(
+            {"gamma.probability": _NNUNET_DEGRADATIONS["gamma.probability"]},
+            "pictures differ in exposure, which a network trained from scratch has to learn",
+        )
+    draft.choose(dict.fromkeys(_NNUNET_DEGRADATIONS, 0.0), "a short run gains nothing from these")
+
+
+def _choose_flips(draft: Draft) -> None:
+    data = draft.data
+    if not data.structures:
+        draft.choose({"flip_axes": ["x"]}, "without masks, only left and right are taken as alike")
+        return
+    axes = [axis for axis in range(3) if draft.settings.train_crop_vox[axis] > 1]
+    objections = {_AXES[axis]: _why_not_flipped(data, axis) for axis in axes}
+    reasons = [f"not along {name}, where {why}" for name, why in objections.items() if why]
+    draft.choose(
+        {"flip_axes": [name for name, why in objections.items() if not why]},
+        "; ".join(reasons) or "no structure keeps to one side of the images",
+    )
+
+
+def _why_not_flipped(data: Fingerprint, axis: int) -> str | None:
+    """Return why a flip along an axis would give images that contradict their labels, if so."""
+    for first, second in itertools.combinations(data.structures, 2):
+        if _could_be_mirror_images(first, second, axis):
+            return f"a flip would make {first.name} look like {second.name}"
+    for structure in data.structures:
+        limit = max(_MIN_SIDED_SPREADS * structure.offset_spread[axis], _MIN_SIDED_OFFSET)
+        if abs(structure.offset[axis]) > limit:
+            return f"{structure.name} keeps to one side"
+    return None
+
+
+def _could_be_mirror_images(
+    first: StructureFingerprint, second: StructureFingerprint, axis: int
+) -> bool:
+    """Return whether two structures are of like size, and follow each other along an axis.
+
+    Unlike their places in the image, this holds in any field of view.
+    """
+    ratios = np.divide(first.extent_mm, second.extent_mm)
+    are_alike = np.maximum(ratios, 1 / ratios).max() < _MAX_PAIR_SIZE_RATIO
+    distances = np.abs(np.subtract(first.offset, second.offset))
+    return bool(are_alike and distances[axis] > _MIN_SIDED_OFFSET and distances.argmax() == axis)

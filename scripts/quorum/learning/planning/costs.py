@@ -1,0 +1,138 @@
+"""What a budget affords, and what a training step costs. Nothing runs on any device."""
+
+import math
+from typing import NamedTuple
+
+from quorum.config.network import NetworkConfig
+from quorum.config.samples import SamplesConfig
+from quorum.config.types import Shape
+from quorum.data.samples.source import SourceConfig
+
+WORK_PER_BUDGET = 1.6e13
+"""The operations that a budget of 1 buys: a few minutes of one laptop core."""
+GROWTH_EXPONENT = 0.2
+"""A network's width, its crops and its batches each grow with this power of the budget."""
+
+# ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
+_CROP_VOXELS = 1 << 17
+_CROP_PIXELS = 128 * 128
+_VOLUME_VOXELS = 128**3
+_CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
+_PICTURE_SIDE_PX = 168
+# ASSUME: DINOv2 was last trained on this size (Oquab 2024, arXiv 2304.07193).
+_MAX_PICTURE_SIDE_PX = 518
+
+# ASSUME: on a CPU, moving a number through memory takes as long as this many operations. These
+# are for a stored activation, for a voxel of a crop's channel or output, and for a weight's update.
+_WORK_PER_ACTIVATION = 200
+_WORK_PER_CROP_VALUE = 3000
+_WORK_PER_WEIGHT = 400
+_WORK_PER_STEP = 1e9
+# ASSUME: in mixed precision an activation takes 2 bytes, and as many again for its gradient and
+# cuDNN's workspace. With these, nnU-Net's two crops of 128^3 voxels just fit into its 8 GB.
+_BYTES_PER_ACTIVATION = 3.4
+# The logits, their probabilities, the target and the losses' terms are in float32.
+_BYTES_PER_OUTPUT_VALUE = 40
+# A weight, its gradient, its moving average, and two moments of the optimizer.
+_BYTES_PER_WEIGHT = 20
+_RUNTIME_BYTES = 1e9
+
+
+def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> float:
+    """Return the number of voxels in an image that a budget can learn from."""
+    if is_2d:
+        return float(min(_PICTURE_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
+    return (_VOLUME_VOXELS if is_segmented else _CLASSIFIED_VOLUME_VOXELS) * math.sqrt(budget)
+
+
+def affordable_crop_voxels(budget: float, *, is_2d: bool) -> float:
+    """Return the number of voxels in the crops of a U-Net that a budget can train."""
+    return (_CROP_PIXELS if is_2d else _CROP_VOXELS) * math.pow(budget, GROWTH_EXPONENT)
+
+
+def expected_voxels(source: SourceConfig, grid: SamplesConfig, budget: float | None) -> float:
+    """Return how many voxels to expect of a sample before its image is there.
+
+    That is 0 for a whole image whose voxel size will be chosen from the images themselves.
+    """
+    if grid.shape_vox:
+        return math.prod(grid.shape_vox)
+    volume_mm3 = math.prod(source.typical_extent_mm)
+    if grid.spacing_mm:
+        return volume_mm3 / math.prod(grid.spacing_mm)
+    if source.typical_spacing_mm is None:
+        return 0
+    max_voxels = affordable_voxels(budget, is_2d=False, is_segmented=True) if budget else math.inf
+    return min(volume_mm3 / math.prod(source.typical_spacing_mm), max_voxels)
+
+
+class NetworkCost(NamedTuple):
+    """What training a network on one crop takes."""
+
+    num_weights: int
+    num_trained_weights: int
+    num_operations: int
+    """Multiplications and additions, forwards and backwards."""
+    num_activations: int
+    """The numbers that are stored for the backward pass."""
+    num_input_values: int
+    num_output_values: int
+
+    def work(self, batch_size: int) -> float:
+        """Return the work of one step [operations], including what moves through memory."""
+        per_crop = (
+            self.num_operations
+            + _WORK_PER_ACTIVATION * self.num_activations
+            + _WORK_PER_CROP_VALUE * (self.num_input_values + self.num_output_values)
+        )
+        return batch_size * per_crop + _WORK_PER_WEIGHT * self.num_trained_weights + _WORK_PER_STEP
+
+    def memory_gb(self, batch_size: int) -> float:
+        """Return the device's memory for one step in mixed precision [GB]; in fp32, up to twice."""
+        per_crop = (
+            _BYTES_PER_ACTIVATION * self.num_activations
+            + _BYTES_PER_OUTPUT_VALUE * self.num_output_values
+        )
+        return (batch_size * per_crop + _BYTES_PER_WEIGHT * self.num_weights + _RUNTIME_BYTES) / 1e9
+
+
+def count_cost(
+    network: NetworkConfig, crop_vox: Shape, num_inputs: int, num_outputs: int
+) -> NetworkCost:
+    """Return the cost of a segmenter or a classifier on a crop (z, y, x).
+
+    It follows a forward and a backward pass on PyTorch's meta device, which has shapes but no data.
+    """
+    import torch
+    from torch.utils.flop_counter import FlopCounterMode
+
+    # Batch normalisation needs more than one value per channel.
+    batch_size = 2
+    with torch.device("meta"):
+        module = network.for_crop(crop_vox).build(num_inputs, num_outputs)
+        inputs = torch.empty(batch_size, num_inputs, *crop_vox)
+    # By storage, since views and operations in place share their memory.
+    saved: dict[torch.UntypedStorage, int] = {}
+
+    def note(tensor: torch.Tensor) -> torch.Tensor:
+        storage = tensor.untyped_storage()
+        saved[storage] = storage.nbytes() // tensor.element_size()
+        return tensor
+
+    with FlopCounterMode(display=False) as counter:
+        with torch.autograd.graph.saved_tensors_hooks(note, lambda tensor: tensor):
+            result = module(inputs)
+        outputs = result if isinstance(result, list) else [result]
+        torch.autograd.backward([output.sum() for output in outputs])
+
+    weights = list(module.parameters())
+    for weight in weights:
+        saved.pop(weight.untyped_storage(), None)
+    return NetworkCost(
+        num_weights=sum(weight.numel() for weight in weights),
+        num_trained_weights=sum(weight.numel() for weight in weights if weight.requires_grad),
+        num_operations=counter.get_total_flops() // batch_size,
+        num_activations=sum(saved.values()) // batch_size,
+        num_input_values=inputs.numel() // batch_size,
+        num_output_values=sum(output.numel() for output in outputs) // batch_size,
+    )

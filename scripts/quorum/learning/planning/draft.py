@@ -1,0 +1,81 @@
+"""A plan while it is being made."""
+
+from collections.abc import Mapping
+from typing import cast
+
+import numpy as np
+from pydantic import JsonValue
+
+from quorum.config.experiment import Choice
+from quorum.config.network import NetworkConfig
+from quorum.config.training import TrainingConfig
+from quorum.config.types import Shape
+from quorum.core.yaml_files import Block
+from quorum.learning.networks import count_inputs
+from quorum.learning.planning.costs import WORK_PER_BUDGET, NetworkCost, count_cost
+from quorum.learning.planning.fingerprint import Fingerprint
+
+
+class Draft:
+    """An experiment's settings, in which the planner fills in those that are `auto`, one by one.
+
+    A setting that the user gave is never changed, and later choices build on it.
+
+    Attributes:
+        settings: The settings so far. Those that are still `auto` hold their defaults.
+        data: The training cases.
+        choices: What was chosen so far, and why.
+    """
+
+    def __init__(self, settings: TrainingConfig, data: Fingerprint) -> None:
+        self.settings = settings
+        self.data = data
+        self.choices: list[Choice] = []
+
+    @property
+    def budget(self) -> float:
+        """The experiment's budget; 1 if it has none, but single settings are `auto`."""
+        return self.settings.budget or 1.0
+
+    @property
+    def total_work(self) -> float:
+        """The operations that the training may take."""
+        return self.budget * WORK_PER_BUDGET
+
+    @property
+    def given_crop_vox(self) -> Shape | None:
+        """The size of the crops in training, if the user has set it, directly or as `crop_vox`."""
+        if self.settings.training_crop_vox and not self.is_open("training_crop_vox"):
+            return self.settings.training_crop_vox
+        return None if self.is_open("crop_vox") else self.settings.crop_vox
+
+    def is_open(self, key: str) -> bool:
+        """Return whether a setting of `AUTO_KEYS` is still to be chosen."""
+        return key in self.settings.auto
+
+    def choose(self, values: Mapping[str, object], reason: str) -> None:
+        """Give a value to each of these settings that is still open, and record the reason."""
+        chosen = {key: _plain(value) for key, value in values.items() if self.is_open(key)}
+        if not chosen:
+            return
+        changes: Block = {}
+        for key, value in chosen.items():
+            block, _, name = key.rpartition(".")
+            (changes.setdefault(block, {}) if block else changes)[name] = value
+        self.settings = self.settings.with_changes(changes, "the plan")
+        self.choices.append(Choice(values=chosen, reason=reason))
+
+    def cost_of(self, network: NetworkConfig, crop_vox: Shape) -> NetworkCost:
+        """Return what a network takes for one crop (z, y, x) of this data."""
+        num_inputs = count_inputs(self.settings.inputs, self.data.num_channels)
+        num_outputs = self.data.num_structures if self.settings.task.predicts_masks else 1
+        return count_cost(network, self.settings.task.input_vox(crop_vox), num_inputs, num_outputs)
+
+
+def _plain(value: object) -> JsonValue:
+    """Return a value as YAML holds it: with lists for tuples, and without NumPy's types."""
+    if isinstance(value, Mapping):
+        return {key: _plain(item) for key, item in value.items()}
+    if isinstance(value, list | tuple | np.ndarray):
+        return [_plain(item) for item in value]
+    return cast(JsonValue, value.item() if isinstance(value, np.generic) else value)

@@ -1,0 +1,204 @@
+"""The fingerprint of a data set: what the planner knows of its training cases."""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple, TypeAlias, TypeVar
+
+import numpy as np
+import scipy  # Loads its parts on first use.
+from numpy.typing import ArrayLike
+
+from quorum.config.types import Shape, Spacing
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.settings import Settings
+from quorum.data.samples.shards import SampleSet
+from quorum.images.label_map import LabelMap
+from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE
+from quorum.images.mask import Mask
+
+Triple: TypeAlias = tuple[float, float, float]
+"""Values along z, y and x."""
+
+_Case = TypeVar("_Case")
+
+# The masks of this many cases give stable medians, and are read in seconds.
+_MAX_MEASURED_CASES = 40
+# A structure is in one piece if its largest component has this share of its voxels.
+_MIN_SHARE_OF_LARGEST = 0.95
+# ASSUME: an organ is in one piece in nearly all of at least 10 cases, is at least a tenth as
+# thick as it is long, and moves by at most a tenth of the image from case to case.
+_MIN_ORGAN_CASES = 10
+_MIN_SHARE_IN_ONE_PIECE = 0.95
+_MIN_ORGAN_COMPACTNESS = 0.1
+_MAX_ORGAN_SPREAD = 0.1
+_LARGE_IMAGE_PERCENTILE = 90
+_DECIMALS = 4
+
+
+class StructureFingerprint(Settings):
+    """One structure, over the cases that have it."""
+
+    name: str
+    num_cases: int
+    """Number of measured cases that have it."""
+    extent_mm: Triple
+    """Median size of its bounding box [mm]."""
+    thickness_mm: Triple
+    """Median length of a straight path through it, along each axis [mm]."""
+    share_in_one_piece: float
+    """Share of the cases in which it is one connected component."""
+    offset: Triple
+    """Mean position of its centroid: 0 in the image's middle, -0.5 and 0.5 at its ends."""
+    offset_spread: Triple
+    """Standard deviation of that position."""
+
+    @property
+    def is_single_organ(self) -> bool:
+        """Whether it is compact, keeps its place, and is in one piece.
+
+        That holds neither for lesions, which can be anywhere, nor for vessels.
+        """
+        compactness = np.divide(self.thickness_mm, self.extent_mm).min()
+        return bool(
+            self.num_cases >= _MIN_ORGAN_CASES
+            and self.share_in_one_piece >= _MIN_SHARE_IN_ONE_PIECE
+            and compactness >= _MIN_ORGAN_COMPACTNESS
+            and max(self.offset_spread) <= _MAX_ORGAN_SPREAD
+        )
+
+
+class Fingerprint(Settings):
+    """The training cases of a data set, on the samples' grid. Triples are along z, y and x."""
+
+    num_cases: int
+    spacing_mm: Spacing
+    median_vox: Shape
+    """Median size of the images."""
+    large_vox: Shape
+    """The size that nine of ten images don't exceed."""
+    largest_vox: Shape
+    """Size of the largest image, held-out or not, which training must be able to read."""
+    window: tuple[float, float]
+    """Range of the intensities inside the masks, as the median over the images."""
+    num_channels: int = 1
+    is_scaled_per_image: bool = False
+    """Whether the intensities have no unit, as in MR, and were scaled in each image."""
+    are_cubes: bool = False
+    """Whether the samples are cut out around nodules, and so aren't whole images."""
+    num_structures: int = 1
+    has_exclusive_labels: bool = True
+    """Whether no reader put a voxel into two structures."""
+    structures: tuple[StructureFingerprint, ...] = ()
+    """Those that the measured cases have."""
+
+    @property
+    def is_2d(self) -> bool:
+        """Whether all images have a single slice."""
+        return self.largest_vox[0] == 1
+
+
+class _Measurement(NamedTuple):
+    """One reader's mask of a structure in one case; see `StructureFingerprint`."""
+
+    extent_mm: FloatArray
+    thickness_mm: FloatArray
+    is_one_piece: bool
+    offset: FloatArray
+
+
+def extract_fingerprint(
+    samples: SampleSet, indices: Sequence[int], window: ArrayLike
+) -> Fingerprint:
+    """Return the fingerprint of some samples.
+
+    Args:
+        samples: All samples of a study.
+        indices: Those that may be trained on; at least one.
+        window: Their lowest and highest typical intensity.
+    """
+    sizes_vox = samples.size_vox[list(indices)]
+    segmented = [index for index in indices if samples.is_whole and samples.num_readers[index]]
+    masks = ((samples.label_map(index), samples.spacing_zyx_mm) for index in spread_out(segmented))
+    channels = samples.legend.channels
+    return Fingerprint(
+        num_cases=len(indices),
+        spacing_mm=samples.spacing_zyx_mm,
+        median_vox=np.ceil(np.median(sizes_vox, axis=0)).tolist(),
+        large_vox=np.ceil(np.percentile(sizes_vox, _LARGE_IMAGE_PERCENTILE, axis=0)).tolist(),
+        largest_vox=samples.shape_vox,
+        window=np.asarray(window).tolist(),
+        num_channels=samples.arrays["image"][0],
+        is_scaled_per_image=bool(channels) and all(one.unit == RELATIVE for one in channels),
+        are_cubes=not samples.is_whole,
+        num_structures=max(len(samples.structures), 1),
+        has_exclusive_labels=samples.has_exclusive_labels,
+        structures=measure_structures(masks, samples.structures),
+    )
+
+
+def spread_out(cases: Sequence[_Case], limit: int = _MAX_MEASURED_CASES) -> list[_Case]:
+    """Return at most `limit` cases, evenly spread from the first to the last."""
+    positions = np.linspace(0, len(cases) - 1, min(len(cases), limit)).astype(int)
+    return [cases[position] for position in positions]
+
+
+def measure_structures(
+    cases: Iterable[tuple[LabelMap, Sequence[float]]], names: Sequence[str]
+) -> tuple[StructureFingerprint, ...]:
+    """Return the fingerprint of each structure that any case has, by its first reader's masks.
+
+    Args:
+        cases: Each case's masks, with their spacing along z, y and x [mm].
+        names: The structures of the label maps; empty for a single one without a name.
+    """
+    measurements: dict[str, list[_Measurement]] = {
+        name: [] for name in names or [UNNAMED_STRUCTURE]
+    }
+    for label_map, spacing_mm in cases:
+        for structure, name in enumerate(measurements):
+            reader_bits = int(np.bitwise_or.reduce(label_map.table[:, structure]))
+            if reader_bits:
+                first_reader = (reader_bits & -reader_bits).bit_length() - 1
+                mask = label_map.mask(structure, first_reader)
+                measurements[name].append(_measure(mask, np.array(spacing_mm)))
+    return tuple(_summarize(name, rows) for name, rows in measurements.items() if rows)
+
+
+def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
+    inside = mask.inside
+    num_voxels = np.count_nonzero(inside)
+    num_runs = np.array([_count_runs(inside, axis) for axis in range(3)])
+    components, _ = scipy.ndimage.label(inside, structure=np.ones((3, 3, 3)))
+    largest_vox = np.bincount(components[inside]).max()
+    corner = np.array([side.start for side in mask.box])
+    centroid = corner + np.array(scipy.ndimage.center_of_mass(inside)) + 0.5
+    return _Measurement(
+        extent_mm=inside.shape * spacing_mm,
+        thickness_mm=num_voxels / num_runs * spacing_mm,
+        is_one_piece=bool(largest_vox >= _MIN_SHARE_OF_LARGEST * num_voxels),
+        offset=centroid / mask.shape - 0.5,
+    )
+
+
+def _count_runs(inside: BoolArray, axis: int) -> int:
+    """Return how often the lines of voxels along an axis enter a mask."""
+    crossings = np.diff(inside, axis=axis, prepend=False, append=False)
+    return int(np.count_nonzero(crossings)) // 2
+
+
+def _summarize(name: str, rows: Sequence[_Measurement]) -> StructureFingerprint:
+    extents_mm, thicknesses_mm, is_one_piece, offsets = map(np.array, zip(*rows, strict=True))
+    return StructureFingerprint(
+        name=name,
+        num_cases=len(rows),
+        extent_mm=_rounded(np.median(extents_mm, axis=0)),
+        thickness_mm=_rounded(np.median(thicknesses_mm, axis=0)),
+        share_in_one_piece=round(float(is_one_piece.mean()), _DECIMALS),
+        offset=_rounded(offsets.mean(axis=0)),
+        offset_spread=_rounded(offsets.std(axis=0)),
+    )
+
+
+def _rounded(values: FloatArray) -> Triple:
+    """Round to significant digits, so that the last bits of a sum never change a plan."""
+    z, y, x = (float(f"{value:.{_DECIMALS}g}") for value in values)
+    return z, y, x

@@ -1,0 +1,189 @@
+"""Choose every setting that is `auto`, from a fingerprint and a budget."""
+
+import math
+
+from quorum.config.experiment import Plan
+from quorum.config.training import GPU_BUDGET, TrainingConfig
+from quorum.learning.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
+from quorum.learning.planning.augmentation import choose_intensities, choose_spatial_augmentation
+from quorum.learning.planning.costs import GROWTH_EXPONENT, NetworkCost
+from quorum.learning.planning.draft import Draft
+from quorum.learning.planning.fingerprint import Fingerprint
+
+# ASSUME: at a budget of 1, a batch has this many voxels: two crops in 3D, or eight in 2D.
+_BATCH_VOXELS = 1 << 17
+_CLASSIFIER_BATCH_VOXELS = 1 << 18
+_MAX_BATCH_SIZE = 16
+# ASSUME: batches shrink to leave this many steps, but slices and classes need at least four each.
+_WANTED_STEPS = 1000
+_MIN_SMALL_CROPS = 4
+# ASSUME: nnU-Net's limits (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+_MAX_BATCH_SHARE_OF_DATA = 0.05
+_MAX_STEPS = 250_000
+# ASSUME: at a budget of 1, nothing is gained by seeing each voxel more often than this.
+_MAX_EPOCHS = 100
+_MIN_STEPS = 150
+_NUM_VALIDATIONS = 8
+_NUM_CHECKPOINTS = 4
+_MAX_CHECKPOINT_STEPS = 1000
+_WARMUP_SHARE = 0.08
+_MAX_WARMUP_STEPS = 200
+# ASSUME: each optimizer's learning rate and weight decay; those of `sgd` are nnU-Net's.
+_OPTIMIZERS = {"muon": (0.007, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5)}
+
+
+def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
+    """Return the settings with a value for each that was `auto`, and the reasons for these.
+
+    Raises:
+        InputError: If the settings that the user gave contradict each other.
+    """
+    draft = Draft(settings, data)
+    choose_architecture(draft)
+    choose_intensities(draft)
+
+    cost = None
+    if settings.budget and settings.method == "network" and settings.task.is_planned:
+        choose_spatial_augmentation(draft)
+        cost = _count_cost(draft)
+    _choose_batch_size(draft, cost)
+    if cost:
+        _choose_steps(draft, cost)
+        _choose_optimizer(draft)
+    if settings.task.predicts_masks and not data.are_cubes:
+        _choose_outputs(draft)
+
+    # Whatever is still open has no rule for this task, and keeps its default.
+    chosen = draft.settings.replace(auto=())
+    if cost is None:
+        return chosen, Plan(choices=tuple(draft.choices))
+    num_batches = chosen.max_steps * chosen.accumulate_batches
+    plan = Plan(
+        choices=tuple(draft.choices),
+        num_weights=cost.num_weights,
+        work_tflop=round(num_batches * cost.work(chosen.batch_size) / 1e12, 1),
+        memory_gb=round(cost.memory_gb(chosen.batch_size), 1),
+    )
+    return chosen, plan
+
+
+def _count_cost(draft: Draft) -> NetworkCost:
+    crop_vox = draft.settings.train_crop_vox
+    network = draft.settings.network.for_crop(crop_vox)
+    network.check_inputs(draft.settings.inputs)
+    network.check_crop(draft.settings.task.input_vox(crop_vox))
+    return draft.cost_of(network, crop_vox)
+
+
+def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:
+    settings = draft.settings
+    crop_voxels = math.prod(settings.task.input_vox(settings.train_crop_vox))
+    if cost and draft.budget >= GPU_BUDGET and settings.task.predicts_masks:
+        size = MIN_BATCH_SIZE
+        max_size = _MAX_BATCH_SHARE_OF_DATA * _crops_per_epoch(draft)
+        while size + 1 <= max_size and fits_gpu(draft, cost, size + 1):
+            size += 1
+        draft.choose(
+            {"batch_size": size},
+            f"as many crops as fit into {settings.gpu_memory_gb:g} GB, but at most 5 % of the data",
+        )
+    batch_voxels = _BATCH_VOXELS if settings.task.predicts_masks else _CLASSIFIER_BATCH_VOXELS
+    size = min(int(batch_voxels * draft.budget**GROWTH_EXPONENT / crop_voxels), _MAX_BATCH_SIZE)
+    if cost:
+        size = min(size, int(draft.total_work / _WANTED_STEPS / cost.work(batch_size=1)))
+        while size > 1 and cost.memory_gb(size) > settings.gpu_memory_gb:
+            size -= 1
+    has_3d_masks = settings.task.predicts_masks and settings.train_crop_vox[0] > 1
+    draft.choose(
+        {"batch_size": max(size, MIN_BATCH_SIZE if has_3d_masks else _MIN_SMALL_CROPS)},
+        "small batches leave the budget for more steps",
+    )
+
+
+def _crops_per_epoch(draft: Draft) -> float:
+    """Return how many crops cover all training images once."""
+    crops_per_image = math.prod(draft.data.median_vox) / math.prod(draft.settings.train_crop_vox)
+    return draft.data.num_cases * crops_per_image
+
+
+def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
+    settings = draft.settings
+    step_work = cost.work(settings.batch_size) * settings.accumulate_batches
+    crops_per_step = settings.batch_size * settings.accumulate_batches
+    num_epochs = _MAX_EPOCHS * draft.budget
+    if settings.start_from.weights or not settings.task.predicts_masks:
+        # A pretrained network forgets, and a classifier overfits, whatever the budget.
+        num_epochs = min(num_epochs, _MAX_EPOCHS)
+    limits = {
+        f"what a budget of {draft.budget:g} affords": draft.total_work / step_work,
+        f"enough to see every image {num_epochs:g} times": (
+            num_epochs * _crops_per_epoch(draft) / crops_per_step
+        ),
+        "as many as nnU-Net takes": _MAX_STEPS,
+    }
+    reason = min(limits, key=limits.__getitem__)
+    num_steps = int(float(f"{limits[reason]:.2g}"))
+    min_steps = math.ceil(_MIN_STEPS * min(draft.budget, 1))
+    if num_steps < min_steps:
+        num_steps = min_steps
+        reason = "the fewest with which a network learns"
+    draft.choose({"max_steps": num_steps}, reason)
+
+    num_steps = draft.settings.max_steps
+    checkpoint_steps = min(math.ceil(num_steps / _NUM_CHECKPOINTS), _MAX_CHECKPOINT_STEPS)
+    draft.choose(
+        {
+            "schedule.warmup_steps": min(round(_WARMUP_SHARE * num_steps), _MAX_WARMUP_STEPS),
+            "validate_every_steps": math.ceil(num_steps / _NUM_VALIDATIONS),
+            "checkpoint_every_steps": checkpoint_steps,
+        },
+        "in proportion to the number of steps",
+    )
+
+
+def _choose_optimizer(draft: Draft) -> None:
+    settings = draft.settings
+    if settings.network.name == "dynunet" and draft.budget >= GPU_BUDGET:
+        draft.choose({"optimizer.name": "sgd"}, "as in nnU-Net")
+    if settings.start_from.weights:
+        draft.choose({"optimizer.name": "adamw"}, "its small steps preserve what was pretrained")
+    draft.choose({"optimizer.name": "muon"}, "with Muon, convolutions learn in the fewest steps")
+
+    name = draft.settings.optimizer.name
+    learning_rate, weight_decay = _OPTIMIZERS[name]
+    draft.choose(
+        {
+            "optimizer.learning_rate": learning_rate,
+            "optimizer.weight_decay": weight_decay,
+            "schedule.name": "polynomial",
+            "ema_decay": 0.0,
+        },
+        f"these suit {name}; as the rate falls to zero, the last weights need no averaging",
+    )
+
+
+def _choose_outputs(draft: Draft) -> None:
+    """Choose how the outputs become probabilities, how they are learned, and how cleaned."""
+    data = draft.data
+    settings = draft.settings
+    if data.num_structures == 1:
+        draft.choose({"activation": "sigmoid"}, "there is one structure")
+    elif data.has_exclusive_labels and not settings.network.num_sampled_masks:
+        draft.choose({"activation": "softmax"}, "the structures never overlap, so they compete")
+    draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
+    draft.choose({"target": "soft"}, "it learns the share of the readers who drew each voxel")
+
+    sees_whole_images = _crops_per_epoch(draft) <= data.num_cases
+    if sees_whole_images:
+        draft.choose({"losses": {"dice": 1.0}}, "Dice per image, as it is scored")
+    draft.choose(
+        {"losses": {"dice": 0.0, "batch_dice": 1.0}},
+        "a crop may lack a structure, so Dice is taken over the whole batch",
+    )
+
+    organs = [structure.name for structure in data.structures if structure.is_single_organ]
+    if organs:
+        reason = "these are compact, keep their place, and are in one piece in the measured cases"
+    else:
+        reason = "no structure is a single compact organ, so all predicted pieces are kept"
+    draft.choose({"largest_component": organs}, reason)

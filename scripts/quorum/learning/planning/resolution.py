@@ -1,0 +1,250 @@
+"""Choose the voxel size of the samples: as coarse as the budget needs, and the structures allow."""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import ArrayLike
+
+from quorum.config.training import GPU_BUDGET
+from quorum.core.arrays import FloatArray
+from quorum.core.errors import Dropped
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.sample import ImageSize, ListedSample
+from quorum.data.samples.source import SourceConfig
+from quorum.data.splits.split import never_trained_parts
+from quorum.images.label_map import LabelMap
+from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
+from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels
+from quorum.learning.planning.fingerprint import (
+    StructureFingerprint,
+    measure_structures,
+    spread_out,
+)
+
+# ASSUME: slices are thick if they are this many times as thick as their pixels are wide (nnU-Net).
+_ANISOTROPY = 3
+# ASSUME: across thick slices, the spacing is this percentile of the images' (nnU-Net).
+_THICK_SLICES_PERCENTILE = 10
+# ASSUME: a structure must stay this many voxels thick to be outlined well.
+_MIN_THICKNESS_VOX = 5
+# ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
+# leaves any structure thinner than this.
+_CONTEXT_IN_SLICES = 2
+_MIN_THICKNESS_FOR_CONTEXT_VOX = 8
+# ASSUME: for thin structures, images may have this many times the voxels that the budget affords.
+_MAX_VOLUME_EXCESS = 8
+_MAX_PICTURE_EXCESS = 64
+# ASSUME: pictures show the same field of view if nearly all sides are within this factor of the
+# median's.
+_MAX_SIZE_RATIO = 3
+_NEARLY_ALL_PERCENT = 95
+# At their own resolution, images are slow to read; this many give a structure's thickness.
+_NUM_READ_CASES = 12
+_SPACING_DECIMALS = 4
+
+
+class Resolution(NamedTuple):
+    """The grid of the samples, and in words how it was chosen."""
+
+    spacing_mm: tuple[float, ...]
+    """Along z, y and x."""
+    reason: str
+    common_size_px: tuple[int, int] | None = None
+    """As in `Legend`."""
+
+
+def plan_resolution(
+    source: SourceConfig,
+    listed: Sequence[ListedSample],
+    sizes: Mapping[str, ImageSize],
+    budget: float | None,
+) -> Resolution:
+    """Return `choose_resolution` for the samples that the data set's own split doesn't hold out.
+
+    It reads some of the segmented samples to measure their structures, unless they are yet to be
+    downloaded.
+
+    Args:
+        source: The data set.
+        listed: Its usable samples.
+        sizes: Their sizes, by their ids.
+        budget: As in `TrainingConfig`.
+    """
+    held_out = never_trained_parts(sample.published_part for sample in listed)
+    training = [sample for sample in listed if sample.published_part not in held_out] or listed
+    training_sizes = [sizes[sample.sample_id] for sample in training]
+    if source.downloaded_collection:
+        chosen = choose_resolution(training_sizes, (), budget)
+        return chosen._replace(reason=f"{chosen.reason}, as far as is known before the download")
+    segmented = [sample for sample in training if not sample.is_unsegmented]
+    masks = _read_masks(source, spread_out(segmented, _NUM_READ_CASES))
+    structures = measure_structures(masks, source.structure_names())
+    return choose_resolution(training_sizes, structures or None, budget)
+
+
+def choose_resolution(
+    sizes: Sequence[ImageSize],
+    structures: Sequence[StructureFingerprint] | None,
+    budget: float | None,
+) -> Resolution:
+    """Choose one voxel size for all images of a data set.
+
+    It starts from nnU-Net's choice, the median. Large images are then coarsened until the budget
+    affords them and a crop holds an organ, but only while the thinnest structure stays a few voxels
+    thick.
+
+    Args:
+        sizes: The size and spacing of each training image. Pictures have a spacing of 1.
+        structures: The fingerprints of those that were measured; None if the images are only
+            classified.
+        budget: As in `TrainingConfig`; None to keep the resolution of segmented images.
+    """
+    shapes_vox = np.array([size.shape_vox for size in sizes])
+    spacings_mm = np.array([size.spacing_mm for size in sizes])
+    finest_mm = np.median(spacings_mm, axis=0)
+    if budget is None or budget >= GPU_BUDGET:
+        finest_mm = _with_thinner_slices(finest_mm, shapes_vox, spacings_mm)
+    extent_mm = np.median(shapes_vox * spacings_mm, axis=0)
+    is_2d = bool((shapes_vox[:, 0] == 1).all())
+    originals = f"the images have {_spacing_range(spacings_mm)}"
+
+    is_segmented = structures is not None
+    structures = structures or ()
+    wanted_voxels = affordable_voxels(budget or 1, is_2d=is_2d, is_segmented=is_segmented)
+    affordable_mm = _coarsened(finest_mm, extent_mm, wanted_voxels)
+    why_coarse = "coarsened to fit the budget"
+    if budget is not None and budget < GPU_BUDGET and not is_2d:
+        context_mm = _spacing_for_context(structures, affordable_mm, budget)
+        if context_mm > affordable_mm.min():
+            affordable_mm = np.maximum(affordable_mm, context_mm)
+            why_coarse = "coarsened until a crop holds the largest organ"
+    if (budget is None and is_segmented) or np.array_equal(affordable_mm, finest_mm):
+        return Resolution(_rounded(finest_mm), f"the median, as in nnU-Net; {originals}")
+
+    is_coarsened = affordable_mm > finest_mm
+    thinnest_mm = {one.name: np.array(one.thickness_mm)[is_coarsened].min() for one in structures}
+    limit_mm = min(thinnest_mm.values(), default=math.inf) / _MIN_THICKNESS_VOX
+    if limit_mm < affordable_mm[is_coarsened].max():
+        excess = _MAX_PICTURE_EXCESS if is_2d else _MAX_VOLUME_EXCESS
+        spacing_mm = np.maximum(
+            _coarsened(finest_mm, extent_mm, excess * wanted_voxels),
+            np.where(is_coarsened, limit_mm, 0),
+        )
+        thinnest = min(thinnest_mm, key=thinnest_mm.__getitem__)
+        thickness_vox = thinnest_mm[thinnest] / spacing_mm[is_coarsened].max()
+        reason = f"kept fine for {thinnest}, which is then {thickness_vox:.1f} voxels thick"
+        return Resolution(_rounded(spacing_mm), f"{reason}; {originals}")
+
+    are_pictures = is_2d and bool((spacings_mm == 1).all())
+    if are_pictures and _are_alike(shapes_vox):
+        return _common_size(extent_mm, affordable_mm)
+    return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
+
+
+def are_slices_thick(spacing_mm: ArrayLike) -> bool:
+    """Return whether a spacing (z, y, x) is so coarse along z that slices are best seen alone."""
+    z_mm, *in_plane_mm = np.asarray(spacing_mm)
+    return bool(z_mm >= _ANISOTROPY * max(in_plane_mm))
+
+
+def _spacing_for_context(
+    structures: Sequence[StructureFingerprint], spacing_mm: FloatArray, budget: float
+) -> float:
+    """Return the spacing [mm] at which a crop holds the largest organ; 0 if there is none."""
+    organs = [structure for structure in structures if structure.is_single_organ]
+    if not organs:
+        return 0.0
+    if are_slices_thick(spacing_mm):
+        side_vox = math.sqrt(affordable_crop_voxels(budget, is_2d=True))
+        side_mm = _CONTEXT_IN_SLICES * max(max(organ.extent_mm[1:]) for organ in organs)
+    else:
+        side_vox = math.cbrt(affordable_crop_voxels(budget, is_2d=False))
+        side_mm = max(max(organ.extent_mm) for organ in organs)
+    thinnest_mm = min(min(structure.thickness_mm[1:]) for structure in structures)
+    return min(side_mm / side_vox, thinnest_mm / _MIN_THICKNESS_FOR_CONTEXT_VOX)
+
+
+def _read_masks(
+    source: SourceConfig, listed: Sequence[ListedSample]
+) -> Iterator[tuple[LabelMap, Sequence[float]]]:
+    """Yield the masks of samples with their spacing, one at a time."""
+    for entry in listed:
+        try:
+            sample = source.read_sample(entry, ReadContext())
+        except Dropped:
+            # The rule make_samples counts it, with its reason.
+            continue
+        if sample.masks is not None:
+            yield sample.masks, sample.spacing_mm
+
+
+def _with_thinner_slices(
+    median_mm: FloatArray, shapes_vox: FloatArray, spacings_mm: FloatArray
+) -> FloatArray:
+    """Return the median spacing (z, y, x), but a finer one across thick slices, as nnU-Net does.
+
+    That serves a 3D network. The other two arguments have a row (z, y, x) per image.
+    """
+    shape_vox = np.median(shapes_vox, axis=0)
+    coarsest = int(np.argmax(median_mm))
+    in_plane_mm = np.delete(median_mm, coarsest).max()
+    has_thick_slices = median_mm[coarsest] > _ANISOTROPY * in_plane_mm
+    has_few_slices = shape_vox[coarsest] * _ANISOTROPY < np.delete(shape_vox, coarsest).min()
+    spacing_mm = median_mm.copy()
+    if has_thick_slices and has_few_slices:
+        thin_slices_mm = np.percentile(spacings_mm[:, coarsest], _THICK_SLICES_PERCENTILE)
+        spacing_mm[coarsest] = max(thin_slices_mm, in_plane_mm)
+    return spacing_mm
+
+
+def _coarsened(spacing_mm: FloatArray, extent_mm: FloatArray, max_voxels: float) -> FloatArray:
+    """Return the spacing at which an image has at most `max_voxels`. The finest axes grow first."""
+    coarse_mm = spacing_mm.copy()
+    is_growing = np.rint(extent_mm / spacing_mm) > 1
+    while is_growing.any() and np.prod(extent_mm / spacing_mm) > max_voxels:
+        # The spacing that all growing axes would share. An axis that is coarser already stays.
+        num_fixed_voxels = np.prod((extent_mm / spacing_mm)[~is_growing])
+        volume_per_voxel = np.prod(extent_mm[is_growing]) * num_fixed_voxels / max_voxels
+        shared_mm = volume_per_voxel ** (1 / is_growing.sum())
+        if (spacing_mm[is_growing] <= shared_mm).all():
+            coarse_mm[is_growing] = shared_mm
+            break
+        is_growing &= spacing_mm <= shared_mm
+    return coarse_mm
+
+
+def _are_alike(shapes_vox: FloatArray) -> bool:
+    """Return whether resizing pictures (n, 3) to one size keeps their scale and shape plausible."""
+    ratios = shapes_vox / np.median(shapes_vox, axis=0)
+    return bool(
+        np.percentile(np.maximum(ratios, 1 / ratios)[:, 1:], _NEARLY_ALL_PERCENT) <= _MAX_SIZE_RATIO
+    )
+
+
+def _common_size(median_px: FloatArray, spacing_px: FloatArray) -> Resolution:
+    """Return the grid on which all pictures are equally large, and a whole number of patches."""
+    num_patches = np.rint(median_px[1:] / spacing_px[1:] / DINOV2_PATCH_PX).clip(min=1)
+    sides_px = num_patches * DINOV2_PATCH_PX
+    height, width = (round(side) for side in median_px[1:])
+    reason = (
+        f"every picture is resized to {sides_px[0]:.0f} x {sides_px[1]:.0f}, to be seen whole; "
+        f"lengths are in pixels of the median picture, {height} x {width}"
+    )
+    return Resolution(_rounded([1, *((height, width) / sides_px)]), reason, (height, width))
+
+
+def _rounded(spacing_mm: ArrayLike) -> tuple[float, ...]:
+    """Round a spacing. That of a microscope keeps as many digits as that of a scanner."""
+    return tuple(
+        round(float(step_mm), _SPACING_DECIMALS + max(0, int(-math.log10(step_mm))))
+        for step_mm in np.asarray(spacing_mm)
+    )
+
+
+def _spacing_range(spacings_mm: FloatArray) -> str:
+    """Return spacings (images, 3) as text, such as `1 x 0.5 x 0.5 to 5 x 0.8 x 0.8`."""
+    finest = " x ".join(f"{step:.3g}" for step in spacings_mm.min(axis=0))
+    coarsest = " x ".join(f"{step:.3g}" for step in spacings_mm.max(axis=0))
+    return finest if finest == coarsest else f"{finest} to {coarsest}"

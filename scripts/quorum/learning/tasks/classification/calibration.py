@@ -1,0 +1,84 @@
+"""A classifier's thresholds, and its baseline: a logistic regression on the diameter alone."""
+
+from typing import Annotated
+
+import numpy as np
+from numpy.typing import ArrayLike
+from pydantic import Field
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.learning.training.records import CalibrationSummary
+from quorum.learning.training.task import Calibration
+
+# scikit-learn's C: large enough for almost no regularisation.
+_INVERSE_PENALTY = 1e6
+
+
+class DiameterBaseline(Calibration):
+    """The probability of one class, given only the diameter."""
+
+    slope: float
+    """Increase of the logit per mm."""
+    intercept: float
+    """The logit at 0 mm."""
+    threshold: float = 0.5
+    """Probability from which the class is predicted."""
+
+    def probability(self, diameter_mm: ArrayLike) -> FloatArray:
+        """Return the probability of the class for each diameter."""
+        logits = self.slope * np.asarray(diameter_mm, float) + self.intercept
+        probabilities: FloatArray = 1 / (1 + np.exp(-logits))
+        return probabilities
+
+
+class ClassificationCalibration(Calibration):
+    """The calibration of a classifier. Each tuple has one entry per output."""
+
+    class_weights: tuple[float, ...]
+    """The weights in the loss, whose effect is taken out of the probabilities."""
+    thresholds: tuple[Annotated[float, Field(ge=0, le=1)], ...]
+    """Probability from which a class is predicted, unless the classes are exclusive."""
+    diameter: tuple[DiameterBaseline, ...] = ()
+    """The baseline; empty if the samples have no diameter."""
+    negative_class: str | None = None
+    """Of two exclusive classes, the name of the one without an output."""
+
+    def summary(self) -> CalibrationSummary:
+        """Return the thresholds."""
+        return CalibrationSummary(details={"thresholds": list(self.thresholds)})
+
+
+def fit_diameter(
+    train_mm: FloatArray, validation_mm: FloatArray, train_target: Array, validation_target: Array
+) -> list[DiameterBaseline]:
+    """Return each class's baseline: a logistic regression on the diameter.
+
+    It is fitted to the training samples, and its threshold is chosen on the validation samples.
+
+    The diameters are (n,), and the targets (n, classes) with 0 or 1.
+    """
+    from sklearn.linear_model import LogisticRegression
+
+    baselines = []
+    for train_labels, validation_labels in zip(train_target.T, validation_target.T, strict=True):
+        regression = LogisticRegression(C=_INVERSE_PENALTY).fit(train_mm[:, None], train_labels)
+        baseline = DiameterBaseline(
+            slope=float(regression.coef_[0, 0]), intercept=float(regression.intercept_[0])
+        )
+        threshold = choose_threshold(baseline.probability(validation_mm), validation_labels)
+        baselines.append(baseline.replace(threshold=threshold))
+    return baselines
+
+
+def choose_threshold(probabilities: FloatArray, labels: Array) -> float:
+    """Return the threshold with the highest accuracy; of several, the one nearest to 0.5.
+
+    Both arguments are (samples,); a label is true for a positive sample.
+    """
+    values = np.unique(probabilities)
+    midpoints = (values[1:] + values[:-1]) / 2
+    thresholds = np.array([0.0, *midpoints, 1.0])
+    accuracies = np.array([np.mean((probabilities >= value) == labels) for value in thresholds])
+    # `lexsort` sorts by its last key, the accuracy, and breaks ties with the one before.
+    best = np.lexsort((np.abs(thresholds - 0.5), -accuracies))[0]
+    return float(thresholds[best])

@@ -1,0 +1,111 @@
+"""Read a classifier's targets from the samples' columns."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from quorum.chest.rating_scales import RATINGS
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError, check_name
+from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
+from quorum.data.samples.shards import SampleSet
+
+_FIX = "correct task.label"
+
+
+class Labels(NamedTuple):
+    """What a classifier learns."""
+
+    classes: list[str]
+    """The name of each output. Of two exclusive classes, only the second has one."""
+    target: FloatArray
+    """float32 (samples, classes): 0 or 1, and nan for a sample without a label."""
+    negative_class: str | None = None
+    """The first of two exclusive classes."""
+
+    def select(self, indices: Sequence[int], part_name: str) -> list[int]:
+        """Return the `indices` whose samples have a label. `part_name` is only for the error.
+
+        Raises:
+            InputError: If they are all of one class.
+        """
+        labelled = [index for index in indices if np.isfinite(self.target[index]).all()]
+        if len(np.unique(self.target[labelled], axis=0)) < 2:
+            counts = zip(self.target[labelled].sum(0).astype(int), self.classes, strict=True)
+            listed = ", ".join(f"{count} {name}" for count, name in counts)
+            raise InputError(
+                f"{part_name} has {len(labelled)} samples with a label, "
+                f"all of one class ({listed})",
+                "samples of several classes in every fold that a run uses",
+                "use fewer folds, more patients, or another task.label",
+            )
+        return labelled
+
+
+def read_labels(
+    samples: SampleSet, label: str | Sequence[str], positive_class: str | None = None
+) -> Labels:
+    """Return the targets of all samples for `ClassificationConfig.label`.
+
+    The label names a column of classes, a rule in `RULES` that turns the readers' ratings of
+    malignancy into two classes, or several columns of 0 or 1. For `positive_class`, see the same
+    settings.
+
+    Raises:
+        InputError: If the label is neither a column of single values nor a rule for the ratings,
+            or `positive_class` isn't one of two classes.
+    """
+    columns = sorted(name for name, values in samples.columns.items() if values.ndim == 1)
+    if not isinstance(label, str):
+        for name in label:
+            check_name(name, columns, "label", _FIX)
+        target = np.stack([samples.columns[name] for name in label], 1).astype(np.float32)
+        return Labels(list(label), target)
+
+    rules = list(RULES) if "ratings" in samples.columns else []
+    check_name(label, sorted({*columns, *rules}), "label", _FIX)
+    if label in columns:
+        names = np.array([_class_name(value) for value in samples.columns[label]])
+        classes = sorted({str(name) for name in names if name}, key=_numeric_order)
+        return _one_hot(names, _positive_last(classes, positive_class), missing="")
+    malignancy = samples.columns["ratings"][:, RATINGS.index("malignancy")]
+    names = np.array([RULES[label](ratings) for ratings in malignancy])
+    classes = _positive_last([UNSUSPICIOUS, SUSPICIOUS], positive_class)
+    return _one_hot(names, classes, missing=DROPPED)
+
+
+def _positive_last(classes: list[str], positive_class: str | None) -> list[str]:
+    """Return two classes with the positive one last; without one, the classes as they are."""
+    if positive_class is None:
+        return classes
+    if len(classes) != 2 or positive_class not in classes:
+        raise InputError(
+            f"the positive class is {positive_class}, but the classes are {', '.join(classes)}",
+            "one of exactly two classes",
+            "correct or remove task.positive_class",
+        )
+    return sorted(classes, key=lambda name: name == positive_class)
+
+
+def _one_hot(names: Array, classes: list[str], missing: str) -> Labels:
+    """Return the labels for each sample's class name (n,); the name `missing` means no label.
+
+    Of two classes, only the second gets an output.
+    """
+    outputs = classes[1:] if len(classes) == 2 else classes
+    target = (names[:, None] == outputs).astype(np.float32)
+    target[names == missing] = np.nan
+    return Labels(outputs, target, classes[0] if len(classes) == 2 else None)
+
+
+def _class_name(value: object) -> str:
+    """Return a class as text: whole numbers without a point, and missing ones empty."""
+    if isinstance(value, float | np.floating):
+        return "" if np.isnan(value) else f"{value:g}"
+    return str(value)
+
+
+def _numeric_order(name: str) -> tuple[int, str]:
+    """Return a sort key: words alphabetically, then whole numbers by their value."""
+    return (len(name) if name.isdigit() else 0, name)

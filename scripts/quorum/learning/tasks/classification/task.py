@@ -1,0 +1,277 @@
+"""Learn two or more exclusive classes, or several labels.
+
+For nodules, the classes can be the radiologists' suspicion of malignancy, which is not a diagnosis.
+The baseline is a logistic regression on the diameter, if samples have one; it is hard to beat.
+"""
+
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+import pandas as pd
+import torch
+from torch import Tensor
+from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits, cross_entropy
+
+from quorum.config.task import ImageLevelTaskConfig
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.bootstrap import weighted_auc
+from quorum.core.table_schemas import column_names
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.tasks.classification import (
+    MULTI_LABEL,
+    ClassificationConfig,
+    Cost,
+    Label,
+    measures,
+)
+from quorum.learning.tasks.classification.calibration import (
+    ClassificationCalibration,
+    choose_threshold,
+    fit_diameter,
+)
+from quorum.learning.tasks.classification.labels import read_labels
+from quorum.learning.training.batches import Draw
+from quorum.learning.training.crops import center_crops, crop_batch
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store, Stores
+from quorum.learning.training.task import AnyTask, Metrics, Task
+
+if TYPE_CHECKING:
+    from quorum.learning.training.loop import Trainer
+
+# A class that all training samples have would get the weight 0, whose logarithm is infinite.
+_MIN_CLASS_WEIGHT = 1e-3
+
+
+class ClassificationBatch(NamedTuple):
+    """Crops with their targets, both float32."""
+
+    inputs: Tensor
+    """(batch, channels, z, y, x)."""
+    target: Tensor
+    """(batch, outputs), 0 or 1."""
+
+
+class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
+    """One logit per class, or a single one for two classes. Maps are averaged over the crop."""
+
+    arrays = ("image", "coverage")
+    columns: tuple[str, ...] = ("target",)
+
+    def __init__(
+        self,
+        run: RunSpec,
+        label: Label,
+        cost: Cost = "cross_entropy",
+        positive_class: str | None = None,
+    ) -> None:
+        super().__init__(run)
+        self.label = label
+        self.cost = cost
+        self.positive_class = positive_class
+        self.negative_class: str | None = None
+
+    @property
+    def is_exclusive(self) -> bool:
+        """Whether there are three or more classes, of which each sample has exactly one.
+
+        It is false for two classes, which share a single output.
+        """
+        return isinstance(self.label, str) and self.num_outputs() > 1
+
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
+        """Return the indices of the samples that have a label.
+
+        It also adds the column `target` to `samples`, records the classes in `self.run`, and adds
+        any diameter to `self.columns`, for the baseline.
+
+        Raises:
+            InputError: If the label is unknown, or the samples are all of one class.
+        """
+        labels = read_labels(samples, self.label, self.positive_class)
+        samples.columns["target"] = labels.target
+        self.run = self.run.replace(classes=labels.classes)
+        self.negative_class = labels.negative_class
+        if "diameter_mm" in samples.columns:
+            self.columns = ("target", "diameter_mm")
+        return labels.select(indices, part_name)
+
+    def num_outputs(self) -> int:
+        """Return the number of classes, or 1 for two classes."""
+        return len(self.run.classes) or 1
+
+    def make_batch(self, store: Store, draw: Draw) -> ClassificationBatch:
+        """Return the crops of a draw, with their labels."""
+        inputs = crop_batch(store, draw, self.settings.train_crop_vox, self.settings).inputs
+        target = store.columns["target"][draw.sample].to(inputs.device)
+        return ClassificationBatch(self.downsample(inputs), target)
+
+    def downsample(self, crops: Tensor) -> Tensor:
+        """Return crops (batch, channel, z, y, x) as the network gets them."""
+        config = self.settings.task
+        if isinstance(config, ImageLevelTaskConfig) and max(config.downsampling) > 1:
+            return avg_pool3d(crops, config.downsampling)
+        return crops
+
+    def loss(self, trainer: "Trainer", batch: ClassificationBatch) -> Tensor:
+        """Return the cost, with the classes balanced."""
+        logits = pool_logits(trainer.predict(batch.inputs))
+        return self.weighted_cost(logits, batch.target, self.class_weights(trainer.stores.train))
+
+    def class_weights(self, store: Store) -> Tensor:
+        """Return weights (outputs,) with which a store's rare classes count as much as others."""
+        target = store.columns["target"]
+
+        counts = target.sum(0).clamp(min=1)
+        if self.is_exclusive:
+            return len(target) / len(counts) / counts
+        # The negatives per positive.
+        return len(target) / counts - 1
+
+    def weighted_cost(self, logits: Tensor, target: Tensor, class_weights: Tensor) -> Tensor:
+        """Return the mean `cost` of logits and targets (n, outputs), with weights (outputs,)."""
+        weights = class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(logits)
+        if self.cost == "squared":
+            squared_errors = (logits.sigmoid() - target) ** 2
+            # A positive target has its class's weight, a negative one has 1.
+            target_weights = 1 + target * (weights - 1)
+            return (squared_errors * target_weights).mean()
+
+        if self.is_exclusive:
+            return cross_entropy(logits, target, weight=weights)
+        return binary_cross_entropy_with_logits(logits, target, pos_weight=weights)
+
+    def probabilities(self, logits: Tensor, class_weights: Tensor) -> FloatArray:
+        """Return `probability_tensor` as an array of float64."""
+        return self.probability_tensor(logits, class_weights).numpy().astype(float)
+
+    def probability_tensor(self, logits: Tensor, class_weights: Tensor) -> Tensor:
+        """Return probabilities for logits (n, outputs), corrected for the loss's class weights.
+
+        Training with a weight raises a class's logit by its logarithm, which is subtracted here.
+        """
+        logits = logits - class_weights.clamp(min=_MIN_CLASS_WEIGHT).log()
+        if self.is_exclusive and self.cost != "squared":
+            return logits.softmax(1)
+        # As in `weighted_cost`, the cost `squared` takes sigmoids even of exclusive classes.
+        probabilities = logits.sigmoid().double()
+        if self.is_exclusive:
+            return probabilities / probabilities.sum(1, keepdim=True)
+        return probabilities
+
+    def call_classes(self, probabilities: FloatArray, thresholds: FloatArray) -> BoolArray:
+        """Return which classes are predicted, for probabilities (n, outputs)."""
+        if not self.is_exclusive:
+            return probabilities >= thresholds
+        # Each sample is called its most probable class, whatever the thresholds.
+        is_called: BoolArray = np.arange(self.num_outputs()) == probabilities.argmax(1)[:, None]
+        return is_called
+
+    def predict_logits(self, predict: Predict, store: Store) -> Tensor:
+        """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
+        batches = (self.downsample(crops.inputs) for crops in center_crops(store, self.settings))
+        return torch.cat([pool_logits(predict(inputs)).cpu() for inputs in batches])
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the loss, and the mean AUROC over the outputs."""
+        logits = self.predict_logits(predict, store)
+        target = store.columns["target"]
+        unit_weights = np.ones((1, len(target)), int)
+        areas = [
+            weighted_auc(class_logits, labels > 0, unit_weights)[0]
+            for class_logits, labels in zip(logits.T.numpy(), target.T.numpy(), strict=True)
+        ]
+        loss = self.weighted_cost(logits, target, self.class_weights(store))
+        return {"loss": float(loss), "auroc": float(np.nanmean(areas))}
+
+    def calibration_type(self) -> type[ClassificationCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return ClassificationCalibration
+
+    def calibrate(self, predict: Predict, stores: Stores) -> ClassificationCalibration:
+        """Choose the thresholds on the validation fold, and fit the baseline."""
+        class_weights = self.class_weights(stores.train)
+        logits = self.predict_logits(predict, stores.validation)
+        probabilities = self.probabilities(logits, class_weights)
+        target = stores.validation.columns["target"].numpy()
+        thresholds = tuple(map(choose_threshold, probabilities.T, target.T))
+
+        baselines = []
+        if "diameter_mm" in stores.train.columns:
+            baselines = fit_diameter(
+                train_mm=stores.train.columns["diameter_mm"].numpy(),
+                validation_mm=stores.validation.columns["diameter_mm"].numpy(),
+                train_target=stores.train.columns["target"].numpy(),
+                validation_target=target,
+            )
+        return ClassificationCalibration(
+            class_weights=tuple(class_weights.tolist()),
+            thresholds=thresholds,
+            diameter=tuple(baselines),
+            negative_class=self.negative_class,
+        )
+
+    def score(
+        self, predict: Predict, store: Store, calibration: ClassificationCalibration
+    ) -> pd.DataFrame:
+        """Return one row of the table `classifier_scores` per sample and output."""
+        logits = self.predict_logits(predict, store)
+        probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
+        is_called = self.call_classes(probabilities, np.array(calibration.thresholds))
+
+        tables = []
+        for output, name in enumerate(self.run.classes):
+            table = pd.DataFrame(
+                {
+                    "sample_id": store.sample_id,
+                    "class": name,
+                    "probability": probabilities[:, output],
+                    "threshold": calibration.thresholds[output],
+                    "is_true": store.columns["target"][:, output].numpy() > 0,
+                    "is_called": is_called[:, output],
+                }
+            )
+            if calibration.diameter:
+                baseline = calibration.diameter[output]
+                table["diameter_mm"] = store.columns["diameter_mm"].numpy()
+                table["diameter_probability"] = baseline.probability(table["diameter_mm"])
+                table["diameter_called"] = table["diameter_probability"] >= baseline.threshold
+            tables.append(table)
+        label = self.label if isinstance(self.label, str) else MULTI_LABEL
+        return pd.concat(tables).assign(label=label)
+
+    def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
+        """Return the output of each sample's most probable predicted class, by sample id."""
+        called = scores[scores["is_called"]].sort_values("probability", kind="stable")
+        # A sample's later, more probable rows overwrite its earlier ones in the dictionary.
+        pairs = zip(called["sample_id"], called["class"], strict=True)
+        return {sample_id: self.run.classes.index(name) for sample_id, name in pairs}
+
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
+        """Return the scores, and the measures, calibration and confusion over all runs."""
+        run_columns = scores[["experiment", "label", "data_kind"]].iloc[0].to_dict()
+        is_exclusive = scores["class"].nunique() > 1 and run_columns["label"] != MULTI_LABEL
+        summary = measures.summarize(
+            scores, resamples=resamples, seed=seed, is_exclusive=is_exclusive
+        )
+        confusion = measures.confusion_matrix(scores, is_exclusive)
+        return {
+            # Only nodules have the baseline's columns.
+            "classifier_scores": scores.reindex(columns=column_names("classifier_scores")),
+            "classifier_summary": summary.assign(**run_columns),
+            "classifier_calibration": measures.calibration_bins(scores).assign(**run_columns),
+            "classifier_confusion": confusion.assign(**run_columns),
+        }
+
+
+def pool_logits(output: Tensor) -> Tensor:
+    """Return logits (n, outputs) as they are, and maps (n, outputs, z, y, x) as their means."""
+    return output.flatten(2).mean(2) if output.ndim > 2 else output
+
+
+def create(run: RunSpec, config: ClassificationConfig) -> AnyTask:
+    """Return the task that trains and scores a run's network."""
+    return ClassificationTask(run, config.label, config.cost, config.positive_class)

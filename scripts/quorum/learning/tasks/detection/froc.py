@@ -1,0 +1,202 @@
+"""Score detections by LUNA16's rules: hits, false positives, and the FROC curve.
+
+The tables have LUNA16's columns: `seriesuid`, `COORDINATES` (LPS) [mm], and `probability` for
+candidates or `diameter_mm` for nodules.
+
+Source: Setio 2017, doi 10.1016/j.media.2017.06.015, and the challenge's evaluation script.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.chest.peaks import MAX_CANDIDATES
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, number_patients
+from quorum.data.datasets.luna16.tables import COORDINATES, UNKNOWN_DIAMETER_MM
+
+FALSE_POSITIVE_RATES = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0)
+"""False positives per scan at which the sensitivity is reported. Its mean over them is the CPM."""
+
+
+class Luna16Tables(NamedTuple):
+    """What a detector reported, and what it should have found."""
+
+    candidates: pd.DataFrame
+    nodules: pd.DataFrame
+    excluded: pd.DataFrame
+    """Findings that count neither way: a candidate on one is no hit, and no false positive."""
+    series_uids: list[str]
+    """All scans, including those without a candidate or a nodule."""
+    cubes: frozenset[str] = frozenset()
+    """Those of `series_uids` that only show a nodule. False positives aren't counted in them."""
+
+
+@dataclass
+class MatchCounts:
+    """What became of the candidates and nodules of all scans."""
+
+    candidates: int = 0
+    """Candidates within the limit per scan."""
+    excluded: int = 0
+    """Candidates on excluded findings."""
+    double: int = 0
+    """Hits on a nodule that a more probable candidate hits too."""
+    over_limit: int = 0
+    """Candidates beyond `MAX_CANDIDATES`."""
+    true_positives: int = 0
+    false_positives: int = 0
+    false_negatives: int = 0
+    other_series: int = 0
+    """Candidates in scans that aren't listed."""
+
+
+@dataclass(frozen=True)
+class Matches:
+    """The candidates of all scans, matched with their nodules."""
+
+    detections: pd.DataFrame
+    """One row per detected nodule and per false positive: scan (its index), probability, is_hit."""
+    num_nodules: IntArray
+    """The number of each scan's nodules, detected or not: (scans,)."""
+    is_whole: BoolArray
+    """Whether false positives are counted in each scan: (scans,)."""
+    counts: MatchCounts
+
+
+def match_candidates(tables: Luna16Tables) -> Matches:
+    """Match each scan's candidates with its nodules. A nodule gets its highest probability."""
+    scans = zip(
+        _split_by_scan(tables.candidates, tables.series_uids),
+        _split_by_scan(tables.nodules, tables.series_uids),
+        _split_by_scan(tables.excluded, tables.series_uids),
+        strict=True,
+    )
+    is_whole = np.array([uid not in tables.cubes for uid in tables.series_uids], bool)
+    counts = MatchCounts()
+    rows: list[tuple[int, float, bool]] = []
+    num_nodules = []
+    for scan, (candidates, nodules, excluded) in enumerate(scans):
+        kept = candidates[_is_within_limit(candidates["probability"].to_numpy(float))]
+        positions_mm = kept[COORDINATES].to_numpy(float)
+        probabilities = kept["probability"].to_numpy(float)
+
+        hits = hit_matrix(positions_mm, nodules)
+        is_miss = ~hits.any(axis=1)
+        is_excluded = is_miss & hit_matrix(positions_mm, excluded).any(axis=1)
+        true_positives = [probabilities[is_hit].max() for is_hit in hits.T if is_hit.any()]
+        false_positives = probabilities[is_miss & ~is_excluded & is_whole[scan]]
+        rows += [(scan, probability, True) for probability in true_positives]
+        rows += [(scan, probability, False) for probability in false_positives]
+        num_nodules.append(len(nodules))
+
+        counts.candidates += len(kept)
+        counts.excluded += int(is_excluded.sum())
+        counts.double += int(hits.sum()) - len(true_positives)
+        counts.over_limit += len(candidates) - len(kept)
+        counts.true_positives += len(true_positives)
+        counts.false_positives += len(false_positives)
+        counts.false_negatives += len(nodules) - len(true_positives)
+
+    counts.other_series = int((~tables.candidates["seriesuid"].isin(tables.series_uids)).sum())
+    detections = pd.DataFrame(rows, columns=["scan", "probability", "is_hit"])
+    detections = detections.astype({"scan": int, "probability": float, "is_hit": bool})
+    return Matches(detections, np.array(num_nodules), is_whole, counts)
+
+
+def hit_matrix(positions_mm: FloatArray, findings: pd.DataFrame) -> BoolArray:
+    """Return which positions (n, 3) are within which findings' radius: (positions, findings).
+
+    A negative diameter means that it is unknown.
+    """
+    diameter_mm = findings["diameter_mm"].to_numpy(float)
+    radius_mm = np.where(diameter_mm < 0, UNKNOWN_DIAMETER_MM, diameter_mm) / 2
+    offsets_mm = positions_mm[:, None] - findings[COORDINATES].to_numpy(float)
+    is_hit: BoolArray = (offsets_mm**2).sum(axis=2) < radius_mm**2
+    return is_hit
+
+
+def froc(
+    matches: Matches, *, resamples: int, seed: int, patients: Sequence[str] | None = None
+) -> pd.DataFrame:
+    """Return the table `froc`: the sensitivity at each rate, with a 95 % bootstrap interval.
+
+    Args:
+        matches: From `match_candidates`.
+        resamples: Number of bootstrap resamples; 0 for no interval.
+        seed: Seed of the bootstrap.
+        patients: Each scan's patient. Without it, scans are resampled instead of patients.
+    """
+    num_scans = len(matches.num_nodules)
+    patient_ids = np.arange(num_scans) if patients is None else np.asarray(patients)
+    _, patient_of_scan = number_patients(patient_ids)
+    num_patients = int(patient_of_scan.max()) + 1
+
+    sensitivity = sensitivities(matches, np.ones((1, num_scans), int))[0]
+    table = pd.DataFrame(
+        {"false_positives_per_scan": FALSE_POSITIVE_RATES, "sensitivity": sensitivity}
+    )
+    if not resamples or num_patients < MIN_PATIENTS:
+        return table.assign(low=np.nan, high=np.nan)
+
+    generator = np.random.default_rng(seed)
+    draws = generator.multinomial(num_patients, np.full(num_patients, 1 / num_patients), resamples)
+    # `draws` (resamples, patients) says how often each patient counts, and with them their scans.
+    resampled = np.sort(sensitivities(matches, draws[:, patient_of_scan]), axis=0)
+    # Each rate's sensitivities are sorted, so a percentile is a row; none is interpolated.
+    low, high = (resampled[int(percentile / 100 * resamples)] for percentile in INTERVAL)
+    return table.assign(low=low, high=high)
+
+
+def sensitivities(matches: Matches, scan_weights: IntArray) -> FloatArray:
+    """Return the sensitivity at each of `FALSE_POSITIVE_RATES`: (resamples, rates).
+
+    The curve is interpolated linearly; at a vertical step, the upper value counts. A resample
+    without a nodule, or without a whole scan, has nan.
+
+    Args:
+        matches: From `match_candidates`.
+        scan_weights: How often each scan counts in each resample: (resamples, scans).
+    """
+    detections = matches.detections.sort_values("probability", ascending=False)
+    probabilities = detections["probability"].to_numpy(float)
+    is_hit = detections["is_hit"].to_numpy(bool)
+    scans = detections["scan"].to_numpy(int)
+    # Equally probable detections make a single point of the curve, at the last of them. The very
+    # last detection, if there is any, always makes a point.
+    is_last_of_tie = np.append(probabilities[1:] != probabilities[:-1], len(detections) > 0)
+    points = np.flatnonzero(is_last_of_tie)
+
+    curves = np.full((len(scan_weights), len(FALSE_POSITIVE_RATES)), np.nan)
+    for resample, weights in enumerate(scan_weights):
+        num_nodules = int(weights @ matches.num_nodules)
+        num_scans = int(weights @ matches.is_whole)
+        if not num_nodules or not num_scans:
+            continue
+        sensitivity = np.cumsum(weights[scans] * is_hit)[points] / num_nodules
+        rate = np.cumsum(weights[scans] * ~is_hit)[points] / num_scans
+        curves[resample] = np.interp(
+            FALSE_POSITIVE_RATES, np.append(0.0, rate), np.append(0.0, sensitivity)
+        )
+    return curves
+
+
+def _split_by_scan(table: pd.DataFrame, series_uids: list[str]) -> list[pd.DataFrame]:
+    rows_by_uid = dict(list(table.groupby("seriesuid")))
+    no_rows = table.iloc[:0]
+    return [rows_by_uid.get(uid, no_rows) for uid in series_uids]
+
+
+def _is_within_limit(probabilities: FloatArray) -> BoolArray:
+    """Return which of a scan's candidates (n,) are among its `MAX_CANDIDATES` most probable.
+
+    Candidates that tie with the first one beyond the limit are left out too.
+    """
+    if len(probabilities) <= MAX_CANDIDATES:
+        return np.ones(len(probabilities), bool)
+    first_beyond_limit = np.sort(probabilities)[::-1][MAX_CANDIDATES]
+    is_above: BoolArray = probabilities > first_beyond_limit
+    return is_above

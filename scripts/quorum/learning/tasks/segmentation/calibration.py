@@ -1,0 +1,229 @@
+"""What turns a segmenter's logits into masks, and how the validation fold chooses it."""
+
+from collections.abc import Sequence
+from typing import Annotated, TypeAlias
+
+import torch
+from pydantic import Field
+from torch import Tensor
+
+from quorum.learning.tasks.segmentation import nodules, whole_images
+from quorum.learning.tasks.segmentation.nodules import PredictedCrops
+from quorum.learning.tasks.segmentation.postprocessing import NONE, all_choices, steps_of
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.records import CalibrationSummary
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store
+from quorum.learning.training.task import Calibration
+
+# ASSUME: the temperatures to try; 1 leaves the network's probability unchanged.
+TEMPERATURES = (0.5, 0.63, 0.79, 1.0, 1.26, 1.58, 2.0, 2.51, 3.16, 3.98)
+THRESHOLDS = tuple(round(0.2 + 0.05 * step, 2) for step in range(13))
+"""The thresholds to try, from 0.2 to 0.8."""
+
+_Probability: TypeAlias = Annotated[float, Field(ge=0, le=1)]
+
+
+class OperatingPoint(Calibration):
+    """How a nodule's probability becomes its mask."""
+
+    threshold: _Probability
+    """Probability from which a voxel belongs to the mask."""
+    postprocess: str = NONE
+    """The steps of post-processing, joined by `+`."""
+    is_flipped: bool = False
+    """Whether the probability is averaged over flips."""
+    validation_dice: float = float("nan")
+    """Mean Dice on the validation fold."""
+    dice_by_postprocess: dict[str, float] = Field(default_factory=dict)
+    """The same for every choice of post-processing, each at its best threshold."""
+
+
+class NoduleCalibration(Calibration):
+    """The calibration of a model that segments a nodule around a click."""
+
+    temperature: float = Field(gt=0, allow_inf_nan=False)
+    """What the logits are divided by."""
+    plain: OperatingPoint
+    """The best operating point without flips."""
+    flipped: OperatingPoint | None = None
+    """The best one with flips; empty if the network wasn't trained with any."""
+    cross_entropy_by_temperature: dict[str, float] = Field(default_factory=dict)
+    """The cross-entropy on the validation fold at each temperature that was tried."""
+
+    def operating_point(self, allow_flips: bool = True) -> OperatingPoint:
+        """Return the operating point with flips if allowed and better, or else the plain one."""
+        if not allow_flips or self.flipped is None:
+            return self.plain
+        is_better = self.flipped.validation_dice > self.plain.validation_dice
+        return self.flipped if is_better else self.plain
+
+    def summary(self) -> CalibrationSummary:
+        """Return the choices, and what flips and post-processing gained."""
+        chosen = self.operating_point()
+        gain_flips = None
+        if self.flipped is not None:
+            gain_flips = self.flipped.validation_dice - self.plain.validation_dice
+        gain_postprocess = None
+        if NONE in chosen.dice_by_postprocess:
+            gain_postprocess = chosen.validation_dice - chosen.dice_by_postprocess[NONE]
+        return CalibrationSummary(
+            validation_dice=chosen.validation_dice,
+            threshold=chosen.threshold,
+            postprocess=chosen.postprocess,
+            temperature=self.temperature,
+            is_flipped=chosen.is_flipped,
+            gain_flips=gain_flips,
+            gain_postprocess=gain_postprocess,
+            details=self.model_dump(exclude={"temperature"}),
+        )
+
+
+class WholeImageCalibration(Calibration):
+    """The calibration of a model that segments structures in whole images."""
+
+    thresholds: tuple[_Probability, ...] | None
+    """For each structure, the probability from which a voxel belongs to its mask.
+
+    None after a softmax: each voxel then goes to the most probable structure, or to the background.
+    """
+    validation_dice: float = float("nan")
+    """Mean Dice over the structures, in crops of the validation fold."""
+
+    def summary(self) -> CalibrationSummary:
+        """Return the Dice and the thresholds."""
+        details = self.model_dump(mode="json", include={"thresholds"}, exclude_none=True)
+        return CalibrationSummary(validation_dice=self.validation_dice, details=details)
+
+
+def calibrate_nodules(
+    predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float] = THRESHOLDS
+) -> NoduleCalibration:
+    """Choose temperature, threshold and post-processing on the validation samples in `store`.
+
+    The temperature minimises the cross-entropy with the consensus. The others maximise the mean
+    Dice with the reference in `chosen_against`, once without flips and once with.
+
+    Post-processing that is worse by at most twice the standard error of the difference over nodules
+    counts as equal. Among equals, the component at the centre is preferred, because the mask should
+    hold a single nodule, and then the fewest steps.
+    """
+    settings = run.settings
+    batches = list(
+        nodules.predict_center_crops(predict, store, run, against=settings.chosen_against)
+    )
+    entropies = {value: nodules.cross_entropy(batches, value) for value in TEMPERATURES}
+    temperature = min(TEMPERATURES, key=entropies.__getitem__)
+
+    choices = all_choices(settings.postprocess)
+    probabilities = [nodules.to_probability(batch.logits, temperature) for batch in batches]
+    plain = _best_operating_point(probabilities, batches, choices, thresholds)
+    flipped = None
+    if settings.flip_axes:
+        flips = nodules.flip_sets(settings.flip_axes)
+        averages = nodules.average_over_flips(
+            probabilities, predict, store, run, flips=flips, temperature=temperature
+        )
+        best = _best_operating_point(averages, batches, choices, thresholds)
+        flipped = best.replace(is_flipped=True)
+    return NoduleCalibration(
+        temperature=temperature,
+        plain=plain,
+        flipped=flipped,
+        cross_entropy_by_temperature={str(value): loss for value, loss in entropies.items()},
+    )
+
+
+def calibrate_whole_images(
+    predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float] = THRESHOLDS
+) -> WholeImageCalibration:
+    """Choose each structure's threshold by the mean Dice on the validation samples in `store`.
+
+    After a softmax there is none to choose, since the most probable structure wins.
+    """
+    if run.settings.activation == "softmax":
+        mean = whole_images.mean_dice(predict, store, run)
+        return WholeImageCalibration(thresholds=None, validation_dice=mean)
+    dice = whole_images.validation_dice(predict, store, run, thresholds)
+    mean_dice = dice.nanmean(0).nan_to_num()  # (structure, threshold)
+    best = mean_dice.max(1)
+    # A structure that no validation sample can judge gets the threshold in the middle.
+    is_judged = ~dice.isnan().all(2).all(0)
+    chosen = torch.where(is_judged, best.indices, len(thresholds) // 2)
+    return WholeImageCalibration(
+        thresholds=tuple(thresholds[index] for index in chosen.tolist()),
+        validation_dice=float(best.values[is_judged].mean().nan_to_num()),
+    )
+
+
+def is_as_good(dice: Tensor, best_dice: Tensor) -> bool:
+    """Return whether `dice` is as good as `best_dice`, within chance.
+
+    That is, its mean is lower by at most two standard errors of the paired differences.
+
+    Both have one Dice per sample, in the same order; pairs with a nan are left out.
+    """
+    shortfalls = best_dice - dice
+    shortfalls = shortfalls[~shortfalls.isnan()]
+    if not len(shortfalls):
+        return True
+    standard_error = shortfalls.std(correction=0) / len(shortfalls) ** 0.5
+    return bool(shortfalls.mean() <= 2 * standard_error)
+
+
+def _best_operating_point(
+    probabilities: Sequence[Tensor],
+    batches: Sequence[PredictedCrops],
+    choices: Sequence[str],
+    thresholds: Sequence[float],
+) -> OperatingPoint:
+    """Return the post-processing and threshold to use, by the rules of `calibrate_nodules`.
+
+    Args:
+        probabilities: For each of the batches, (batch, z, y, x).
+        batches: The validation nodules.
+        choices: The post-processing to try, such as `component+holes`.
+        thresholds: The thresholds to try with each.
+    """
+    refined = probabilities
+    if any("crf" in steps_of(choice) for choice in choices):
+        refined = list(map(PredictedCrops.apply_crf, batches, probabilities))
+
+    best_thresholds: dict[str, float] = {}
+    dice: dict[str, Tensor] = {}
+    for choice in choices:
+        inputs = refined if "crf" in steps_of(choice) else probabilities
+        best_thresholds[choice], dice[choice] = _best_threshold(inputs, batches, choice, thresholds)
+
+    means = {choice: float(dice[choice].nanmean()) for choice in choices}
+    best_dice = dice[max(choices, key=means.__getitem__)]
+    equals = [choice for choice in choices if is_as_good(dice[choice], best_dice)]
+    # The first with `component`, or else the first of all: those with the fewest steps come first.
+    chosen = next((choice for choice in equals if "component" in steps_of(choice)), equals[0])
+    return OperatingPoint(
+        threshold=best_thresholds[chosen],
+        postprocess=chosen,
+        validation_dice=means[chosen],
+        dice_by_postprocess=means,
+    )
+
+
+def _best_threshold(
+    probabilities: Sequence[Tensor],
+    batches: Sequence[PredictedCrops],
+    choice: str,
+    thresholds: Sequence[float],
+) -> tuple[float, Tensor]:
+    """Return the threshold with the highest mean Dice, and the Dice at it: (nodules,).
+
+    There are probabilities (batch, z, y, x) for each batch. `choice` names the post-processing.
+    """
+    dice: dict[float, Tensor] = {}
+    for threshold in thresholds:
+        parts = [
+            batch.postprocessed_dice(probability, threshold, choice)
+            for probability, batch in zip(probabilities, batches, strict=True)
+        ]
+        dice[threshold] = torch.cat(parts)
+    best = max(thresholds, key=lambda threshold: float(dice[threshold].nanmean()))
+    return best, dice[best]

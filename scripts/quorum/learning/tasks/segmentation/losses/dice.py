@@ -1,0 +1,31 @@
+"""The soft Dice loss."""
+
+from typing import TYPE_CHECKING
+
+from quorum.config.losses import LOSSES, Loss
+from quorum.learning.tasks.segmentation.losses._reduction import mean_over_heads
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+_SMOOTHING = 1e-5  # MONAI's default
+
+
+@LOSSES.register
+class DiceLoss(Loss):
+    """1 - Dice with a squared denominator, averaged over samples and heads.
+
+    It equals MONAI's DiceLoss, whose import would take longer than many a short training.
+    """
+
+    source = "Milletari 2016, V-Net (arXiv 1606.04797), equation in section 3"
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
+        # `total_loss` has already set the voxels that don't count to background in both tensors.
+        probability = logits.sigmoid().flatten(2)
+        target = target.flatten(2)
+        overlap = (probability * target).sum(2)
+        total = (probability**2).sum(2) + (target**2).sum(2)
+        dice = (2 * overlap + _SMOOTHING) / (total + _SMOOTHING)
+        return mean_over_heads(1 - dice, counted)

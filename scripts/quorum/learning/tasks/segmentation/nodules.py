@@ -1,0 +1,270 @@
+"""Predict nodules' masks in crops of their cubes, and measure their Dice."""
+
+import itertools
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from quorum.agreement.consensus import consensus_mask, leave_one_out_mask
+from quorum.chest.nodule_masks import threshold_mask
+from quorum.config.training import TrainingConfig
+from quorum.config.types import Consensus
+from quorum.core.arrays import IntArray
+from quorum.learning.tasks.segmentation.crf import crf_probability
+from quorum.learning.tasks.segmentation.postprocessing import postprocess_mask
+from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, crop_batch
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import Store
+
+Reference: TypeAlias = Literal["others", "consensus"]
+"""What a Dice is measured against; see `TrainingConfig.chosen_against`."""
+
+# Keeps the logarithms of the cross-entropy finite.
+_MIN_PROBABILITY = 1e-6
+
+
+@dataclass(frozen=True)
+class PredictedCrops:
+    """A batch of crops at the cubes' centres, with the network's output. All is on the CPU."""
+
+    logits: Tensor
+    """float32 (batch, heads, z, y, x)."""
+    image: Tensor
+    """float32 (batch, z, y, x), from -1 to 1."""
+    is_covered: Tensor
+    """bool (batch, z, y, x)."""
+    consensus: Tensor
+    """bool (batch, z, y, x)."""
+    references: Tensor
+    """The masks that the Dice is measured against: bool (batch, references, z, y, x)."""
+    reference_sizes: Tensor
+    """Their voxels in the whole cube, so those outside the crop are missed: (batch, references)."""
+
+    def dice(self, masks: Tensor) -> Tensor:
+        """Return the mean Dice of masks (batch, z, y, x) over each one's references.
+
+        The result is float64 (batch,), and nan for a nodule whose references are all empty.
+        """
+        overlaps = _count_voxels(masks[:, None] & self.references)
+        dice = 2 * overlaps / (_count_voxels(masks)[:, None] + self.reference_sizes)
+        return torch.where(self.reference_sizes > 0, dice, torch.nan).nanmean(1)
+
+    def postprocessed_dice(self, probabilities: Tensor, threshold: float, choice: str) -> Tensor:
+        """Return the `dice` (batch,) of probabilities (batch, z, y, x) after post-processing.
+
+        They are thresholded, and then the steps in `choice` are applied for a click at the centre.
+        """
+        center = (np.array(probabilities.shape[1:]) - 1) / 2
+        pairs = zip(probabilities.numpy(), self.is_covered.numpy(), strict=True)
+        masks = [
+            postprocess_mask(
+                threshold_mask(probability, threshold, center) & is_covered, choice, center
+            )
+            for probability, is_covered in pairs
+        ]
+        return self.dice(torch.from_numpy(np.stack(masks)))
+
+    def apply_crf(self, probabilities: Tensor) -> Tensor:
+        """Return probabilities (batch, z, y, x) after the conditional random field."""
+        pairs = zip(probabilities.numpy(), self.image.numpy(), strict=True)
+        refined = [crf_probability(probability, image) for probability, image in pairs]
+        return torch.from_numpy(np.stack(refined))
+
+
+def to_probability(logits: Tensor, temperature: float = 1.0) -> Tensor:
+    """Return the heads' mean probability (batch, z, y, x) of logits (batch, heads, z, y, x)."""
+    return torch.sigmoid(logits.float() / temperature).mean(1)
+
+
+def flip_sets(axes: Collection[str]) -> Tensor:
+    """Return all combinations of flips along `axes`, some of z, y and x: bool (flips, 3).
+
+    The first row flips nothing.
+    """
+    options = [(False, True) if axis in axes else (False,) for axis in "zyx"]
+    return torch.tensor(list(itertools.product(*options)))
+
+
+def crop_probability(
+    predict: Predict,
+    store: Store,
+    *,
+    starts: IntArray | Sequence[Sequence[int]],
+    settings: TrainingConfig,
+    flips: Tensor,
+    temperature: float = 1.0,
+) -> tuple[Tensor, Tensor]:
+    """Predict one nodule in several crops.
+
+    Args:
+        predict: The network.
+        store: Holds the nodule's cube as its first sample.
+        starts: The first voxel of each crop: (crops, 3).
+        settings: Those that the network was trained with.
+        flips: From `flip_sets`. The probability is the mean over them.
+        temperature: What the logits are divided by.
+
+    Returns:
+        The probabilities, and the images from -1 to 1: each float32 (crops, z, y, x).
+    """
+    crop_starts = torch.as_tensor(starts, dtype=torch.int64).reshape(-1, 3)
+    # Each crop comes once for each flip, the unflipped one first.
+    all_starts = crop_starts.repeat_interleave(len(flips), 0)
+    all_flips = flips.repeat(len(crop_starts), 1)
+    batches = zip(
+        all_starts.split(EVALUATION_BATCH_SIZE), all_flips.split(EVALUATION_BATCH_SIZE), strict=True
+    )
+    probabilities = []
+    images = []
+    with torch.inference_mode():
+        for batch_starts, batch_flips in batches:
+            samples = torch.zeros(len(batch_starts), dtype=torch.int64)
+            draw = plain_draw(samples, batch_starts, batch_flips)
+            inputs = crop_batch(store, draw, settings.crop_vox, settings).inputs
+            images.append(inputs[:, 0])
+            probabilities.append(to_probability(predict(inputs), temperature))
+
+    flipped_back = [
+        probability.flip(_flipped_axes(flip, first_axis=0))
+        for probability, flip in zip(torch.cat(probabilities), all_flips.tolist(), strict=True)
+    ]
+    by_crop = torch.stack(flipped_back).reshape(len(crop_starts), len(flips), *settings.crop_vox)
+    unflipped_images = torch.cat(images)[:: len(flips)]
+    return by_crop.mean(1), unflipped_images
+
+
+def predict_center_crops(
+    predict: Predict,
+    store: Store,
+    run: RunSpec,
+    *,
+    against: Reference = "consensus",
+    flip: Sequence[bool] = (False, False, False),
+) -> Iterator[PredictedCrops]:
+    """Yield the predictions for the central crops of a store's nodules, in batches.
+
+    Args:
+        predict: The network.
+        store: The nodules.
+        run: It says how to crop, and which consensus to use.
+        against: Which masks become the `references`.
+        flip: Whether the network sees the crops flipped along z, y and x. All is flipped back.
+    """
+    z, y, x = _center_window(store.shape_vox, run.settings.crop_vox)
+    image_axes = _flipped_axes(flip, first_axis=1)
+    logit_axes = _flipped_axes(flip, first_axis=2)
+    for part, inputs, _, is_covered in center_crops(store, run.settings, flip=flip):
+        with torch.inference_mode():
+            logits = predict(inputs).float().flip(logit_axes).cpu()
+        consensus = _consensus_masks(part, run.consensus)
+        references = _leave_one_out_masks(part, consensus) if against == "others" else consensus
+        yield PredictedCrops(
+            logits=logits,
+            image=inputs[:, 0].flip(image_axes).cpu(),
+            is_covered=is_covered.flip(image_axes).cpu(),
+            consensus=consensus[:, 0, z, y, x],
+            references=references[:, :, z, y, x],
+            reference_sizes=_count_voxels(references),
+        )
+
+
+def average_over_flips(
+    unflipped: Sequence[Tensor],
+    predict: Predict,
+    store: Store,
+    run: RunSpec,
+    *,
+    flips: Tensor,
+    temperature: float,
+) -> list[Tensor]:
+    """Return the probability of each batch of `predict_center_crops`, averaged over all flips.
+
+    Each is (batch, z, y, x). `unflipped` has those without a flip, which the caller already has;
+    `flips` is from `flip_sets`.
+    """
+    totals = [probabilities.clone() for probabilities in unflipped]
+    for flip in flips[1:].tolist():
+        batches = predict_center_crops(predict, store, run, flip=flip)
+        for total, batch in zip(totals, batches, strict=True):
+            total += to_probability(batch.logits, temperature)
+    return [total / len(flips) for total in totals]
+
+
+def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
+    """Return the nodules' mean Dice with the consensus, from the central crops.
+
+    Nodules whose consensus has no covered voxel are left out.
+    """
+    dice = [
+        batch.dice((to_probability(batch.logits) >= 0.5) & batch.is_covered)
+        for batch in predict_center_crops(predict, store, run)
+    ]
+    return float(torch.cat(dice).nanmean())
+
+
+def cross_entropy(batches: Sequence[PredictedCrops], temperature: float) -> float:
+    """Return the binary cross-entropy with the consensus, averaged over all covered voxels."""
+    total = 0.0
+    num_voxels = 0
+    for batch in batches:
+        probability = to_probability(batch.logits, temperature)
+        probability = probability.clamp(_MIN_PROBABILITY, 1 - _MIN_PROBABILITY)
+        likelihood = probability.where(batch.consensus, 1 - probability)
+        total -= float((likelihood.log() * batch.is_covered).sum())
+        num_voxels += int(batch.is_covered.count_nonzero())
+    return total / num_voxels
+
+
+def _consensus_masks(store: Store, consensus: Consensus) -> Tensor:
+    """Return the covered part of each cube's consensus: bool (batch, 1, z, y, x), on the CPU."""
+    readers = store.readers[:, 0].cpu().numpy()
+    masks = []
+    for row, num_readers in enumerate(store.columns["num_readers"].clamp(min=1).tolist()):
+        staple = store.arrays["staple"][row].cpu().numpy() if "staple" in store.arrays else None
+        masks.append(consensus_mask(readers[row], num_readers, staple, consensus))
+    return torch.from_numpy(np.stack(masks))[:, None] & _is_covered(store)
+
+
+def _leave_one_out_masks(store: Store, consensus: Tensor) -> Tensor:
+    """Return the others' majority for each reader in turn: bool (batch, readers, z, y, x).
+
+    A nodule of a single reader gets its consensus instead. Nodules with fewer readers than others
+    in the store are padded with empty masks.
+    """
+    readers = store.readers[:, 0].cpu().numpy()
+    reader_counts = store.columns["num_readers"].clamp(min=1).tolist()
+    masks = np.zeros((len(store), max(reader_counts), *readers.shape[1:]), bool)
+    for row, num_readers in enumerate(reader_counts):
+        if num_readers == 1:
+            masks[row, 0] = consensus[row, 0].numpy()
+            continue
+        for reader in range(num_readers):
+            masks[row, reader] = leave_one_out_mask(readers[row], num_readers, reader)
+    return torch.from_numpy(masks) & _is_covered(store)
+
+
+def _is_covered(store: Store) -> Tensor:
+    """Return where the samples have data: bool (batch, 1, z, y, x), on the CPU."""
+    return (store.arrays["coverage"].cpu() > 0)[:, None]
+
+
+def _center_window(shape_vox: Sequence[int], crop_vox: Sequence[int]) -> tuple[slice, ...]:
+    starts = [(side - crop) // 2 for side, crop in zip(shape_vox, crop_vox, strict=True)]
+    return tuple(slice(start, start + crop) for start, crop in zip(starts, crop_vox, strict=True))
+
+
+def _flipped_axes(flip: Sequence[bool], first_axis: int) -> list[int]:
+    """Return a tensor's axes for flips along (z, y, x), if z is its axis `first_axis`."""
+    return [axis for axis, is_flipped in enumerate(flip, start=first_axis) if is_flipped]
+
+
+def _count_voxels(masks: Tensor) -> Tensor:
+    """Return the number of voxels in each of the masks (.., z, y, x): float64 (..)."""
+    # Adding up Booleans as int64, torch's default, takes ten times as long.
+    return masks.flatten(-3).sum(-1, dtype=torch.int32).double()

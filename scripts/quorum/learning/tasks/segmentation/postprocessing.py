@@ -1,0 +1,75 @@
+"""Post-processing of a nodule's predicted probability. The validation fold chooses the steps.
+
+Each step is optional, and they run in this order:
+
+    crf        a fully connected conditional random field, followed by the threshold
+    component  keep only the connected component nearest to the click
+    holes      fill enclosed holes
+
+A *choice* is written as its steps joined by `+`, or as `none`.
+"""
+
+from collections.abc import Collection
+from itertools import combinations
+
+from numpy.typing import ArrayLike
+
+from quorum.chest.nodule_masks import (
+    clean_mask,
+    conform_to_mask,
+    threshold_mask,
+)
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.learning.tasks.segmentation.crf import crf_probability
+
+STEPS = ("crf", "component", "holes")
+NONE = "none"
+
+
+def postprocess_probability(
+    probability: FloatArray, image: FloatArray, *, choice: str, threshold: float, point: ArrayLike
+) -> FloatArray:
+    """Return a probability that gives the post-processed mask when it is thresholded.
+
+    Voxels that post-processing removes get 0, and those that it adds get the threshold. For a
+    faint nodule, `threshold_mask` lowers the threshold; its voxels then count as added.
+
+    Args:
+        probability: The network's output: (z, y, x).
+        image: The network's input, from -1 to 1, which only the CRF needs.
+        choice: The steps, such as `component+holes`.
+        threshold: The lowest probability of a voxel in the mask.
+        point: The click (z, y, x) [voxels].
+    """
+    if "crf" in steps_of(choice):
+        probability = crf_probability(probability, image)
+    mask = postprocess_mask(threshold_mask(probability, threshold, point), choice, point)
+    return conform_to_mask(probability, mask, threshold)
+
+
+def postprocess_mask(mask: BoolArray, choice: str, point: ArrayLike) -> BoolArray:
+    """Return a mask (z, y, x) after the steps `component` and `holes`, if `choice` has them.
+
+    `point` is the click (z, y, x) [voxels].
+    """
+    steps = steps_of(choice)
+    return clean_mask(
+        mask, point, keeps_nearest_component="component" in steps, fills_holes="holes" in steps
+    )
+
+
+def all_choices(steps: Collection[str]) -> list[str]:
+    """Return every combination of some steps as a choice, those with the fewest steps first."""
+    ordered_steps = [step for step in STEPS if step in steps]
+    sizes = range(len(ordered_steps) + 1)
+    return [choice_of(subset) for size in sizes for subset in combinations(ordered_steps, size)]
+
+
+def choice_of(steps: Collection[str]) -> str:
+    """Return the choice that applies these steps, such as `component+holes`."""
+    return "+".join(step for step in STEPS if step in steps) or NONE
+
+
+def steps_of(choice: str) -> list[str]:
+    """Return the steps that a choice applies."""
+    return [] if choice == NONE else choice.split("+")

@@ -1,0 +1,244 @@
+"""Learn to segment as the readers did: a nodule around a given point, or whole images."""
+
+import functools
+from typing import TYPE_CHECKING, NamedTuple
+
+from torch import Tensor, nn
+
+from quorum.agreement.consensus import reader_indices
+from quorum.chest.rating_scales import RATINGS, TEXTURES
+from quorum.core.errors import InputError, check_name
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.networks import HasSegmentationLoss
+from quorum.learning.networks.compact_unet.model import CompactUNet
+from quorum.learning.tasks.segmentation import SegmentationConfig, nodules, whole_images
+from quorum.learning.tasks.segmentation.calibration import (
+    NoduleCalibration,
+    WholeImageCalibration,
+    calibrate_nodules,
+    calibrate_whole_images,
+)
+from quorum.learning.tasks.segmentation.hard_shapes import has_hard_shape
+from quorum.learning.tasks.segmentation.loss import supervised_loss
+from quorum.learning.tasks.segmentation.softmax import make_structures_compete
+from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
+from quorum.learning.training.batches import BatchKey, Draw, Stream
+from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import STAPLE_TABLE, Store, Stores
+from quorum.learning.training.task import AnyTask, CalibrationT, Metrics, Monitor, Task
+
+if TYPE_CHECKING:
+    from quorum.learning.training.loop import Trainer
+
+# A nodule whose mean rating of texture is lower is ground glass.
+_GROUND_GLASS_BELOW = TEXTURES[0][0]
+# A nodule fills about 2 % of its crop. Starting there saves steps (Lin 2017, arXiv 1708.02002).
+_PRIOR_LOGIT = -4.0
+# A shorter trial might never leave that start, and would end without any mask to show.
+_MIN_STEPS_FOR_PRIOR = 200
+
+
+class SegmentationBatch(NamedTuple):
+    """Crops with their targets, all float32."""
+
+    inputs: Tensor
+    """(batch, channels, z, y, x)."""
+    target: Tensor
+    """(batch, outputs, z, y, x), from 0 to 1."""
+    counted: Tensor
+    """As the target: 1 where a voxel is covered and its output has a reader, else 0."""
+
+
+class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
+    """What nodules and whole images share: the targets and the loss."""
+
+    monitor = Monitor("dice", "max")
+
+    @property
+    def needs_staple(self) -> bool:
+        """Whether the target or the consensus is STAPLE's estimate."""
+        return "staple" in (self.settings.target, self.run.consensus)
+
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
+        """Return the samples that have masks.
+
+        Raises:
+            InputError: If none has.
+        """
+        selected = [index for index in indices if samples.num_readers[index]]
+        if not selected:
+            raise InputError(
+                f"the {len(indices)} samples of {part_name} have no masks",
+                "masks in every fold that a run uses",
+                "add masks, use fewer folds, or choose another task",
+            )
+        return selected
+
+    def num_outputs(self) -> int:
+        """Return one channel per structure, or per structure and reader."""
+        # A nodule is a single structure without a name.
+        num_structures = max(len(self.run.structures), 1)
+        return num_structures * num_heads(self.settings.target, self.run.num_readers)
+
+    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
+        """Return the run's network, whose outputs are each structure's log-odds.
+
+        The compact U-Net starts by predicting background.
+        """
+        network = super().build_network(seed, device)
+        is_trial = self.settings.max_steps < _MIN_STEPS_FOR_PRIOR
+        if not is_trial and isinstance(network, CompactUNet) and network.head.bias is not None:
+            nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
+        if self.settings.activation == "softmax":
+            make_structures_compete(network, max(len(self.run.structures), 1))
+        return network
+
+    def make_batch(self, store: Store, draw: Draw) -> SegmentationBatch:
+        """Return the crops of a draw, with the targets of all structures."""
+        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+        # Targets are made for the few rows of the label tables, and then looked up for the voxels.
+        table = crops.labels.table
+        batch_size, num_values, num_structures = table.shape
+
+        def by_structure(rows: Tensor) -> Tensor:
+            return rows.mT.reshape(-1, num_values, 1, 1)
+
+        staple = None
+        if STAPLE_TABLE in store.columns:
+            staple = by_structure(store.columns[STAPLE_TABLE][draw.sample])
+        drawn_by = store.drawn_by[draw.sample].expand(batch_size, num_structures)
+        is_stored = self.settings.target == "staple" and "staple" in crops.masks
+        targets = make_targets(
+            "soft" if is_stored else self.settings.target,
+            by_structure(table),
+            present=drawn_by.flatten(),
+            drawn_reader=draw.reader.repeat_interleave(num_structures),
+            staple=staple,
+            num_readers=self.run.num_readers,
+        )
+        if is_stored:
+            # A nodule's STAPLE is an array of its own.
+            target = crops.masks["staple"][:, None].float()
+        else:
+            target = crops.labels.look_up(targets.values.reshape(batch_size, -1, num_values).mT)
+        has_reader = targets.has_reader.reshape(batch_size, -1, 1, 1, 1).to(target.device)
+        counted = crops.is_valid[:, None].float() * has_reader
+        return SegmentationBatch(crops.inputs, target, counted)
+
+    def loss(self, trainer: "Trainer", batch: SegmentationBatch) -> Tensor:
+        """Return the weighted sum of `settings.losses`.
+
+        A network that `HasSegmentationLoss` computes the loss itself, and may add terms of its own.
+        """
+        criterion = functools.partial(supervised_loss, self.settings.losses)
+        if not isinstance(trainer.network, HasSegmentationLoss):
+            return criterion(trainer.predict(batch.inputs), batch.target, batch.counted)
+        # This bypasses `trainer.predict`, which otherwise sets the precision and memory format.
+        with trainer.speed.autocast():
+            inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
+            return trainer.network.segmentation_loss(inputs, batch.target, batch.counted, criterion)
+
+
+class NoduleTask(SegmentationTask[NoduleCalibration]):
+    """Segment the nodule at the centre of a cube."""
+
+    def __init__(self, run: RunSpec, config: SegmentationConfig) -> None:
+        super().__init__(run)
+        self.config = config
+        self._hard_sample_ids: set[str] = set()
+        if self.needs_staple:
+            self.arrays = (*self.arrays, "staple")
+        if config.favours_ground_glass:
+            self.columns = ("ratings",)
+        if len(config.oversampling) >= self.settings.batch_size:
+            raise InputError(
+                f"{' and '.join(config.oversampling)} would choose every nodule of a batch",
+                f"batches of at least {len(config.oversampling) + 1}",
+                "increase batch_size",
+            )
+
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
+        """Return the samples that have masks, and note those with a hard shape."""
+        selected = super().select(samples, indices, part_name)
+        if self.config.favours_hard_shapes:
+            self._hard_sample_ids |= {
+                samples.sample_id[index]
+                for index in selected
+                if has_hard_shape(samples.array("image", index)[0], samples.readers(index)[0] > 0)
+            }
+        return selected
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw, which begins with one nodule of each favoured kind.
+
+        The nodules of a kind take turns from batch to batch.
+        """
+        draw = super().sample_batch(store, key)
+        for position, rows in enumerate(self._favoured_rows(store)):
+            row = rows[key.global_number % len(rows)]
+            draw.sample[position] = row
+            # The new sample may lack the reader who was drawn, so take its first reader.
+            draw.reader[position] = reader_indices(store.columns["reader_bits"][row])[0]
+        return draw
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the mean Dice at the probability 0.5."""
+        return {"dice": nodules.mean_dice(predict, store, self.run)}
+
+    def calibration_type(self) -> type[NoduleCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return NoduleCalibration
+
+    def calibrate(self, predict: Predict, stores: Stores) -> NoduleCalibration:
+        """Choose the temperature, the threshold and the post-processing."""
+        return calibrate_nodules(predict, stores.validation, self.run)
+
+    def _favoured_rows(self, store: Store) -> list[list[int]]:
+        """Return the rows of each favoured kind of nodule that the store has."""
+        ground_glass = []
+        if self.config.favours_ground_glass:
+            texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
+            ground_glass = (texture < _GROUND_GLASS_BELOW).nonzero()[:, 0].tolist()
+        hard = [row for row, name in enumerate(store.sample_id) if name in self._hard_sample_ids]
+        return [rows for rows in (ground_glass, hard) if rows]
+
+
+class WholeImageTask(SegmentationTask[WholeImageCalibration]):
+    """Segment named structures anywhere in an image."""
+
+    columns: tuple[str, ...] = ("places",)
+
+    def __init__(self, run: RunSpec) -> None:
+        super().__init__(run)
+        for name in self.settings.largest_component:
+            check_name(name, run.structures, "structure", "correct train_model.largest_component")
+        if self.needs_staple:
+            self.columns = (*self.columns, STAPLE_TABLE)
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw, in which some crops are near the foreground."""
+        draw = super().sample_batch(store, key)
+        generator = key.rng(Stream.PLACES)
+        whole_images.oversample_foreground(draw, store, self.settings.train_crop_vox, generator)
+        return draw
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the mean Dice at the probability 0.5, in crops that show every structure."""
+        return {"dice": whole_images.mean_dice(predict, store, self.run)}
+
+    def calibration_type(self) -> type[WholeImageCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return WholeImageCalibration
+
+    def calibrate(self, predict: Predict, stores: Stores) -> WholeImageCalibration:
+        """Choose each structure's threshold."""
+        return calibrate_whole_images(predict, stores.validation, self.run)
+
+
+def create(run: RunSpec, config: SegmentationConfig) -> AnyTask:
+    """Return the task that trains and scores a run's network."""
+    if run.structures:
+        return WholeImageTask(run)
+    return NoduleTask(run, config)

@@ -1,0 +1,156 @@
+"""Segmentation of whole images, as in all data sets except LIDC-IDRI's nodules.
+
+An image can have several structures. Each has its own output and threshold.
+"""
+
+import math
+from collections.abc import Sequence
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from quorum.agreement.consensus import consensus_table
+from quorum.core.arrays import IntArray
+from quorum.data.samples.grid import PLACES_PER_STRUCTURE
+from quorum.learning.training.batches import Draw, clip_starts, plain_draw
+from quorum.learning.training.crops import crop_batch, read_crops
+from quorum.learning.training.precision import Predict
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import STAPLE_TABLE, Store
+
+# ASSUME: one crop in three, and at least one per batch, is near the foreground (as in nnU-Net).
+_CROPS_PER_FOREGROUND_CROP = 3
+# ASSUME: near means at most a quarter of the crop away (choice).
+_NEAR_DIVISOR = 4
+# ASSUME: this many crops on each structure are enough to validate with (choice).
+_VALIDATION_CROPS_PER_STRUCTURE = 2
+# ASSUME: a batch to predict has so many values in a layer, which has at least 32 channels (choice:
+# 8 crops of 32 x 64 x 64 voxels, 16 slices of 256 x 256 pixels, or one crop of 128^3).
+_BATCH_VALUES = 1 << 25
+_MIN_CHANNELS = 32
+
+
+def oversample_foreground(
+    draw: Draw, store: Store, crop_vox: Sequence[int], generator: np.random.Generator
+) -> None:
+    """Move some of a draw's crops near the foreground, in place. The others stay random."""
+    crop = np.array(crop_vox)
+    max_offset = crop // _NEAR_DIVISOR
+    num_moved = math.ceil(len(draw.sample) / _CROPS_PER_FOREGROUND_CROP)
+    for row in range(num_moved):
+        voxels = foreground_voxels(store, int(draw.sample[row]))
+        if len(voxels):
+            offset = generator.integers(-max_offset, max_offset + 1)
+            center = voxels[generator.integers(len(voxels))] + offset
+            size = store.columns["size_vox"][draw.sample[row]].numpy()
+            draw.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
+
+
+def foreground_voxels(store: Store, index: int) -> IntArray:
+    """Return a few voxels (z, y, x) inside a sample's masks, which the shards list: (n, 3)."""
+    # Each is stored as a box of one voxel; rows of nan pad the column.
+    places = store.columns["places"][index, :, :3].numpy()
+    voxels: IntArray = places[np.isfinite(places[:, 0])].astype(int)
+    return voxels
+
+
+def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntArray:
+    """Return the first voxels (n, 3) of a sample's validation crops.
+
+    One crop is at the image's centre. Others are added until they show every structure of the
+    sample, at several of its voxels.
+    """
+    crop = np.array(crop_vox)
+    size = store.columns["size_vox"][index].numpy()
+    by_structure = foreground_voxels(store, index).reshape(-1, PLACES_PER_STRUCTURE, 3)
+    # The middles of equal parts, since the listed voxels run from a structure's first to its last.
+    step = PLACES_PER_STRUCTURE // _VALIDATION_CROPS_PER_STRUCTURE
+    starts = clip_starts((size - crop) // 2, size, crop)[None]
+    for voxel in by_structure[:, step // 2 :: step].reshape(-1, 3):
+        is_shown = ((starts <= voxel) & (voxel < starts + crop)).all(axis=1).any()
+        if not is_shown:
+            starts = np.vstack([starts, clip_starts(voxel - crop // 2, size, crop)])
+    return starts
+
+
+def validation_dice(
+    predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float]
+) -> Tensor:
+    """Return the Dice in the validation crops: (sample, structure, threshold).
+
+    It is nan where both the prediction and the consensus are empty, or nobody drew the structure.
+    """
+    dice = [
+        _sample_dice(predict, store.part(index, index + 1), run, thresholds)
+        for index in range(len(store))
+    ]
+    return torch.stack(dice)
+
+
+def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
+    """Return the Dice in the validation crops, averaged over samples and then over structures."""
+    dice = validation_dice(predict, store, run, thresholds=[0.5])
+    return float(dice.nanmean(0).nanmean().nan_to_num())
+
+
+def crops_per_batch(crop_vox: Sequence[int], num_structures: int) -> int:
+    """Return how many crops to predict at once, so that memory doesn't depend on their size."""
+    return max(_BATCH_VALUES // (math.prod(crop_vox) * max(num_structures, _MIN_CHANNELS)), 1)
+
+
+def structure_probabilities(logits: Tensor, num_structures: int) -> Tensor:
+    """Return each structure's probability, the mean of its heads: (batch, structure, z, y, x).
+
+    The logits are (batch, structure * head, z, y, x).
+    """
+    probabilities = torch.sigmoid(logits.float())
+    if probabilities.shape[1] == num_structures:
+        return probabilities
+    by_head: Tensor = probabilities.unflatten(1, (num_structures, -1))
+    return by_head.mean(2)
+
+
+def _sample_dice(
+    predict: Predict, sample: Store, run: RunSpec, thresholds: Sequence[float]
+) -> Tensor:
+    """Return the Dice over all validation crops of one sample: (structure, threshold)."""
+    crop_vox = run.settings.crop_vox
+    starts = validation_starts(sample, 0, crop_vox)
+    table = sample.columns["label_table"][0].numpy()
+    num_structures = table.shape[1]
+    drawn_by = sample.drawn_by[0].expand(num_structures)
+    staple = sample.columns[STAPLE_TABLE][0].numpy() if STAPLE_TABLE in sample.columns else None
+    consensus = torch.from_numpy(consensus_table(table, drawn_by.numpy(), staple, run.consensus))
+
+    num_shared = torch.zeros(num_structures, len(thresholds))
+    num_total = torch.zeros_like(num_shared)
+    batch_size = crops_per_batch(crop_vox, num_structures)
+    for first in range(0, len(starts), batch_size):
+        batch_starts = starts[first : first + batch_size]
+        draw = plain_draw([0] * len(batch_starts), batch_starts)
+        crops = crop_batch(*read_crops(sample, draw, crop_vox), crop_vox, run.settings)
+        is_valid = crops.is_valid[:, None]
+        reference = crops.labels.look_up(consensus.expand(len(batch_starts), -1, -1)) & is_valid
+        num_total += _count_by_structure(reference)[:, None]
+        with torch.inference_mode():
+            probability = structure_probabilities(predict(crops.inputs), num_structures)
+        for column, threshold in enumerate(thresholds):
+            predicted = _predicted_masks(probability, threshold, run) & is_valid
+            num_total[:, column] += _count_by_structure(predicted)
+            num_shared[:, column] += _count_by_structure(predicted & reference)
+    return torch.where(drawn_by[:, None] != 0, 2 * num_shared / num_total, torch.nan)
+
+
+def _predicted_masks(probability: Tensor, threshold: float, run: RunSpec) -> Tensor:
+    """Return masks (batch, structure, z, y, x); after a softmax, the most probable structure's."""
+    if run.settings.activation != "softmax":
+        return probability >= threshold
+    background = 1 - probability.sum(1, keepdim=True)
+    return probability >= torch.maximum(probability.amax(1, keepdim=True), background)
+
+
+def _count_by_structure(masks: Tensor) -> Tensor:
+    """Return the voxels (structure,) in all of the masks (batch, structure, z, y, x)."""
+    # Adding up Booleans as int64, torch's default, takes ten times as long.
+    return masks.sum((0, 2, 3, 4), dtype=torch.int32).cpu()

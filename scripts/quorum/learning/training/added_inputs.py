@@ -1,0 +1,220 @@
+"""What a network sees besides the image: the crop's position in the chest, and clinical data.
+
+The position has three channels:
+
+    z   -1 at the lowest slice of the full series, 1 at its highest
+    y   LPS y / 200 mm, positive towards the back
+    x   LPS x / 200 mm, positive towards the left
+
+Clinical data are channels with constant values. The first is a has-image flag: 1, unless the image
+is left out. A number has two channels (whether it is known, and its z-score over the training
+samples), a text has one for each value in the training samples. Zeros mean unknown or left out.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import torch
+from numpy.typing import ArrayLike
+from torch import Tensor
+
+from quorum.config.training import TrainingConfig
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError, check_name
+from quorum.core.tables import read_table
+from quorum.data.samples.shards import SampleSet
+from quorum.images.geometry import Geometry
+from quorum.learning.training.batches import Draw
+from quorum.learning.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
+from quorum.learning.training.store import MemoryStore, Store
+
+# ASSUME: the patient is centred in the scanner, so LPS x and y are measured from the centre of the
+# chest, about 200 mm from the skin (choice; the cubes come without lung masks). A chest CT covers
+# the lung from top to bottom, so z is a fraction of the series.
+HALF_WIDTH_MM = 200.0
+
+
+def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | None) -> None:
+    """Add the column `position` to the samples, if the settings use it as an input.
+
+    Args:
+        samples: The samples; every store made of them afterwards has the column.
+        settings: The experiment's settings.
+        slices: Table `slices`, which says where each series begins and ends.
+
+    Raises:
+        InputError: If the table is needed but missing, or lacks a series.
+    """
+    if settings.inputs != "position":
+        return
+    if slices is None:
+        raise InputError(
+            "the experiment needs the position as an input, but there is no table of slices",
+            "slices.parquet of list_series",
+            "add --slices",
+        )
+    samples.columns["position"] = sample_positions(
+        samples.columns["center_lps_mm"],
+        [str(uid) for uid in samples.columns["series_uid"]],
+        slices=read_table(slices, "slices"),
+        spacing_mm=samples.spacing_mm,
+    )
+
+
+def sample_positions(
+    centers_lps_mm: ArrayLike,
+    series_uids: Sequence[str],
+    *,
+    slices: pd.DataFrame,
+    spacing_mm: float,
+) -> FloatArray:
+    """Return each sample's position in the chest, and its change per voxel: float32 (n, 2, 3).
+
+    `[:, 0]` is the position of the sample's centre, from about -1 to 1 across the chest, and
+    `[:, 1]` is the change per voxel. The last axis is (z, y, x).
+
+    Args:
+        centers_lps_mm: The samples' centres: (n, 3), as x, y, z.
+        series_uids: The series of each sample.
+        slices: Table `slices`, which says where each series begins and ends.
+        spacing_mm: The edge length of a sample's voxel.
+
+    Raises:
+        InputError: If the table `slices` lacks a series.
+    """
+    ends_mm = slices.groupby("series_uid")["z_mm"].agg(["min", "max"])
+    if missing := sorted(set(series_uids) - set(ends_mm.index)):
+        raise InputError(
+            f"the series {missing[0]} ({len(missing)} in all) has no slices in the table",
+            "slices.parquet of the same cohort",
+            "recreate it with list_series",
+        )
+    bottom_mm, top_mm = ends_mm.loc[list(series_uids)].to_numpy().T
+    half_height_mm = np.maximum((top_mm - bottom_mm) / 2, spacing_mm)
+    half_width_mm = np.full_like(half_height_mm, HALF_WIDTH_MM)
+    half_size_mm = np.stack([half_height_mm, half_width_mm, half_width_mm], 1)
+
+    x_mm, y_mm, z_mm = np.asarray(centers_lps_mm, float).reshape(-1, 3).T
+    offset_mm = np.stack([z_mm - (top_mm + bottom_mm) / 2, y_mm, x_mm], 1)
+    return np.stack([offset_mm / half_size_mm, spacing_mm / half_size_mm], 1).astype(np.float32)
+
+
+def position_in_scan(cube: Geometry, scan: Geometry) -> FloatArray:
+    """Return the row (2, 3) of `sample_positions` for a cube in a new scan."""
+    center_lps_mm = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
+    ends_mm = [scan.index_to_lps((index, 0, 0))[2] for index in (0, scan.shape[0] - 1)]
+    slices = pd.DataFrame({"series_uid": "new", "z_mm": ends_mm})
+    rows = sample_positions(center_lps_mm, ["new"], slices=slices, spacing_mm=cube.spacing_mm[0])
+    return rows.squeeze(0)
+
+
+def crop_positions(
+    position: Tensor, shape_vox: Sequence[int], draw: Draw, crop_vox: Sequence[int]
+) -> Tensor:
+    """Return each crop's position, mirrored if it is flipped: float32 (batch, 3).
+
+    Args:
+        position: The samples' rows of `sample_positions`, (batch, 2, 3).
+        shape_vox: Size of the samples.
+        draw: Where the crops begin.
+        crop_vox: Size of the crops.
+    """
+    size_difference = torch.tensor(crop_vox, dtype=torch.float32) - torch.tensor(shape_vox)
+    # From the sample's centre to the crop's.
+    offset_vox = draw.start + size_difference / 2
+    sample_center, change_per_voxel = position.unbind(1)
+    crop_center = sample_center + offset_vox * change_per_voxel
+    return torch.where(draw.is_flipped, -crop_center, crop_center)
+
+
+def fit_clinical(
+    samples: SampleSet, names: Sequence[str], indices: Sequence[int]
+) -> dict[str, ClinicalColumn]:
+    """Return how each named column becomes channels, fitted on the training samples `indices`.
+
+    Raises:
+        InputError: If a name isn't that of a column with one value per sample.
+    """
+    scalar_columns = sorted(name for name, column in samples.columns.items() if column.ndim == 1)
+    encodings: dict[str, ClinicalColumn] = {}
+    for name in names:
+        check_name(name, scalar_columns, "column of single values", "correct train_model.clinical")
+        encodings[name] = _fit_column(samples.columns[name][list(indices)])
+    return encodings
+
+
+def add_clinical(samples: SampleSet, clinical: Mapping[str, ClinicalColumn]) -> None:
+    """Add the column `clinical` (sample, channel) to the samples, if a run uses clinical data.
+
+    Channel 0 is the has-image flag, which is 1. The channels of the encoded columns follow.
+    """
+    if clinical:
+        samples.columns["clinical"] = encode_clinical(samples.columns, clinical)
+
+
+def encode_clinical(
+    columns: Mapping[str, Array], clinical: Mapping[str, ClinicalColumn]
+) -> FloatArray:
+    """Return the channels of `add_clinical` for columns (n,): float32 (n, channel)."""
+    encoded = [_encode_column(columns[name], encoding) for name, encoding in clinical.items()]
+    has_image = np.ones((len(encoded[0]), 1))
+    return np.concatenate([has_image, *encoded], 1).astype(np.float32)
+
+
+def with_clinical(
+    store: MemoryStore, columns: Mapping[str, Array], clinical: Mapping[str, ClinicalColumn]
+) -> MemoryStore:
+    """Return a store with its samples' `columns` in one run's encoding; folds differ in theirs."""
+    if not clinical:
+        return store
+    channels = torch.from_numpy(encode_clinical(columns, clinical))
+    return replace(store, columns=store.columns | {"clinical": channels})
+
+
+def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:
+    """Return the number of channels of each clinical input, in the order of the channels.
+
+    The first entry, `image`, is the has-image flag. The others are the columns.
+    """
+    return {"image": 1} | {name: encoding.num_channels for name, encoding in clinical.items()}
+
+
+def append_channels(images: Tensor, store: Store, draw: Draw, crop_vox: Sequence[int]) -> Tensor:
+    """Return crops (batch, channel, z, y, x) with constant channels added, if the store has any.
+
+    These are the crop's position, then the sample's clinical data.
+    """
+    values = []
+    if "position" in store.columns:
+        position = store.columns["position"][draw.sample]
+        values.append(crop_positions(position, store.shape_vox, draw, crop_vox))
+    if "clinical" in store.columns:
+        values.append(store.columns["clinical"][draw.sample])
+    if not values:
+        return images
+    channels = torch.cat(values, 1).to(images.device)[..., None, None, None]
+    return torch.cat([images, channels.expand(-1, -1, *images.shape[2:])], 1)
+
+
+def _fit_column(values: Array) -> ClinicalColumn:
+    """Return the categories of a column (n,) of text, or the mean and spread of its numbers."""
+    is_numeric = values.dtype.kind in "biuf"  # bool, int, unsigned or float
+    if not is_numeric:
+        categories = {str(value) for value in values} - {""}
+        return CategoricalColumn(values=tuple(sorted(categories)))
+    numbers = values.astype(float)
+    mean = float(np.nan_to_num(np.nanmean(numbers)))
+    spread = float(np.nan_to_num(np.nanstd(numbers)))
+    return NumericColumn(mean=mean, spread=spread or 1.0)
+
+
+def _encode_column(values: Array, encoding: ClinicalColumn) -> Array:
+    """Return a column (n,) as channels (n, channel): one-hot, or "is known" and the z-score."""
+    if isinstance(encoding, CategoricalColumn):
+        one_hot: Array = values.astype(str)[:, None] == np.array(encoding.values, str)
+        return one_hot
+    z_scores = (values.astype(float) - encoding.mean) / encoding.spread
+    return np.stack([np.isfinite(z_scores), np.nan_to_num(z_scores)], 1)

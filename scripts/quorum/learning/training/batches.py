@@ -1,0 +1,273 @@
+"""The random choices of each batch, as a pure function of seed, batch number and process.
+
+They are made on the CPU, by generators that are seeded for each batch. So a resumed run has the
+same batches as an uninterrupted one.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from enum import IntEnum, unique
+from typing import NamedTuple, TypeAlias
+
+import numpy as np
+import torch
+from numpy.typing import ArrayLike
+from torch import Tensor
+
+from quorum.agreement.consensus import reader_indices
+from quorum.config.training import ElasticConfig, TrainingConfig
+from quorum.config.types import Spacing
+from quorum.core.arrays import IntArray
+from quorum.learning.training.augmentation_draws import (
+    BatchGrid,
+    draw_blurs,
+    draw_gammas,
+    draw_resolutions,
+    draw_rotations,
+    draw_scalings,
+)
+from quorum.learning.training.store import Store
+
+AXES = ("z", "y", "x")
+
+
+@unique
+class Stream(IntEnum):
+    """Independent streams of random numbers: more draws from one don't change the others."""
+
+    ORDER = 0
+    CROPS = 1
+    NOISE = 2
+    DROPOUT = 3
+    ELASTIC = 4
+    PLACES = 5
+    """For a task that moves crops to places of its own choice."""
+    NODULES = 6
+    """For a detector, which moves crops to nodules."""
+    ROTATION = 7
+    SCALING = 8
+    BLUR = 9
+    LOW_RESOLUTION = 10
+    GAMMA = 11
+    TRANSLATION = 12
+
+
+class BatchKey(NamedTuple):
+    """Identifies a batch. All of its randomness follows from this."""
+
+    seed: int
+    """The run's seed."""
+    number: int
+    """How many batches this process had before it."""
+    rank: int = 0
+    """The number of the process."""
+    world_size: int = 1
+    """The number of processes."""
+
+    @property
+    def global_number(self) -> int:
+        """Its number among the batches of all processes."""
+        return self.number * self.world_size + self.rank
+
+    def seeds(self, stream: Stream) -> list[int]:
+        """Return the entropy for one of the batch's generators."""
+        return [self.seed, self.number, self.rank, int(stream)]
+
+    def rng(self, stream: Stream) -> np.random.Generator:
+        """Return one of the batch's generators, in its initial state."""
+        return np.random.default_rng(self.seeds(stream))
+
+    def torch_seed(self, stream: Stream) -> int:
+        """Return the seed for a generator of torch."""
+        return int(np.random.SeedSequence(self.seeds(stream)).generate_state(1)[0])
+
+
+Sampler: TypeAlias = Callable[[Store, int, BatchKey], IntArray]
+"""Chooses the rows of a store for a batch of a given size."""
+
+
+def _no_values() -> Tensor:
+    return torch.empty(0)
+
+
+@dataclass
+class Draw:
+    """The samples of a batch, and how each is cropped and augmented. All tensors are on the CPU."""
+
+    sample: Tensor
+    """Rows of the store: int64 (batch,)."""
+    start: Tensor
+    """First voxel of each crop, (z, y, x): int64 (batch, 3)."""
+    is_flipped: Tensor
+    """Whether each crop is flipped along z, y and x: bool (batch, 3)."""
+    hidden: Tensor
+    """Slices to hide at the lower and the upper end of the coverage: int64 (batch, 2)."""
+    reader: Tensor
+    """The reader, from 0, for the target `random_reader`: int64 (batch,)."""
+    scale: Tensor
+    """Relative change of contrast: float32 (batch,)."""
+    shift_hu: Tensor
+    """Shift of the intensities [HU]: float32 (batch,)."""
+    noise_hu: float = 0.0
+    """Standard deviation of the added noise [HU]."""
+    noise_seed: int = 0
+    displacement: Tensor = field(default_factory=_no_values)
+    """The argument of `augmentation.deform` [voxels]; empty for no deformation."""
+    affine: Tensor = field(default_factory=_no_values)
+    """Rotation and scaling, the argument of `augmentation.transform`; empty for neither."""
+    blur_sigma_vox: Tensor = field(default_factory=_no_values)
+    """Standard deviation of the blur along z, y and x: float32 (batch, 3); empty for none."""
+    resolution: Tensor = field(default_factory=_no_values)
+    """Share of the voxels to keep along z, y and x: float32 (batch, 3); empty for all."""
+    gamma: Tensor = field(default_factory=_no_values)
+    """Exponent and sign of the gamma correction: float32 (batch, 2); empty for none."""
+
+    @property
+    def is_warped(self) -> bool:
+        """Whether the crops' voxels lie between those of the samples."""
+        return bool(self.affine.numel() or self.displacement.numel())
+
+
+def plain_draw(
+    sample: ArrayLike | Tensor, start: ArrayLike | Tensor, is_flipped: Tensor | None = None
+) -> Draw:
+    """Return a draw without randomness or augmentation.
+
+    Args:
+        sample: Rows of the store: (batch,).
+        start: First voxel (z, y, x) of each crop: (batch, 3).
+        is_flipped: Whether to flip each crop along z, y and x: bool (batch, 3); by default, not.
+    """
+    rows = torch.as_tensor(sample, dtype=torch.int64)
+    size = len(rows)
+    if is_flipped is None:
+        is_flipped = torch.zeros((size, 3), dtype=torch.bool)
+    return Draw(
+        sample=rows,
+        start=torch.as_tensor(start, dtype=torch.int64).reshape(size, 3),
+        is_flipped=is_flipped,
+        hidden=torch.zeros((size, 2), dtype=torch.int64),
+        reader=torch.zeros_like(rows),
+        scale=torch.zeros(size),
+        shift_hu=torch.zeros(size),
+    )
+
+
+def clip_starts(starts: ArrayLike, size_vox: ArrayLike, crop_vox: ArrayLike) -> IntArray:
+    """Return the first voxels (..., 3) of crops, moved so that the crops stay in their samples.
+
+    Along an axis on which a sample is smaller than the crop, it is in the crop's middle. The start
+    is then negative.
+    """
+    spare = np.subtract(size_vox, crop_vox, dtype=np.int64)
+    return np.where(spare < 0, spare // 2, np.clip(starts, 0, spare))
+
+
+def sample_by_epoch(store: Store, batch_size: int, key: BatchKey) -> IntArray:
+    """Return a batch's rows (batch,); each epoch visits every sample once, in a new order."""
+    # Each sample's number in the endless sequence of all epochs. A batch may span two or more.
+    visits = key.global_number * batch_size + np.arange(batch_size)
+    epochs, offsets = np.divmod(visits, len(store))
+    rows = np.empty(batch_size, np.int64)
+    for epoch in np.unique(epochs).tolist():
+        order = np.random.default_rng([key.seed, epoch, int(Stream.ORDER)]).permutation(len(store))
+        rows[epochs == epoch] = order[offsets[epochs == epoch]]
+    return rows
+
+
+def random_draw(
+    store: Store,
+    rows: IntArray,
+    settings: TrainingConfig,
+    key: BatchKey,
+    spacing_mm: Spacing = (1.0, 1.0, 1.0),
+) -> Draw:
+    """Return random crops and augmentations for the rows (batch,) of a store.
+
+    `spacing_mm` is the size of its voxels along z, y and x; only their ratios matter.
+    """
+    size = len(rows)
+    rng = key.rng(Stream.CROPS)
+    start = _random_starts(store, rows, settings, rng) + random_translations(settings, size, key)
+
+    may_flip = np.array([axis in settings.flip_axes for axis in AXES])
+    is_flipped = (rng.random((size, 3)) < 0.5) & may_flip
+    hidden = rng.integers(0, settings.max_hidden_end_slices + 1, (size, 2))
+
+    num_readers = store.columns["num_readers"].numpy()[rows]
+    reader_bits = store.columns["reader_bits"].numpy()[rows]
+    # For the target `random_reader`: one of the readers who drew each sample.
+    nth = (rng.random(size) * num_readers).astype(np.int64)
+    choices = [reader_indices(bits) or [0] for bits in reader_bits]
+    reader = np.array([readers[n] for readers, n in zip(choices, nth, strict=True)])
+
+    intensity = settings.intensity
+    scale = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_scale)
+    shift_hu = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_shift_hu)
+
+    grid = BatchGrid(size, settings.train_crop_vox, spacing_mm)
+    return Draw(
+        sample=torch.from_numpy(rows),
+        start=torch.from_numpy(start),
+        is_flipped=torch.from_numpy(is_flipped),
+        hidden=torch.from_numpy(hidden),
+        reader=torch.from_numpy(reader),
+        scale=torch.from_numpy(scale),
+        shift_hu=torch.from_numpy(shift_hu),
+        noise_hu=intensity.noise_hu,
+        noise_seed=key.torch_seed(Stream.NOISE),
+        displacement=_random_displacement(settings.elastic, size, settings.train_crop_vox, key),
+        affine=_random_affine(settings, grid, key),
+        blur_sigma_vox=draw_blurs(settings.blur, grid, key.rng(Stream.BLUR)),
+        resolution=draw_resolutions(settings.low_resolution, grid, key.rng(Stream.LOW_RESOLUTION)),
+        gamma=draw_gammas(settings.gamma, grid, key.rng(Stream.GAMMA)),
+    )
+
+
+def random_translations(settings: TrainingConfig, batch_size: int, key: BatchKey) -> IntArray:
+    """Return the shifts (batch, 3) [voxels] of `max_translation`, which may leave the sample."""
+    max_vox = (settings.max_translation * np.array(settings.train_crop_vox)).astype(np.int64)
+    return key.rng(Stream.TRANSLATION).integers(-max_vox, max_vox + 1, (batch_size, 3))
+
+
+def _random_starts(
+    store: Store, rows: IntArray, settings: TrainingConfig, rng: np.random.Generator
+) -> IntArray:
+    """Return each crop's first voxel (batch, 3): the central crop's, shifted at random."""
+    crop_vox = np.array(settings.train_crop_vox)
+    max_shift = np.array(settings.max_shift_vox)
+    # The voxels along each axis that a crop leaves over.
+    spare = np.array(store.shape_vox) - crop_vox
+    drawn_shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
+
+    # Crops of a sample that is smaller than the others move less, to stay in it.
+    sizes_vox = store.columns["size_vox"].numpy()[rows]
+    share_of_spare = (sizes_vox - crop_vox).clip(min=0) / np.maximum(spare, 1)
+    shift = np.rint(drawn_shift * share_of_spare).astype(int)
+    return clip_starts((sizes_vox - crop_vox) // 2 + shift, sizes_vox, crop_vox)
+
+
+def _random_affine(settings: TrainingConfig, grid: BatchGrid, key: BatchKey) -> Tensor:
+    """Return each crop's rotation and scaling as one matrix (batch, 3, 3); empty for neither."""
+    rotations = draw_rotations(settings.rotation, grid, key.rng(Stream.ROTATION))
+    scalings = draw_scalings(settings.scaling, grid, key.rng(Stream.SCALING))
+    if rotations.numel() and scalings.numel():
+        return rotations @ scalings
+    return rotations if rotations.numel() else scalings
+
+
+def _random_displacement(
+    elastic: ElasticConfig, batch_size: int, crop_vox: tuple[int, ...], key: BatchKey
+) -> Tensor:
+    """Return random shifts [voxels] of a coarse grid: float32 (batch, 3, grid z, grid y, grid x).
+
+    The result is empty if the settings ask for no deformation.
+    """
+    limit = elastic.max_displacement_vox
+    if limit == 0:
+        return torch.empty(0)
+    num_points = [max(2, side // elastic.grid_vox + 1) for side in crop_vox]
+    displacement = key.rng(Stream.ELASTIC).uniform(-limit, limit, (batch_size, 3, *num_points))
+    # No shift along an axis of one voxel: a 2D image would leave its plane.
+    displacement[:, np.array(crop_vox) == 1] = 0
+    return torch.from_numpy(displacement.astype(np.float32))

@@ -1,0 +1,314 @@
+"""Cut crops out of a store on its device, with the same indices for image and masks."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+from quorum.data.samples.shards import SampleSet
+from quorum.learning.networks.blocks.warping import affine_sources, warp
+from quorum.learning.training.added_inputs import append_channels
+from quorum.learning.training.augmentation import (
+    change_intensity,
+    deform,
+    degrade,
+    normalize,
+)
+from quorum.learning.training.batches import Draw, plain_draw
+from quorum.learning.training.store import LabelCrops, Store, StreamedStore
+
+EVALUATION_BATCH_SIZE = 8
+"""Crops per batch outside training."""
+
+
+class Crops(NamedTuple):
+    """A batch of crops."""
+
+    inputs: Tensor
+    """The image scaled to -1 .. 1, then the added inputs: float32 (batch, channel, z, y, x)."""
+    masks: dict[str, Tensor]
+    """The store's arrays besides image and coverage, by name: (batch, .., z, y, x).
+
+    With a `label_map`, there is also its `label_table`.
+    """
+    is_valid: Tensor
+    """Which voxels are covered and not hidden: bool (batch, z, y, x)."""
+
+    @property
+    def labels(self) -> LabelCrops:
+        """Every reader's mask of every structure."""
+        return LabelCrops.of(self.masks)
+
+
+class CenterCrops(NamedTuple):
+    """Some samples of a store, and the fields of their central `Crops`."""
+
+    part: Store
+    inputs: Tensor
+    masks: dict[str, Tensor]
+    is_valid: Tensor
+
+
+def check_size(settings: TrainingConfig, samples: SampleSet) -> None:
+    """Check that the crop fits into samples that are cut out. It may exceed whole images.
+
+    Raises:
+        InputError: If it doesn't.
+    """
+    shape_vox = samples.shape_vox
+    sides = zip(settings.crop_vox, shape_vox, strict=True)
+    if not samples.is_whole and any(side > whole for side, whole in sides):
+        raise InputError(
+            f"the crop {list(settings.crop_vox)} is larger than the samples, {list(shape_vox)}",
+            "a crop that fits into the stored samples",
+            "reduce train_model.crop_vox, or increase make_samples.shape_vox",
+        )
+
+
+def center_crops(
+    store: Store, settings: TrainingConfig, *, flip: Sequence[bool] = (False, False, False)
+) -> Iterator[CenterCrops]:
+    """Yield the central `crop_vox` of all samples in batches, flipped along (z, y, x) if asked."""
+    crop_vox = settings.crop_vox
+    for first in range(0, len(store), EVALUATION_BATCH_SIZE):
+        part = store.part(first, min(first + EVALUATION_BATCH_SIZE, len(store)))
+        is_flipped = torch.tensor([list(flip)] * len(part))
+        starts = (part.columns["size_vox"] - torch.tensor(crop_vox)) // 2
+        draw = plain_draw(torch.arange(len(part)), starts, is_flipped)
+        loaded, loaded_draw = read_crops(part, draw, crop_vox)
+        yield CenterCrops(part, *crop_batch(loaded, loaded_draw, crop_vox, settings))
+
+
+def read_crops(store: Store, draw: Draw, crop_vox: Sequence[int]) -> tuple[Store, Draw]:
+    """Return a store with a draw's crops (z, y, x) in memory, and the draw renumbered for it.
+
+    A store that is in memory already is returned as it is. Of a streamed one, only the crops are
+    read, with the margin that warping them needs.
+    """
+    if not isinstance(store, StreamedStore):
+        return store, draw
+    margin = torch.tensor(_warp_margin(draw, crop_vox, store.shape_vox))
+    lower = draw.start - margin
+    upper = draw.start + torch.tensor(crop_vox) + margin
+    boxes = torch.stack([lower, upper], 1)
+    visible_boxes = torch.stack(_visible_box(store, draw), 1)
+    loaded = store.read_boxes(draw.sample, boxes, visible_boxes)
+    return loaded, replace(draw, sample=torch.arange(len(loaded)))
+
+
+def crop_batch(
+    store: Store, draw: Draw, crop_vox: Sequence[int], settings: TrainingConfig
+) -> Crops:
+    """Return a draw's crops, cut out of a store and augmented.
+
+    Where the image isn't covered or is hidden, it repeats the nearest valid voxel, so that it
+    reveals as little as possible about its coverage.
+
+    Args:
+        store: The samples, in memory; see `read_crops`.
+        draw: Which of them to crop, where, and how to augment them.
+        crop_vox: The size of the crops (z, y, x).
+        settings: They give the window and the kind of inputs.
+    """
+    images = store.arrays["image"]
+    cropper = _Cropper(store, draw, images.device)
+    coordinates = _flipped_coordinates(crop_vox, draw.is_flipped, images.device)
+
+    if draw.is_warped:
+        margin = _warp_margin(draw, crop_vox, store.shape_vox)
+        padded = _crops_with_margin(cropper, images, crop_vox, margin)
+        warped = _sources(coordinates, draw, images.device)
+        hu = warp(padded, [source + width for source, width in zip(warped, margin, strict=True)])
+        # Masks aren't interpolated: they take the nearest voxel.
+        coordinates = [coordinate.round().long() for coordinate in warped]
+    else:
+        hu = cropper.gather(images, cropper.flat_index(coordinates, cropper.visible)).float()
+
+    index = cropper.flat_index(coordinates, cropper.whole)
+    masks = {
+        name: cropper.gather(array, index)
+        for name, array in store.arrays.items()
+        if name != "image"
+    }
+    is_valid = cropper.visible.contains(coordinates) & masks.pop("coverage").bool()
+    if "label_map" in masks:
+        masks["label_table"] = store.columns["label_table"][draw.sample]
+
+    if settings.inputs == "coverage":
+        inputs = is_valid[:, None].float() * 2 - 1
+    else:
+        window = settings.hu_window
+        inputs = normalize(change_intensity(hu, draw, lowest_hu=window[0]), window)
+        inputs = degrade(inputs, draw)
+    return Crops(append_channels(inputs, store, draw, crop_vox), masks, is_valid)
+
+
+class _Box(NamedTuple):
+    """One box per crop. Corners are int64 (3, batch, 1, 1, 1); `upper` is past the last voxel."""
+
+    lower: Tensor
+    upper: Tensor
+
+    def contains(self, coordinates: Sequence[Tensor]) -> Tensor:
+        """Return which voxels are inside their crop's box: bool (batch, z, y, x).
+
+        Args:
+            coordinates: Along z, y and x; the three broadcast to that shape.
+        """
+        z, y, x = (
+            (coordinates[axis] >= self.lower[axis]) & (coordinates[axis] < self.upper[axis])
+            for axis in range(3)
+        )
+        return z & (y & x)
+
+
+class _Cropper:
+    """Looks up voxels of a draw's samples by their coordinates within the crops.
+
+    As all coordinates are relative to the crops, crops that were read alone give exactly the same
+    numbers as whole samples in memory.
+
+    Attributes:
+        visible: The part of each sample that has data, and isn't hidden.
+        whole: All of each sample.
+    """
+
+    def __init__(self, store: Store, draw: Draw, device: torch.device) -> None:
+        """Compute the boxes of the draw's samples, relative to each crop's first voxel."""
+        origin = torch.zeros_like(draw.start)
+        end = store.columns["size_vox"][draw.sample].long()
+        # Only a store from `read_boxes` has this column: where each box begins in its sample.
+        has_only_crops = "corner" in store.columns
+        stored_origin = store.columns["corner"][draw.sample] if has_only_crops else origin
+        corners = [*_visible_box(store, draw), origin, end, stored_origin]
+        # One copy to the device for all of them.
+        relative = torch.stack([_by_axis(corner - draw.start) for corner in corners]).to(device)
+
+        self.visible = _Box(lower=relative[0], upper=relative[1])
+        self.whole = _Box(lower=relative[2], upper=relative[3])
+        self._stored_origin = relative[4]
+        self._stored_vox = store.arrays["image"].shape[-3:]
+        self._rows = draw.sample.to(device)
+
+    def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
+        """Return where voxels are in a flattened stored volume: int32 (batch, z, y, x).
+
+        Args:
+            coordinates: Within the crops, along z, y and x; the three broadcast to that shape.
+            box: A voxel outside it is replaced by the nearest one inside.
+        """
+        z, y, x = (self._stored_coordinate(coordinates[axis], box, axis) for axis in range(3))
+        _, height, width = self._stored_vox
+        return z * (height * width) + (y * width + x)
+
+    def gather(self, array: Tensor, index: Tensor) -> Tensor:
+        """Return the crops (batch, .., z, y, x) of one of the store's arrays.
+
+        Args:
+            array: (sample, .., z, y, x), where `..` are any axes of channels.
+            index: The result of `flat_index`.
+        """
+        # In the flattened array, each channel of each sample is one contiguous volume. So a voxel
+        # is at its volume's start, plus its `index` within the volume.
+        channel_shape = array.shape[1:-3]
+        num_channels = channel_shape.numel()
+        channels = torch.arange(num_channels, device=self._rows.device)
+        volume_numbers = self._rows[:, None] * num_channels + channels  # (batch, channel)
+        volume_starts = volume_numbers * self._stored_vox.numel()
+        # 32 bits are enough for 8,000 cubes.
+        dtype = torch.int32 if array.numel() < 1 << 31 else torch.int64
+        flat = volume_starts.to(dtype)[:, :, None, None, None] + index[:, None].to(dtype)
+        values = array.reshape(-1).index_select(0, flat.reshape(-1))
+        return values.view(len(self._rows), *channel_shape, *index.shape[1:])
+
+    def _stored_coordinate(self, coordinate: Tensor, box: _Box, axis: int) -> Tensor:
+        """Return coordinates within the crops as indices along one axis of the stored volumes.
+
+        They are moved into the box first. The result is int32, and broadcasts to (batch, z, y, x).
+        """
+        in_box = torch.minimum(torch.maximum(coordinate, box.lower[axis]), box.upper[axis] - 1)
+        stored = (in_box - self._stored_origin[axis]).clamp(0, self._stored_vox[axis] - 1)
+        # 32 bits take a quarter of the time.
+        return stored.to(torch.int32)
+
+
+def _crops_with_margin(
+    cropper: _Cropper, images: Tensor, crop_vox: Sequence[int], margin_vox: Sequence[int]
+) -> Tensor:
+    """Return the unflipped crops (batch, channel, z, y, x), larger by a margin on every side."""
+    padded_vox = [side + 2 * margin for side, margin in zip(crop_vox, margin_vox, strict=True)]
+    in_padded = _coordinates(padded_vox, images.device)
+    coordinates = [axis - margin for axis, margin in zip(in_padded, margin_vox, strict=True)]
+    return cropper.gather(images, cropper.flat_index(coordinates, cropper.visible))
+
+
+def _sources(coordinates: list[Tensor], draw: Draw, device: torch.device) -> list[Tensor]:
+    """Return where the voxels come from after the draw's rotation, scaling and deformation.
+
+    The coordinates along z, y and x broadcast to (batch, z, y, x), the shape of the three results.
+    """
+    if draw.affine.numel():
+        coordinates = affine_sources(coordinates, draw.affine.to(device))
+    if draw.displacement.numel():
+        coordinates = deform(coordinates, draw.displacement.to(device))
+    return coordinates
+
+
+def _warp_margin(draw: Draw, crop_vox: Sequence[int], shape_vox: Sequence[int]) -> list[int]:
+    """Return how many voxels along z, y and x are needed around the crops to warp them."""
+    margin = torch.zeros(3)
+    if draw.affine.numel():
+        center_to_corner = (torch.tensor(crop_vox) - 1) / 2
+        # Along each axis, how far from the centre the source of any crop's corner can lie.
+        farthest = (draw.affine.abs() @ center_to_corner).amax(dim=0)
+        margin += (farthest - center_to_corner).clamp(min=0)
+    if draw.displacement.numel():
+        margin += draw.displacement.abs().max()
+    # A margin of `spare` already reaches both ends of the sample from any crop. A wider one would
+    # only repeat the sample's edge.
+    spare = torch.tensor(shape_vox) - torch.tensor(crop_vox)
+    return torch.minimum(margin.ceil().long(), spare.clamp(min=0)).tolist()
+
+
+def _visible_box(store: Store, draw: Draw) -> tuple[Tensor, Tensor]:
+    """Return the box of each sample that has data, without the end slices that the draw hides.
+
+    These are its first voxel and the one past its last: each int64 (batch, 3), as z, y, x.
+    """
+    box = store.columns["coverage_box"][draw.sample].long()
+    lower = box[:, :3].clone()
+    upper = box[:, 3:].clone()
+    # ASSUME: hidden ends leave at least half of the slices (a nodule of 3 slices stays a nodule).
+    max_hidden = (upper[:, 0] - lower[:, 0]) // 4
+    lower[:, 0] += torch.minimum(draw.hidden[:, 0], max_hidden)
+    upper[:, 0] -= torch.minimum(draw.hidden[:, 1], max_hidden)
+    return lower, upper
+
+
+def _by_axis(values: Tensor) -> Tensor:
+    """Turn (batch, 3) into (3, batch, 1, 1, 1), which broadcasts with coordinates."""
+    return values.T[..., None, None, None]
+
+
+def _coordinates(shape_vox: Sequence[int], device: torch.device) -> list[Tensor]:
+    """Return the voxels' coordinates along z, y and x: int64 (z, 1, 1), (y, 1) and (x,)."""
+    z, y, x = (torch.arange(side, device=device) for side in shape_vox)
+    return [z[:, None, None], y[:, None], x]
+
+
+def _flipped_coordinates(
+    crop_vox: Sequence[int], is_flipped: Tensor, device: torch.device
+) -> list[Tensor]:
+    """Return `_coordinates` for each crop, reversed along the axes that it is flipped along.
+
+    `is_flipped` is bool (batch, 3). The three results broadcast to (batch, z, y, x).
+    """
+    flips = _by_axis(is_flipped).to(device)
+    return [
+        torch.where(flips[axis], coordinate.flip(0), coordinate)
+        for axis, coordinate in enumerate(_coordinates(crop_vox, device))
+    ]

@@ -1,0 +1,49 @@
+"""Make an experiment ready for training."""
+
+from quorum.config.experiment import Experiment
+from quorum.core.errors import InputError
+from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.planner import make_plan
+from quorum.learning.training.strategy import strategy_of
+
+
+def complete_experiment(
+    experiment: Experiment, fingerprint: Fingerprint | None = None
+) -> Experiment:
+    """Return an experiment without `auto`, whose network fits its crops.
+
+    Args:
+        experiment: As a study defines it.
+        fingerprint: What is known of the samples; only needed if a setting is `auto`.
+
+    Raises:
+        InputError: If the settings contradict each other, or need a fingerprint and have none.
+    """
+    # A strategy must see which settings are `auto`.
+    if strategy := strategy_of(experiment.settings):
+        strategy.check(experiment.settings)
+    settings = experiment.settings
+    if settings.auto:
+        if fingerprint is None:
+            raise InputError(
+                f"the experiment has auto for {', '.join(settings.auto)}, but no fingerprint",
+                "check_samples/fingerprint.yaml",
+                "add --fingerprint, or set them in the experiment's file",
+            )
+        settings, plan = make_plan(settings, fingerprint)
+        experiment = experiment.replace(plan=plan)
+    network = settings.network.for_crop(settings.crop_vox)
+    settings = settings.replace(network=network)
+
+    network.check_inputs(settings.inputs)
+    network.check_crop(settings.task.input_vox(settings.crop_vox))
+    network.check_crop(settings.task.input_vox(settings.train_crop_vox))
+    sides = zip(settings.train_crop_vox, settings.crop_vox, strict=True)
+    if any(training_side > side for training_side, side in sides):
+        raise InputError(
+            f"the experiment {experiment.name} has the training crop "
+            f"{list(settings.train_crop_vox)}, larger than {list(settings.crop_vox)}",
+            "a training crop inside crop_vox",
+            "change training_crop_vox",
+        )
+    return experiment.replace(settings=settings)

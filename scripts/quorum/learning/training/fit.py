@@ -1,0 +1,259 @@
+"""Train the network of one run: load the samples, resume from a checkpoint, calibrate."""
+
+import os
+from collections.abc import Iterable
+from contextlib import AbstractContextManager
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+from typing import cast
+
+import torch
+
+from quorum.config.training import TrainingConfig
+from quorum.core.code_digest import code_digest
+from quorum.core.errors import Preempted
+from quorum.core.logs import LOG
+from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.split import RunSamples
+from quorum.learning.training.checkpoints import find_checkpoint
+from quorum.learning.training.crops import check_size
+from quorum.learning.training.hardware import Hardware
+from quorum.learning.training.local_copies import copy_to_local_disk
+from quorum.learning.training.loop import Trainer
+from quorum.learning.training.memory import explaining_out_of_memory
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.processes import explaining_lost_processes, launch
+from quorum.learning.training.records import HistoryRow, SpeedRecord, TrainingStatistics
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.state import Checkpoint
+from quorum.learning.training.store import (
+    BYTES_PER_VOX,
+    Store,
+    Stores,
+    StreamedStore,
+    fits_memory,
+    have_one_size,
+    load_store,
+    store_digest,
+)
+from quorum.learning.training.task import AnyTask
+from quorum.learning.training.trial_steps import find_batch_size
+
+_USE_LESS_MEMORY = (
+    "if other jobs share that memory, run fewer at once (--resources gpu_share=1); otherwise, "
+    "reduce train_model.batch_size and increase accumulate_batches accordingly; the same command "
+    "with --find-batch-size True finds a size that fits"
+)
+
+
+@dataclass(frozen=True)
+class TrainingData:
+    """A study's samples, and which of them a run trains and is validated on."""
+
+    samples: SampleSet
+    parts: RunSamples
+
+    @property
+    def num_loaded(self) -> int:
+        """The number of samples that training reads."""
+        return len(self.parts.train) + len(self.parts.validate)
+
+
+@dataclass(frozen=True)
+class RunFolders:
+    """Where a run writes while it trains. Without these, it writes nothing."""
+
+    checkpoints: Path | None = None
+    """The folder below which it keeps its checkpoints, and looks for them when it starts."""
+    resume: Path | None = None
+    """A folder of this very run's checkpoints that is elsewhere."""
+    tensorboard: Path | None = None
+    """The folder for its curves."""
+
+
+@dataclass(frozen=True)
+class TrainingResult:
+    """What a finished training yields."""
+
+    model: TrainedModel
+    statistics: TrainingStatistics
+    history: list[HistoryRow] = field(default_factory=list)
+    """The rows of the table `history`; none for a baseline."""
+    checkpoint_folder: Path | None = None
+    """The run's checkpoints, which can go once the model is saved."""
+
+
+def train(
+    task: AnyTask,
+    data: TrainingData,
+    hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
+    folders: RunFolders = RunFolders(),
+    *,
+    trainer_type: type[Trainer] = Trainer,
+) -> TrainingResult | None:
+    """Train the network of `task.run`, and calibrate its best weights.
+
+    Args:
+        task: What to learn, from `quorum.learning.training.runs.prepare_run`.
+        data: The samples, from there too.
+        hardware: What the job may use.
+        folders: Where to keep checkpoints and curves.
+        trainer_type: A strategy's own kind of trainer.
+
+    Returns:
+        The result; None in all processes of a run except the first.
+
+    Raises:
+        Preempted: After SIGTERM. The same call resumes from the checkpoint.
+        InputError: If memory runs out, a process is lost, or the loss explodes.
+    """
+    settings = task.settings
+    check_size(settings, data.samples)
+    set_determinism(settings)
+    group = launch(hardware.devices, hardware.nodes)
+    device = group.device.type
+
+    with _explaining_too_many_samples(data, device):
+        is_streamed = must_stream(task, data, hardware, device)
+        # Samples that are too many for a GPU may still fit into the host's memory.
+        is_on_disk = is_streamed and must_stream(task, data, hardware, "cpu")
+        if is_on_disk:
+            data = replace(data, samples=copy_to_local_disk(data.samples))
+        stores = open_stores(
+            task, data, is_streamed=is_on_disk, may_stack=not is_streamed, workers=hardware.threads
+        )
+        folder = None
+        checkpoint = None
+        if folders.checkpoints is not None:
+            key = run_key(task.run, stores, hardware)
+            folder, content = find_checkpoint(folders.checkpoints, key, resume=folders.resume)
+            checkpoint = cast(Checkpoint | None, content)
+        trainer = trainer_type(task, stores, group, checkpoint_folder=folder, checkpoint=checkpoint)
+    if checkpoint is not None:
+        LOG.info("resuming after step %d", trainer.state.step)
+
+    batch = f"{settings.batch_size} crops of {list(settings.train_crop_vox)}"
+    when = f"in a run of {settings.network.name} on {batch}"
+    with explaining_out_of_memory(device, when, _USE_LESS_MEMORY), explaining_lost_processes():
+        trainer.fit(workers=hardware.threads, tensorboard=folders.tensorboard)
+        if not group.is_main:
+            return None
+        if trainer.must_stop:
+            raise Preempted
+        return finish_training(trainer)
+
+
+def finish_training(trainer: Trainer) -> TrainingResult:
+    """Return a trainer's best weights with their calibration, and the training's statistics.
+
+    Raises:
+        RuntimeError: If it has never been validated, and so has no best weights.
+    """
+    state = trainer.state
+    if state.best is None:
+        raise RuntimeError("the trainer hasn't been validated")
+    network = trainer.average.module.eval()
+    network.load_state_dict(state.best["weights"])
+    with torch.inference_mode():
+        calibration = trainer.task.finish(network, trainer.speed.predictor(network), trainer.stores)
+
+    statistics = TrainingStatistics(
+        num_parameters=sum(parameter.numel() for parameter in network.parameters()),
+        num_steps=state.step,
+        best_step=state.best["step"],
+        num_gpus=0 if trainer.device.type == "cpu" else trainer.group.world_size,
+        speed=SpeedRecord(**asdict(trainer.speed), compiling=trainer.compile_trial),
+        training_s=round(sum(row["duration_s"] for row in state.history), 3),
+        earlier_sessions_s=round(trainer.earlier_sessions_s, 3),
+        data_sha256=store_digest(*trainer.stores),
+    )
+    model = TrainedModel(trainer.task.run, network.cpu().state_dict(), calibration)
+    return TrainingResult(model, statistics, state.history, trainer.checkpoint_folder)
+
+
+def largest_batch_size(task: AnyTask, data: TrainingData, hardware: Hardware) -> int:
+    """Return and log the largest batch that fits into one device's memory beside the samples."""
+    check_size(task.settings, data.samples)
+    set_determinism(task.settings)
+    group = launch()
+    with _explaining_too_many_samples(data, group.device.type):
+        is_streamed = must_stream(task, data, hardware, group.device.type)
+        stores = open_stores(task, data, is_streamed=is_streamed, workers=hardware.threads)
+        size = find_batch_size(Trainer(task, stores, group), limit_mb=hardware.memory_mb)
+    num_train = len(stores.train)
+    num_validation = len(stores.validation)
+    LOG.info("in memory: %d training samples and %d validation samples", num_train, num_validation)
+    LOG.info("largest batch size that fits: %d crops (up to %d tested)", size, num_train)
+    return size
+
+
+def must_stream(task: AnyTask, data: TrainingData, hardware: Hardware, device: str) -> bool:
+    """Return whether a job reads each batch from the shards instead of keeping all in memory."""
+    if hardware.loading != "auto":
+        return hardware.loading == "workers"
+    samples = data.samples
+    first_sample = data.parts.train[0]
+    sample_bytes = sum(samples.array(name, first_sample).nbytes for name in task.arrays)
+    num_voxels = samples.size_vox.prod(axis=1, dtype=int)
+    return not fits_memory(
+        int(num_voxels[[*data.parts.train, *data.parts.validate]].sum()),
+        device=device,
+        memory_mb=hardware.memory_mb,
+        num_processes=hardware.devices,
+        bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / num_voxels[first_sample]),
+    )
+
+
+def open_stores(
+    task: AnyTask,
+    data: TrainingData,
+    *,
+    is_streamed: bool,
+    may_stack: bool = True,
+    workers: int = 0,
+) -> Stores:
+    """Return the training and validation samples, streamed or in the CPU's memory.
+
+    With `may_stack`, samples of one size become one tensor, which can be moved to a GPU as a whole.
+    """
+    LOG.info("%d samples, loading: %s", data.num_loaded, "workers" if is_streamed else "memory")
+
+    def open_store(indices: list[int]) -> Store:
+        if may_stack and not is_streamed and have_one_size(data.samples, indices):
+            return load_store(
+                data.samples, indices, arrays=task.arrays, columns=task.columns, workers=workers
+            )
+        store = StreamedStore(data.samples, indices, arrays=task.arrays, columns=task.columns)
+        if not is_streamed and not store.is_in_memory:
+            store.keep_in_memory(workers)
+        return store
+
+    return Stores(open_store(data.parts.train), open_store(data.parts.validate))
+
+
+def run_key(run: RunSpec, stores: Iterable[Store], hardware: Hardware) -> dict[str, object]:
+    """Return what identifies a run's checkpoints: experiment, data, code, fold, seed, processes."""
+    return {
+        "experiment": run.experiment.model_dump(mode="json", exclude={"changes"}),
+        "data": store_digest(*stores),
+        "code": code_digest(__name__, *run.settings.plugin_modules()),
+        "run": [run.fold, run.num_folds, run.seed],
+        "processes": hardware.num_processes,
+    }
+
+
+def set_determinism(settings: TrainingConfig) -> None:
+    """Switch torch's deterministic algorithms on or off, as `is_deterministic` says."""
+    # Only if it changes, because this call spends a second on imports.
+    if settings.is_deterministic != torch.are_deterministic_algorithms_enabled():
+        torch.use_deterministic_algorithms(settings.is_deterministic)
+    # All crops have one size, so it pays to time cuDNN's algorithms once. The winner can vary.
+    torch.backends.cudnn.benchmark = not settings.is_deterministic
+    if settings.is_deterministic:
+        # cuBLAS is deterministic only with a fixed workspace.
+        os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"
+
+
+def _explaining_too_many_samples(data: TrainingData, device: str) -> AbstractContextManager[None]:
+    when = f"before the first step, while loading {data.num_loaded} samples and the network"
+    return explaining_out_of_memory(device, when, "give it more memory, or use --loading workers")

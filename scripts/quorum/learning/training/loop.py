@@ -1,0 +1,391 @@
+"""The training loop, shared by all tasks.
+
+Everything in a step depends only on its number: batches, dropout, learning rate. Therefore, a
+killed run resumes from its checkpoint exactly as if it had not been interrupted.
+"""
+
+import signal
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import torch
+from torch import Tensor, nn
+from torch.optim import Optimizer
+from torch.optim.swa_utils import AveragedModel
+
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError, Preempted
+from quorum.core.logs import progress
+from quorum.learning.training.batches import BatchKey, Draw, Stream
+from quorum.learning.training.checkpoints import list_checkpoints, save_checkpoint
+from quorum.learning.training.monitoring import TensorBoardWriter
+from quorum.learning.training.optimizers import learning_rate
+from quorum.learning.training.precision import Speed, choose_speed
+from quorum.learning.training.processes import ProcessGroup
+from quorum.learning.training.records import CompileTrial
+from quorum.learning.training.state import Checkpoint, TrainerState
+from quorum.learning.training.step_sequence import Step, Steps
+from quorum.learning.training.store import Store, Stores
+from quorum.learning.training.task import AnyTask, Metrics
+from quorum.learning.training.transfer import freeze_layers, load_pretrained
+from quorum.learning.training.trial_steps import measure_compiling
+
+# ASSUME: a loss this many times that of the first step (or 1, if that is more) has exploded.
+_EXPLOSION_FACTOR = 1000.0
+# ASSUME: the decay is n / (9 + n) until `ema_decay` is reached, to forget the initial weights
+# (Polyak averaging with warm-up, as in TensorFlow's ExponentialMovingAverage).
+_AVERAGE_WARMUP = 9
+
+
+class Trainer:
+    """Trains a task's network, with a state that survives an interruption.
+
+    A task's `loss` and `training_step` use `predict`, `backward`, `update` and the attributes.
+
+    Attributes:
+        task: What is learned.
+        stores: The samples, on this process's device.
+        network: The network that is being trained.
+        predict: Runs `network` at `speed`.
+        optimizers: Those of `Task.build_optimizers`.
+        average: The moving average of the weights, which is validated and kept.
+        state: The progress so far.
+        seed: The seed of the batches.
+        got_sigterm: Whether this process was told to end.
+        must_stop: Whether any process of the run was; all agree on this after each step.
+    """
+
+    def __init__(
+        self,
+        task: AnyTask,
+        stores: Stores,
+        group: ProcessGroup,
+        *,
+        checkpoint_folder: Path | None = None,
+        checkpoint: Checkpoint | None = None,
+        speed: Speed | None = None,
+    ) -> None:
+        """Build the network and its optimizers.
+
+        Args:
+            task: What to learn.
+            stores: The samples.
+            group: The run's processes, from `processes.launch`.
+            checkpoint_folder: Where to save checkpoints; None to save none.
+            checkpoint: One to resume from.
+            speed: Overrides the block `speed`.
+        """
+        self.task = task
+        self.seed = task.run.seed
+        self.group = group
+        self.device = group.device
+        self.checkpoint_folder = checkpoint_folder
+        self.stores = Stores(stores.train.to(self.device), stores.validation.to(self.device))
+        self.speed = speed or choose_speed(self.settings.speed, self.device.type)
+        if self.settings.strategy and self.speed.precision == "fp16":
+            # A strategy works on the gradients itself, and knows nothing of their scaling.
+            self.speed = replace(self.speed, precision="fp32")
+        # In fp16, small gradients would vanish, so the loss is scaled up (Micikevicius 2018).
+        self._scaler = torch.amp.GradScaler(
+            self.device.type, enabled=self.speed.precision == "fp16"
+        )
+
+        self.network = task.build_network(self.seed, self.device.type).to(self.device)
+        if checkpoint is None:
+            load_pretrained(self.network, self.settings, task.run.num_channels)
+        self.speed.guard_long_kernels(self.network)
+        self.predict = self.speed.predictor(self.speed.compile(self.network))
+        self.optimizers = task.build_optimizers(self.network)
+        self.average = AveragedModel(self.network, multi_avg_fn=self._move_average)
+        # Count the initial weights as averaged, or torch's first update would overwrite them.
+        self.average.n_averaged.fill_(1)
+
+        self.state = TrainerState()
+        if checkpoint is not None:
+            self.load_state_dict(checkpoint)
+        self.compile_trial: CompileTrial | None = None
+        self.got_sigterm = False
+        self.must_stop = False
+        self.earlier_sessions_s = self.state.spent_s
+        self._started_s = time.monotonic()
+        self._saved_s = self._started_s
+        self._current_step = Step(0, [])
+
+    @property
+    def settings(self) -> TrainingConfig:
+        """The settings of the task."""
+        return self.task.settings
+
+    def fit(
+        self, *, workers: int = 0, tensorboard: Path | None = None, until_step: int | None = None
+    ) -> None:
+        """Train until the last step, an early stop, or SIGTERM, after which `must_stop` is set.
+
+        Args:
+            workers: Number of processes that read streamed samples.
+            tensorboard: A folder for the curves.
+            until_step: Return once this many steps are done.
+
+        Raises:
+            InputError: If the loss or a gradient explodes.
+        """
+        signal.signal(signal.SIGTERM, self._on_sigterm)
+        self._decide_on_compiling()
+        curves = TensorBoardWriter(tensorboard if self.group.is_main else None, self.state.history)
+        if self.state.is_validation_due(self.settings):
+            # The previous job ended before or during this validation.
+            self.validate()
+
+        steps = Steps(
+            self.task,
+            self.stores.train,
+            self.seed,
+            rank=self.group.rank,
+            world_size=self.group.world_size,
+            first=self.state.step,
+        )
+        for step in progress(steps.prefetch(workers), "training steps", len(steps)):
+            is_paused = until_step is not None and step.number >= until_step
+            if is_paused or self.must_stop or self.state.is_finished(self.settings):
+                break
+            self._train_and_record(step)
+            self._save_and_validate()
+            curves.add(self.state.history[-1])
+        curves.close()
+
+    def training_step(self, number: int, draws: list[tuple[Store, Draw]]) -> Metrics:
+        """Update the weights once, and return the losses, averaged over all processes.
+
+        Args:
+            number: The number of the step, from 0.
+            draws: For each of its batches, the result of `Task.read_batch`.
+        """
+        self._current_step = Step(number, draws)
+        freeze_layers(self.network, self.settings, number)
+        rate = learning_rate(self.settings, number)
+        for optimizer in self.optimizers:
+            for group in optimizer.param_groups:
+                group["lr"] = rate * group.get("rate_factor", 1.0)
+
+        losses = self.task.training_step(self, self.batches(self._current_step))
+        self.average.update_parameters(self.network)
+        return self._all_reduce(losses)
+
+    def batches(self, step: Step) -> Iterator[object]:
+        """Yield a step's batches one by one, and seed the network's randomness for each."""
+        first_number = step.number * len(step.draws)
+        for number, (store, draw) in enumerate(step.draws, start=first_number):
+            batch = self.task.make_batch(store.to(self.device), draw)
+            key = BatchKey(self.seed, number, self.group.rank)
+            _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
+            yield batch
+
+    def backward(self, loss: Tensor) -> float:
+        """Backpropagate one batch's share of the step's loss, and return the batch's loss.
+
+        The gradients accumulate until `update`.
+
+        Raises:
+            InputError: If the loss isn't finite, or has exploded.
+        """
+        # Reading the loss waits for a GPU, which should have the backward pass to work on by then.
+        torch.autograd.backward(self._scaler.scale(loss / self.settings.accumulate_batches))
+        value = float(loss.detach())
+        limit = sys.float_info.max
+        if self.state.history:
+            limit = _EXPLOSION_FACTOR * max(1.0, abs(self.state.history[0]["loss"]))
+        # This comparison is also false for NaN.
+        if not abs(value) <= limit:
+            raise self._divergence_error("the loss", value)
+        return value
+
+    def update(self, optimizer: Optimizer) -> None:
+        """Step an optimizer with its gradients, averaged over all processes; clear all gradients.
+
+        The gradients are clipped to `max_gradient_norm` first.
+
+        Raises:
+            InputError: If a gradient isn't finite.
+        """
+        weights = [
+            weight
+            for group in optimizer.param_groups
+            for weight in group["params"]
+            if weight.grad is not None
+        ]
+        self.group.all_reduce([weight.grad for weight in weights])
+        self._scaler.unscale_(optimizer)
+        norm = nn.utils.clip_grad_norm_(weights, self.settings.max_gradient_norm or torch.inf)
+        # In fp16, an overflow is routine: the scaler skips the step, and lowers its scale.
+        if not self._scaler.is_enabled() and not torch.isfinite(norm):
+            raise self._divergence_error("the gradient", float(norm))
+        self._scaler.step(optimizer)
+        self._scaler.update()
+        self.zero_grad()
+
+    def zero_grad(self) -> None:
+        """Clear the gradients of all optimizers."""
+        for optimizer in self.optimizers:
+            optimizer.zero_grad()
+
+    def validate(self) -> None:
+        """Score the averaged weights, and keep them if they are the best so far.
+
+        All processes use the metrics of the first process, because GPUs may differ in the last
+        digits. A validation can take minutes, but after SIGTERM a job has only seconds left. So
+        SIGTERM interrupts the validation, which is repeated when the run resumes.
+        """
+        network = self.average.module.eval()
+        predict = self.speed.predictor(network)
+
+        def predict_unless_preempted(inputs: Tensor, /, *more: Tensor) -> Tensor:
+            if self.got_sigterm:
+                raise Preempted
+            return predict(inputs, *more)
+
+        metrics: Metrics | None
+        try:
+            with torch.inference_mode():
+                metrics = self.task.validate(predict_unless_preempted, self.stores.validation)
+        except Preempted:
+            metrics = None
+        metrics = self.group.broadcast(metrics)
+        # No metric needs averaging, but all processes must learn of a SIGTERM.
+        self._all_reduce({})
+        if metrics is not None:
+            self.state.record_validation(metrics, self.task.monitor, network)
+
+    def save(self) -> None:
+        """Write a checkpoint, if there is a folder for it and this is the first process."""
+        self._saved_s = time.monotonic()
+        if self.checkpoint_folder is None or not self.group.is_main:
+            return
+        self.state.spent_s = self.earlier_sessions_s + time.monotonic() - self._started_s
+        save_checkpoint(self.checkpoint_folder, self.state.step, self.state_dict())
+
+    def state_dict(self) -> Checkpoint:
+        """Return everything that a resumed run needs."""
+        return {
+            "state": dict(vars(self.state)),
+            "network": self.network.state_dict(),
+            "average": self.average.state_dict(),
+            "optimizers": [optimizer.state_dict() for optimizer in self.optimizers],
+            "scaler": self._scaler.state_dict(),
+        }
+
+    def load_state_dict(self, checkpoint: Checkpoint) -> None:
+        """Restore what `state_dict` returned."""
+        self.state = TrainerState(**checkpoint["state"])
+        self.network.load_state_dict(checkpoint["network"])
+        self.average.load_state_dict(checkpoint["average"])
+        for optimizer, state_dict in zip(self.optimizers, checkpoint["optimizers"], strict=True):
+            optimizer.load_state_dict(state_dict)
+        # A run may resume on another kind of GPU, with another precision.
+        if checkpoint["scaler"]:
+            self._scaler.load_state_dict(checkpoint["scaler"])
+
+    def _train_and_record(self, step: Step) -> None:
+        """Take a step, and add its row to the history."""
+        started_s = time.monotonic()
+        losses = self.training_step(step.number, step.draws)
+        self.state.step = step.number + 1
+        self.state.history.append(
+            {
+                "step": self.state.step,
+                "epoch": self._epochs_before(step.number),
+                **losses,
+                "learning_rate": learning_rate(self.settings, step.number),
+                "duration_s": time.monotonic() - started_s,
+            }
+        )
+
+    def _save_and_validate(self) -> None:
+        """After a step, write a checkpoint and validate, if these are due.
+
+        A due checkpoint is written first, because a validation can take long. One is also written
+        after each validation, and before the run stops for SIGTERM.
+        """
+        next_epoch = self._epochs_before(self.state.step)
+        age_s = time.monotonic() - self._saved_s
+        if self.state.is_checkpoint_due(self.settings, next_epoch, age_s):
+            self.save()
+        if self.state.is_validation_due(self.settings):
+            self.validate()
+            self.save()
+        elif self.must_stop:
+            self.save()
+
+    def _epochs_before(self, step: int) -> int:
+        """Return the number of complete epochs before a step; steps are counted from 0."""
+        samples_per_step = self.settings.accumulate_batches * self.settings.batch_size
+        return step * samples_per_step * self.group.world_size // len(self.stores.train)
+
+    def _all_reduce(self, metrics: Metrics) -> Metrics:
+        """Return the mean of metrics over all processes, and set `must_stop` if any got SIGTERM.
+
+        The flag `got_sigterm` is averaged along with the metrics, as the first number.
+        """
+        values = [self.got_sigterm, *metrics.values()]
+        # NCCL only averages tensors on the GPU. Apple's GPU has no float64, but it is only used
+        # by a single process, which can stay on the CPU.
+        device = self.device if self.group.world_size > 1 else "cpu"
+        numbers = torch.tensor(values, dtype=torch.float64, device=device)
+        self.group.all_reduce([numbers])
+        share_with_sigterm, *means = numbers.tolist()
+        # All stop together, or one would wait for another that has ended.
+        self.must_stop = share_with_sigterm > 0
+        return dict(zip(metrics, means, strict=True))
+
+    def _move_average(
+        self, averages: Sequence[Tensor], weights: Sequence[Tensor], _: Tensor | int
+    ) -> None:
+        """Move the averaged weights towards the current ones, in place; faster in early steps."""
+        # The count that torch passes is on the GPU, and reading it would wait for the whole step.
+        num_averaged = self.average.n_averaged
+        warmup_decay = float(num_averaged / (_AVERAGE_WARMUP + num_averaged))
+        decay = min(self.settings.ema_decay, warmup_decay)
+        torch._foreach_lerp_(list(averages), list(weights), 1 - decay)
+
+    def _decide_on_compiling(self) -> None:
+        """Resolve `is_compiled: auto`: compile the network if a compiled step is faster."""
+        if self.settings.speed.is_compiled != "auto":
+            return
+        self.compile_trial = self.group.broadcast(measure_compiling(self))
+        self.speed = replace(self.speed, is_compiled=self.compile_trial.is_faster)
+        self.predict = self.speed.predictor(self.speed.compile(self.network))
+
+    def _on_sigterm(self, *_: object) -> None:
+        # The loop finishes its step, and writes a checkpoint.
+        self.got_sigterm = True
+
+    def _divergence_error(self, what: str, value: float) -> InputError:
+        """Return the error for an exploded loss or gradient, which names the step's samples."""
+        sample_ids = {
+            store.sample_id[row]
+            for store, draw in self._current_step.draws
+            for row in draw.sample.tolist()
+        }
+        saved = list_checkpoints(self.checkpoint_folder) if self.checkpoint_folder else []
+        last_good = saved[0] if saved else "none yet"
+        return InputError(
+            f"{what} became {value} at step {self._current_step.number + 1} "
+            f"on the samples {', '.join(sorted(sample_ids))}",
+            "a finite number, and a loss that does not explode, at every step",
+            "lower optimizer.learning_rate or check these samples "
+            f"(last good checkpoint: {last_good})",
+        )
+
+
+def _seed_dropout(seed: int, device: torch.device) -> None:
+    """Seed torch's global generators, which dropout draws from, on the CPU and on one device.
+
+    `torch.manual_seed` would take milliseconds to seed all other kinds of devices too.
+    """
+    torch.default_generator.manual_seed(seed)
+    if device.type == "cuda":
+        torch.cuda.manual_seed(seed)
+    if device.type == "mps":
+        torch.mps.manual_seed(seed)

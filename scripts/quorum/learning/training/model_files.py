@@ -1,0 +1,291 @@
+"""A trained model, and its file `model.pt`.
+
+The file holds only tensors and plain values. It is read with `weights_only=True` and validated, so
+a model from a stranger can't run code.
+"""
+
+import pickle
+import textwrap
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TypeAlias, TypeVar
+
+import torch
+from pydantic import Field, InstanceOf
+from torch import Tensor, nn
+from torch.overrides import TorchFunctionMode
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.core.data_kinds import check_model_suits
+from quorum.core.errors import InputError, reading
+from quorum.core.files import atomic_file
+from quorum.core.paths import PRETRAINED
+from quorum.core.registry import UnknownPlugin
+from quorum.core.settings import Settings
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.task import AnyTask, Calibration, create_task
+
+SCHEMA = "quorum-model"
+SCHEMA_VERSION = 7
+
+PRETRAINED_TASKS = ("segmentation", "rating", "detection", "masses")
+"""The tasks for which Quorum ships a pretrained model."""
+
+TORCH_LOAD_ERRORS = (OSError, RuntimeError, ValueError, EOFError, pickle.UnpicklingError)
+"""What `torch.load` raises for a missing, damaged or unsafe file."""
+
+Weights: TypeAlias = dict[str, Tensor]
+"""A network's state dict."""
+BaselineNumbers: TypeAlias = dict[str, float | list[float] | list[list[float]]]
+"""The parameters of a baseline, by name."""
+
+# What says how a model is applied, and to whom: fields of its run, and settings of its experiment.
+_PREDICTION_FIELDS = (
+    "fold",
+    "num_folds",
+    "seed",
+    "data_kind",
+    "spacing_zyx_mm",
+    "image_unit",
+    "num_channels",
+    "structures",
+    "classes",
+    "clinical",
+    "encoder",
+)
+_PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "hu_window")
+_MAX_MESSAGE_LENGTH = 300
+
+_Calibration = TypeVar("_Calibration", bound=Calibration)
+
+
+@dataclass(frozen=True)
+class TrainedModel:
+    """The result of a run: a network's weights with their calibration, or a baseline's numbers."""
+
+    run: RunSpec
+    """What it was trained for, and on which kind of samples."""
+    weights: Weights = field(default_factory=dict, repr=False)
+    """The network's state dict, on the CPU; empty for a baseline."""
+    calibration: Calibration = field(default_factory=Calibration)
+    """What the task fitted besides the weights, such as a threshold; nothing for a baseline."""
+    numbers: BaselineNumbers = field(default_factory=dict)
+    """The parameters of a baseline; empty for a network."""
+    patients: tuple[str, ...] = field(default=(), repr=False)
+    """SHA-256 of each training patient's id. Only pretrained models list them."""
+
+    @property
+    def settings(self) -> TrainingConfig:
+        """The settings of its experiment."""
+        return self.run.settings
+
+    @property
+    def is_baseline(self) -> bool:
+        """Whether it is a baseline, which has `numbers` instead of `weights`."""
+        return self.settings.method != "network"
+
+    def create_task(self) -> AnyTask:
+        """Return the task that it has learned."""
+        return create_task(self.run)
+
+    def load_network(self, device: torch.device | str = "cpu") -> nn.Module:
+        """Return the trained network on a device, in evaluation mode.
+
+        Raises:
+            InputError: If the weights don't fit the network of the settings.
+        """
+        task = self.create_task()
+        try:
+            # First check the weights' shapes on the device `meta`, which allocates no memory: the
+            # settings in an untrusted file could describe a huge network.
+            with torch.device("meta"), _LinspaceOnCpu():
+                task.build_network(self.run.seed).load_state_dict(self.weights, assign=True)
+            network = task.build_network(self.run.seed, torch.device(device).type)
+            network.load_state_dict(self.weights)
+        except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
+            reason = str(error).partition("\n")[0]
+            raise InputError(
+                f"the weights don't fit the network {self.settings.network.name} ({reason})",
+                "weights of the experiment's network",
+                "train this experiment again",
+            ) from error
+        return network.to(device).eval()
+
+    def calibration_as(self, kind: type[_Calibration]) -> _Calibration:
+        """Return the calibration, typed as the class that the caller needs.
+
+        Raises:
+            InputError: If the model has another kind, because it has learned something else.
+        """
+        if not isinstance(self.calibration, kind):
+            raise InputError(
+                f"the model of {self.run.experiment.name} has a {type(self.calibration).__name__}",
+                f"a model with a {kind.__name__}",
+                "choose another model",
+            )
+        return self.calibration
+
+    def check_data_kind(self, data_kind: str) -> None:
+        """Check that the model may be applied to this kind of images.
+
+        Raises:
+            InputError: If one of them is simulated and the other real.
+        """
+        check_model_suits("the model", self.run.data_kind, data_kind, "train on the same source")
+
+    def check_experiment(self, experiment: Experiment) -> None:
+        """Check that the model is a run of this experiment.
+
+        Raises:
+            InputError: If the name or any setting differs.
+        """
+        trained = self.settings.to_dict()
+        given = experiment.settings.to_dict()
+        different_keys = [key for key in sorted(trained) if trained[key] != given[key]]
+        if different_keys or self.run.experiment.name != experiment.name:
+            raise InputError(
+                f"the model was trained for the experiment {self.run.experiment.name}, but this "
+                f"is {experiment.name} (differences: {', '.join(different_keys) or 'the name'})",
+                "weights of the experiment's own network",
+                "train this experiment, or pass the experiment that belongs to the model",
+            )
+
+    def save(self, path: str | Path) -> None:
+        """Write the model to a file that `load_model` reads."""
+        content = {
+            "schema": SCHEMA,
+            "schema_version": SCHEMA_VERSION,
+            "run": self.run.to_dict(),
+            "weights": self.weights,
+            "calibration": self.calibration.model_dump(),
+            "numbers": self.numbers,
+            "patients": list(self.patients),
+        }
+        # Given a path instead of a stream, torch writes its name into the file.
+        with atomic_file(path) as temporary, temporary.open("wb") as stream:
+            torch.save(content, stream)
+
+
+def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
+    """Read a `model.pt` of the rule train_model, or a pretrained model.
+
+    Args:
+        path: The file. It may come from anyone.
+        task: The name of the task that the model must have learned; None for any.
+
+    Raises:
+        InputError: If the file is damaged, of another version, or a model for another task, or if
+            its network or task is of an extension that `QUORUM_EXTENSIONS` doesn't name.
+    """
+    expected = f"a model.pt of train_model ({SCHEMA} version {SCHEMA_VERSION})"
+    if task:
+        expected += f" for {task}"
+    fix = "train it again with train_model"
+    with reading(f"the model {path}", expected, fix, TORCH_LOAD_ERRORS):
+        content = torch.load(path, weights_only=True, map_location="cpu")
+
+    if not isinstance(content, dict) or content.get("schema") is None:
+        raise InputError(f"{path} contains no model", expected, fix)
+    schema = content.pop("schema")
+    version = content.pop("schema_version", None)
+    if (schema, version) != (SCHEMA, SCHEMA_VERSION):
+        raise InputError(f"{path} contains a {schema} of version {version}", expected, fix)
+    try:
+        model = _parse_model(content)
+    except InputError as error:
+        if isinstance(error, UnknownPlugin):
+            fix = "set QUORUM_EXTENSIONS to the folder of the extension that it was trained with"
+        # The message may quote anything that the file holds, such as a tensor of many lines.
+        what = textwrap.shorten(error.what, _MAX_MESSAGE_LENGTH)
+        raise InputError(f"in {path}, {what}", error.expected, fix) from error
+
+    learned = model.settings.task.name
+    if task and learned != task:
+        raise InputError(f"{path} is a model for {learned}", expected, "choose another model")
+    return model
+
+
+def load_models(
+    paths: Iterable[str | Path], experiment: Experiment, data_kind: str, task: str | None = None
+) -> list[TrainedModel]:
+    """Read several runs of one experiment, to apply them to one kind of images.
+
+    Raises:
+        InputError: If a model doesn't fit the experiment or the images, or a run is given twice.
+    """
+    models = [load_model(path, task) for path in paths]
+    for model in models:
+        model.check_experiment(experiment)
+        model.check_data_kind(data_kind)
+    if len({(model.run.fold, model.run.seed) for model in models}) < len(models):
+        raise InputError("a run was given twice", "each run once", "correct --models")
+    return models
+
+
+def pretrained_path(task: str) -> Path:
+    """Return the file of Quorum's pretrained model for one of `PRETRAINED_TASKS`."""
+    return PRETRAINED / f"{task}.pt"
+
+
+class _LinspaceOnCpu(TorchFunctionMode):
+    """Makes `torch.linspace` compute on the CPU while a network is built on the device `meta`.
+
+    Tensors on `meta` have no values, but Swin UNETR's constructor reads those of `linspace`.
+    """
+
+    def __torch_function__(
+        self,
+        function: Callable[..., object],
+        types: object,
+        args: tuple[object, ...] = (),
+        kwargs: dict[str, object] | None = None,
+    ) -> object:
+        kwargs = dict(kwargs or {})
+        if function is torch.linspace:
+            kwargs["device"] = "cpu"
+        return function(*args, **kwargs)
+
+
+class _ModelFile(Settings):
+    """The content of a model file after its schema and version."""
+
+    run: RunSpec
+    """The run that made the model."""
+    weights: dict[str, InstanceOf[Tensor]] = Field(default_factory=dict)
+    """Tensors by name."""
+    calibration: dict[str, object] = Field(default_factory=dict)
+    """The fields of the task's calibration."""
+    numbers: BaselineNumbers = Field(default_factory=dict)
+    """The parameters of a baseline."""
+    patients: tuple[str, ...] = ()
+    """Digests of the training patients."""
+
+    def missing_keys(self) -> list[str]:
+        """Return what the file must state but doesn't: defaults would silently be wrong."""
+        missing = [name for name in _PREDICTION_FIELDS if name not in self.run.model_fields_set]
+        stated_settings = self.run.settings.model_fields_set
+        missing += [name for name in _PREDICTION_SETTINGS if name not in stated_settings]
+        if self.run.settings.method == "network":
+            if not self.weights:
+                missing.append("weights")
+        elif not self.numbers:
+            missing.append("numbers")
+        return missing
+
+
+def _parse_model(content: Mapping[str, object]) -> TrainedModel:
+    """Return the model in a file's content; raise an `InputError` if it is incomplete or wrong."""
+    file = _ModelFile.parse(content, "the model")
+    if missing := file.missing_keys():
+        raise InputError(f"the model has no {missing[0]}", "a complete model", "train it again")
+    for name, weight in file.weights.items():
+        if not torch.isfinite(weight).all():
+            raise InputError(f"the weight {name} isn't finite", "numbers", "train it again")
+
+    calibration = Calibration()
+    if file.run.settings.method == "network":
+        task = create_task(file.run)
+        calibration = task.calibration_type().parse(file.calibration, "the calibration")
+    return TrainedModel(file.run, file.weights, calibration, file.numbers, file.patients)

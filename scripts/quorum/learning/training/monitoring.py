@@ -1,0 +1,103 @@
+"""Measure what a run uses, and show its curves in TensorBoard."""
+
+import platform
+import re
+import subprocess
+import sys
+from collections.abc import Iterable
+from pathlib import Path
+from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
+
+import torch
+
+from quorum.learning.training.records import GitState, HardwareUsage, HistoryRow
+
+# ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
+_GIT_TIMEOUT_S = 60.0
+# See getrusage(2).
+_MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
+_MEGABYTE = 10**6
+_NOT_CURVES = ("step", "epoch", "duration_s")
+
+
+def hardware_usage(*, uses_gpu: bool) -> HardwareUsage:
+    """Return this process's hardware, processor time and peak memory, with its children's."""
+    has_gpu = uses_gpu and torch.cuda.is_available()
+    process = getrusage(RUSAGE_SELF)
+    children = getrusage(RUSAGE_CHILDREN)
+    cpu_s = sum(usage.ru_utime + usage.ru_stime for usage in (process, children))
+    return HardwareUsage(
+        processor=_processor_name(),
+        threads=torch.get_num_threads(),
+        cpu_s=round(cpu_s, 1),
+        peak_memory_mb=process.ru_maxrss * _MAXRSS_UNIT_BYTES // _MEGABYTE,
+        peak_memory_children_mb=children.ru_maxrss * _MAXRSS_UNIT_BYTES // _MEGABYTE,
+        gpu=torch.cuda.get_device_name() if has_gpu else None,
+        gpu_peak_memory_mb=torch.cuda.max_memory_allocated() // _MEGABYTE if has_gpu else None,
+    )
+
+
+def git_state(folder: Path) -> GitState | None:
+    """Return the state of the clone that a folder is in; None if there is none, or no git."""
+    argv = [
+        "git",
+        "-C",
+        str(folder),
+        "status",
+        "--porcelain=v2",
+        "--branch",
+        "--untracked-files=no",
+    ]
+    try:
+        status = subprocess.check_output(
+            argv, stderr=subprocess.DEVNULL, encoding="utf-8", timeout=_GIT_TIMEOUT_S
+        )
+    except (OSError, subprocess.SubprocessError):
+        return None
+    # First `# branch.oid <commit>`, then other headers, then one line per changed file.
+    commit_line, *other_lines = status.splitlines()
+    is_changed = any(not line.startswith("#") for line in other_lines)
+    return GitState(commit=commit_line.split()[-1], is_changed=is_changed)
+
+
+class TensorBoardWriter:
+    """Writes a run's history as TensorBoard files. Without a folder, it does nothing."""
+
+    def __init__(self, folder: Path | None, earlier_rows: Iterable[HistoryRow]) -> None:
+        """Remove earlier events, and write the rows from before a resumed run's checkpoint."""
+        self._logger = None
+        if folder is None:
+            return
+        # Imported here, because it takes seconds.
+        from lightning_fabric.loggers import TensorBoardLogger
+
+        for path in folder.glob("events.out.tfevents.*"):
+            path.unlink()
+        self._logger = TensorBoardLogger(folder, name="", version="")
+        for row in earlier_rows:
+            self.add(row)
+
+    def add(self, row: HistoryRow) -> None:
+        """Write the losses, the learning rate and the validation of one step."""
+        if self._logger is None:
+            return
+        curves = {name: value for name, value in row.items() if name not in _NOT_CURVES}
+        self._logger.log_metrics(curves, int(row["step"]))
+
+    def close(self) -> None:
+        """Write the remaining data, and rename the event files, whose names hold the host name."""
+        if self._logger is None:
+            return
+        self._logger.finalize("success")
+        for number, path in enumerate(
+            sorted(Path(self._logger.log_dir).glob("events.out.tfevents.*"))
+        ):
+            path.rename(path.with_name(f"events.out.tfevents.{number}"))
+
+
+def _processor_name() -> str:
+    if sys.platform == "linux":
+        cpu_info = Path("/proc/cpuinfo").read_text(encoding="utf-8")
+        if match := re.search(r"^model name\s*: *(.*\S)", cpu_info, re.MULTILINE):
+            return match[1]
+    return platform.processor() or platform.machine()

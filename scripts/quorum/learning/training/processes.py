@@ -1,0 +1,176 @@
+"""The processes of a run: how they start and communicate, and one-line errors if one is lost."""
+
+import contextlib
+import logging
+import multiprocessing
+import os
+import signal
+import sys
+import warnings
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import TYPE_CHECKING, TypeVar, cast
+
+import torch
+from torch import Tensor
+
+from quorum.core.errors import InputError, Preempted
+from quorum.learning.training.devices import choose_device, choose_device_type
+
+if TYPE_CHECKING:
+    from lightning_fabric import Fabric
+
+# Named, because Python's default differs by version. A fork shares the samples and starts at once,
+# but macOS' system libraries don't survive it, and Windows has none.
+START_METHOD = "fork" if sys.platform == "linux" else "spawn"
+
+# ASSUME: a worker process that returns no sample for 15 minutes never will (choice).
+WORKER_TIMEOUT_S = 900.0
+# ASSUME: same for another process of the same run; each waits for the slowest one at every step.
+PEER_TIMEOUT = timedelta(minutes=30)
+
+_BACKEND_NAMES = ("gloo", "NCCL", "c10d")
+_Value = TypeVar("_Value")
+
+
+@dataclass(frozen=True)
+class ProcessGroup:
+    """The processes that train one run together, one per GPU, as one of them sees them.
+
+    Attributes:
+        device: This process's device.
+        fabric: What connects it to the others; None if it is alone.
+    """
+
+    device: torch.device
+    fabric: "Fabric | None" = None
+
+    @property
+    def rank(self) -> int:
+        """The number of this process, from 0."""
+        return self.fabric.global_rank if self.fabric else 0
+
+    @property
+    def world_size(self) -> int:
+        """The number of processes."""
+        return self.fabric.world_size if self.fabric else 1
+
+    @property
+    def is_main(self) -> bool:
+        """Whether this is the first process, which writes all files."""
+        return self.rank == 0
+
+    def broadcast(self, value: _Value) -> _Value:
+        """Return the first process's value."""
+        return self.fabric.broadcast(value) if self.fabric else value
+
+    def all_reduce(self, tensors: Sequence[Tensor]) -> None:
+        """Replace tensors by their mean over all processes, in place.
+
+        Gradients are averaged with this method too, instead of by `DistributedDataParallel`,
+        which allows only one loss.
+        """
+        if self.fabric is None:
+            return
+        flat = torch.cat([tensor.flatten() for tensor in tensors])
+        mean = cast(Tensor, self.fabric.all_reduce(flat))
+        parts = torch.split(mean, [tensor.numel() for tensor in tensors])
+        for tensor, part in zip(tensors, parts, strict=True):
+            tensor.copy_(part.view(tensor.shape))
+
+
+def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
+    """Start a run's other processes, one per GPU, and return this one's view of the group."""
+    if devices * nodes == 1:
+        return ProcessGroup(choose_device())
+    device_type = choose_device_type()
+
+    # Imported here, because it takes seconds.
+    from lightning_fabric import Fabric
+    from lightning_fabric.plugins.environments import LightningEnvironment, SLURMEnvironment
+    from lightning_fabric.strategies import DDPStrategy
+
+    logging.getLogger("lightning_fabric").setLevel(logging.WARNING)
+    with warnings.catch_warnings():
+        # Snakemake's executor starts the job's processes, so srun doesn't matter.
+        warnings.filterwarnings("ignore", message=".*`srun` command is available.*")
+        # With one SLURM task, Lightning launches the processes; with several, they already exist.
+        on_slurm = SLURMEnvironment.detect() and int(os.environ.get("SLURM_NTASKS", "1")) > 1
+        environment = SLURMEnvironment(auto_requeue=False) if on_slurm else LightningEnvironment()
+        fabric = Fabric(
+            accelerator=device_type,
+            strategy=DDPStrategy(timeout=PEER_TIMEOUT),
+            devices=devices,
+            num_nodes=nodes,
+            plugins=[environment],
+        )
+        fabric.launch()
+    return ProcessGroup(fabric.device, fabric)
+
+
+@contextlib.contextmanager
+def preempted_by_sigterm() -> Iterator[None]:
+    """Make SIGTERM raise `Preempted` in a block, until `Trainer.fit` installs its own handler."""
+
+    def raise_preempted(*_: object) -> None:
+        raise Preempted
+
+    previous_handler = signal.signal(signal.SIGTERM, raise_preempted)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, previous_handler)
+
+
+@contextlib.contextmanager
+def explaining_lost_processes() -> Iterator[None]:
+    """Turn the loss of a worker process, or of another GPU's process, into an `InputError`."""
+    try:
+        yield
+    except RuntimeError as error:
+        first_line = str(error).partition("\n")[0]
+        if first_line.startswith("DataLoader timed out"):
+            _kill_workers()
+            raise InputError(
+                f"the data loading processes returned nothing ({first_line})",
+                f"samples within {WORKER_TIMEOUT_S:g} s",
+                "check for full memory or a disk that doesn't respond, then run again: it resumes "
+                "from the last checkpoint (fewer --threads start fewer processes)",
+            ) from error
+        if first_line.startswith("DataLoader worker (pid"):
+            _kill_workers()
+            # The signal that ended the worker can be in an earlier error.
+            cause = error.__cause__ if isinstance(error.__cause__, RuntimeError) else error
+            raise InputError(
+                f"a data loading process died ({one_line(cause)})",
+                "processes that last until the end",
+                "give the job more memory if it was killed, or more shared memory after a bus "
+                "error, then run again: it resumes from the last checkpoint",
+            ) from error
+        names_backend = any(name in first_line for name in _BACKEND_NAMES)
+        if names_backend or isinstance(error, torch.distributed.DistError):
+            raise InputError(
+                f"another process of this run was lost ({one_line(error)})",
+                f"a response from each within {PEER_TIMEOUT}",
+                "check the others' output, then run again: it resumes from the last checkpoint",
+            ) from error
+        raise
+
+
+def one_line(error: BaseException) -> str:
+    """Return an error's message on one line, without torch's C++ stack trace.
+
+    All lines of the message are joined, because NCCL names the cause in the last one.
+    """
+    message = str(error).partition("Exception raised from")[0]
+    return " ".join(message.split()) or type(error).__name__
+
+
+def _kill_workers() -> None:
+    """Kill the data loading processes: they ignore SIGTERM, and Python waits for them at exit."""
+    # DataLoader's handler of SIGCHLD would raise another error for each one that is killed.
+    if sys.platform != "win32":
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    for child in multiprocessing.active_children():
+        child.kill()

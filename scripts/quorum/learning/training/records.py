@@ -1,0 +1,159 @@
+"""The record of a run, `record.json`. This module imports no torch, so that reports can read it."""
+
+import json
+from pathlib import Path
+from typing import Literal, TypeAlias
+
+from pydantic import ConfigDict, Field, JsonValue
+
+from quorum.core.errors import reading
+from quorum.core.files import write_text
+from quorum.core.settings import Settings
+from quorum.learning.training.run_spec import RunSpec
+
+HistoryRow: TypeAlias = dict[str, float]
+"""One step in the table `history`: step, epoch, losses, learning rate, time, validation."""
+
+
+class CalibrationSummary(Settings):
+    """What a task chose on the validation fold, as far as the table `runs` shows it."""
+
+    # A Dice is undefined if no sample has a mask.
+    model_config = ConfigDict(allow_inf_nan=True)
+
+    validation_dice: float | None = None
+    """Mean Dice with these choices."""
+    threshold: float | None = None
+    """Probability from which a voxel belongs to the mask."""
+    postprocess: str | None = None
+    """The steps of post-processing, joined by `+`."""
+    temperature: float | None = None
+    """What the logits are divided by."""
+    is_flipped: bool | None = None
+    """Whether predictions are averaged over flips."""
+    gain_flips: float | None = None
+    """Dice with flips minus Dice without."""
+    gain_postprocess: float | None = None
+    """Dice with post-processing minus Dice without."""
+    details: dict[str, JsonValue] = Field(default_factory=dict)
+    """Whatever else the task wants on record."""
+
+
+class CompileTrial(Settings):
+    """The result of timing a few steps with and without `torch.compile`."""
+
+    is_faster: bool = False
+    """Whether compiling was measured to pay off."""
+    plain_step_s: float | None = None
+    """Median time of a step without compiling [s]; empty if it wasn't measured."""
+    compiled_step_s: float | None = None
+    """The same with compiling [s]."""
+
+
+class SpeedRecord(Settings):
+    """What the block `speed` came to on the run's machine."""
+
+    device: str
+    """`cpu`, `cuda` or `mps`."""
+    precision: Literal["fp32", "bf16", "fp16"]
+    """The precision."""
+    is_channels_last: bool
+    """Whether the memory layout was channels-last."""
+    is_compiled: bool
+    """Whether the network was compiled."""
+    compiling: CompileTrial | None = None
+    """The measurement behind `is_compiled: auto`."""
+
+
+class TrainingStatistics(Settings):
+    """How a training went. A baseline has only `num_parameters`."""
+
+    num_parameters: int
+    """Number of fitted parameters."""
+    num_steps: int = 0
+    """Number of optimizer steps."""
+    best_step: int | None = None
+    """The step whose weights were kept."""
+    num_gpus: int = 0
+    """Number of GPUs."""
+    speed: SpeedRecord | None = None
+    """The settings for speed that were used."""
+    training_s: float | None = None
+    """Time in the steps themselves [s]."""
+    earlier_sessions_s: float = 0.0
+    """Time of the interrupted jobs before the last one, up to their last checkpoints [s]."""
+    data_sha256: str | None = None
+    """Digest of the training and validation samples."""
+    strategy: dict[str, JsonValue] = Field(default_factory=dict)
+    """What the experiment's strategy wants on record."""
+
+
+class HardwareUsage(Settings):
+    """The machine that a run used, and how much of it."""
+
+    processor: str
+    """Name of the processor."""
+    threads: int
+    """Number of threads."""
+    cpu_s: float
+    """Processor time, with that of child processes [s]."""
+    peak_memory_mb: int
+    """Peak memory of the process [MB]."""
+    peak_memory_children_mb: int
+    """Peak memory of its largest child process [MB]."""
+    gpu: str | None = None
+    """Name of the GPU, if one was used."""
+    gpu_peak_memory_mb: int | None = None
+    """Peak memory on the GPU [MB]."""
+
+
+class GitState(Settings):
+    """The state of the clone that a run's code came from."""
+
+    commit: str
+    """The checked-out commit."""
+    is_changed: bool
+    """Whether tracked files differ from it."""
+
+
+class RunRecord(Settings):
+    """Everything about a run except its weights and its history."""
+
+    run: RunSpec
+    """Experiment, fold, seed and kind of data."""
+    training: TrainingStatistics
+    """How the training went."""
+    calibration: CalibrationSummary = CalibrationSummary()
+    """What was chosen on the validation fold."""
+    num_patients: int
+    """Number of training patients."""
+    duration_s: float
+    """Time of the last job [s]."""
+    hardware: HardwareUsage
+    """The machine of the last job."""
+    git: GitState | None = None
+    """The state of the code; empty outside a clone."""
+    made_by: dict[str, JsonValue]
+    """The step's `quorum.core.provenance.Provenance`."""
+
+    @property
+    def total_duration_s(self) -> float:
+        """Time of all jobs of the run [s], the interrupted ones up to their last checkpoints."""
+        return self.duration_s + self.training.earlier_sessions_s
+
+    def save(self, path: Path) -> None:
+        """Write the record as JSON."""
+        write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
+
+
+def load_record(path: str | Path) -> RunRecord:
+    """Read a run's `record.json`.
+
+    Raises:
+        InputError: If the file is missing or no record.
+    """
+    origin = f"the record {path}"
+    expected = "the record.json that train_model writes next to model.pt"
+    with reading(origin, expected, "train the run again"):
+        content = json.loads(Path(path).read_text(encoding="utf-8"))
+    return RunRecord.parse(content, origin)

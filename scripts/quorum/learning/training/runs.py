@@ -1,0 +1,141 @@
+"""What comes before and after the training of a run: choose its samples, and write its files."""
+
+import dataclasses
+from dataclasses import replace
+from pathlib import Path
+from typing import cast
+
+import pandas as pd
+from pydantic import JsonValue
+
+from quorum.config.experiment import Experiment
+from quorum.core.errors import InputError
+from quorum.core.paths import PACKAGE
+from quorum.core.provenance import current_provenance
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import write_table
+from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.split import TEST_PART, fold_name, run_samples
+from quorum.learning.training.added_inputs import add_clinical, add_positions, fit_clinical
+from quorum.learning.training.checkpoints import remove_folder
+from quorum.learning.training.fit import TrainingData, TrainingResult
+from quorum.learning.training.monitoring import git_state, hardware_usage
+from quorum.learning.training.records import RunRecord
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.task import AnyTask, create_task
+from quorum.learning.training.transfer import check_unseen, inspect_start
+
+
+def prepare_run(
+    experiment: Experiment,
+    samples: SampleSet,
+    splits: pd.DataFrame,
+    *,
+    fold: int,
+    num_folds: int,
+    seed: int,
+    slices: Path | None = None,
+    starts_from_same_fold: bool = False,
+) -> tuple[AnyTask, TrainingData]:
+    """Return the task of one run of an experiment, and its samples.
+
+    Args:
+        experiment: What to train, from the rule plan_experiment.
+        samples: All samples of the study. They get the columns that the run needs.
+        splits: Table `splits`.
+        fold: The held-out fold; `num_folds` to train on all.
+        num_folds: Number of folds in `splits`.
+        seed: Seed of the weights and batches.
+        slices: Table `slices`; only needed if the position is an input.
+        starts_from_same_fold: Whether `start_from.weights` held out the same patients.
+
+    Raises:
+        InputError: If a part of the split has no usable samples, or the pretrained weights have
+            seen patients that the run will be scored on.
+    """
+    if samples.data_kind == "empty":
+        raise InputError("the shards have no samples", "at least one", "see check_samples' tables")
+    settings = experiment.settings
+    start = inspect_start(settings)
+    run = RunSpec(
+        experiment=experiment,
+        fold=fold,
+        num_folds=num_folds,
+        seed=seed,
+        data_kind=samples.data_kind,
+        spacing_zyx_mm=samples.spacing_zyx_mm,
+        image_unit=samples.image_unit,
+        num_readers=len(samples.legend.readers),
+        # A model may be published, so it doesn't name the readers.
+        legend=dataclasses.replace(samples.legend, readers=()),
+        num_channels=samples.arrays["image"][0],
+        structures=tuple(samples.structures) if samples.is_whole else (),
+        encoder=start.encoder,
+    )
+    task = create_task(run)
+    add_positions(samples, settings, slices)
+    # This checks the held-out fold too: it isn't read here, but if it is empty, scoring would fail.
+    parts = run_samples(
+        samples, splits, settings, fold=fold, num_folds=num_folds, seed=seed, select=task.select
+    )
+    if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
+        is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
+        check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
+
+    clinical = fit_clinical(samples, settings.clinical, parts.train)
+    add_clinical(samples, clinical)
+    task.run = task.run.replace(clinical=clinical)
+    return task, TrainingData(samples, parts)
+
+
+def write_run(
+    result: TrainingResult,
+    data: TrainingData,
+    *,
+    experiment: Experiment,
+    duration_s: float,
+    out_model: Path,
+    out_record: Path,
+    out_history: Path,
+) -> None:
+    """Write a run's history, record and model, and then remove its checkpoints.
+
+    Args:
+        result: The finished training.
+        data: Its samples.
+        experiment: What the files name as their experiment, whatever paths the job filled in.
+        duration_s: Time of the job so far [s].
+        out_model: `model.pt` to write.
+        out_record: `record.json` to write.
+        out_history: Table `history` to write.
+    """
+    run = result.model.run.replace(experiment=experiment)
+    write_table(_history_table(result, run), out_history, "history")
+    record = RunRecord(
+        run=run,
+        training=result.statistics,
+        calibration=result.model.calibration.summary(),
+        num_patients=len({str(data.samples.patient_id[index]) for index in data.parts.train}),
+        duration_s=round(duration_s, 1),
+        hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
+        git=git_state(PACKAGE),
+        made_by=cast(dict[str, JsonValue], current_provenance()),
+    )
+    record.save(out_record)
+    replace(result.model, run=run).save(out_model)
+    if result.checkpoint_folder is not None:
+        remove_folder(result.checkpoint_folder)
+
+
+def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:
+    if result.history:
+        history = pd.DataFrame(result.history)
+    else:
+        # A baseline has no steps, and none of the columns that depend on the task. The schema
+        # names those with a star, as in `loss_*`.
+        history = pd.DataFrame(
+            columns=[name for name in column_names("history") if "*" not in name]
+        )
+    return history.assign(
+        experiment=run.experiment.name, fold=run.fold, seed=run.seed, data_kind=run.data_kind
+    )

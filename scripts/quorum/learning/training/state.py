@@ -1,0 +1,101 @@
+"""How far a training has come, and what is due next."""
+
+import copy
+from dataclasses import dataclass, field
+from typing import TypedDict
+
+from torch import Tensor, nn
+from torch.optim.optimizer import StateDict
+
+from quorum.config.training import TrainingConfig
+from quorum.core.logs import LOG
+from quorum.learning.training.records import HistoryRow
+from quorum.learning.training.task import Metrics, Monitor
+
+# ASSUME: losing 10 s of training is no loss (choice); small data sets have hundreds of epochs.
+MIN_CHECKPOINT_AGE_S = 10.0
+
+
+class BestWeights(TypedDict):
+    """The best validation so far."""
+
+    value: float
+    step: int
+    weights: dict[str, Tensor]
+
+
+class Checkpoint(TypedDict):
+    """Everything that a resumed run needs."""
+
+    state: StateDict
+    """The fields of a `TrainerState`."""
+    network: dict[str, Tensor]
+    average: dict[str, Tensor]
+    """The moving average of the network's weights."""
+    optimizers: list[StateDict]
+    scaler: StateDict
+    """The scale of the loss in fp16; empty in other precisions."""
+
+
+@dataclass
+class TrainerState:
+    """The progress of a run. A checkpoint holds all of these fields."""
+
+    step: int = 0
+    """Number of completed steps."""
+    history: list[HistoryRow] = field(default_factory=list)
+    """One row per step."""
+    validated_step: int = 0
+    """The last step that was validated."""
+    best: BestWeights | None = None
+    num_worse: int = 0
+    """Number of validations since the best."""
+    spent_s: float = 0.0
+    """Time up to the last checkpoint [s]."""
+
+    def is_validation_due(self, settings: TrainingConfig) -> bool:
+        """Return whether the step that was just completed still has to be validated.
+
+        A run validates every `validate_every_steps` steps, and after its final step. Without a
+        validation fold, it only validates after the final step.
+        """
+        if self.step <= self.validated_step:
+            return False
+        is_regular = settings.has_validation_fold and self.step % settings.validate_every_steps == 0
+        return is_regular or self.step == settings.max_steps
+
+    def is_checkpoint_due(self, settings: TrainingConfig, next_epoch: int, age_s: float) -> bool:
+        """Return whether to save: regularly, and after an epoch unless a checkpoint is recent.
+
+        Args:
+            settings: The experiment's settings.
+            next_epoch: The epoch of the coming step.
+            age_s: Time since the last checkpoint.
+        """
+        is_regular = self.step % settings.checkpoint_every_steps == 0
+        is_end_of_epoch = next_epoch > self.history[-1]["epoch"]
+        return is_regular or (is_end_of_epoch and age_s >= MIN_CHECKPOINT_AGE_S)
+
+    def is_finished(self, settings: TrainingConfig) -> bool:
+        """Return whether all steps are done, or early stopping applies."""
+        patience = settings.patience_validations
+        is_stalled = patience is not None and self.num_worse >= patience
+        return is_stalled or self.step >= settings.max_steps
+
+    def record_validation(self, metrics: Metrics, monitor: Monitor, network: nn.Module) -> None:
+        """Add a validation to the history, and keep the weights if they are the best so far."""
+        self.validated_step = self.step
+        self.history[-1] |= {f"validation_{name}": value for name, value in metrics.items()}
+
+        monitored = metrics[monitor.metric]
+        sign = 1 if monitor.mode == "max" else -1
+        if self.best is None or sign * monitored > sign * self.best["value"]:
+            # Copied as a whole, so that shared parameters stay shared.
+            weights = copy.deepcopy(network).cpu().state_dict()
+            self.best = BestWeights(value=monitored, step=self.step, weights=weights)
+            self.num_worse = 0
+        else:
+            self.num_worse += 1
+
+        listed = ", ".join(f"{name} {value:.4f}" for name, value in metrics.items())
+        LOG.info("step %d: %s in validation", self.step, listed)

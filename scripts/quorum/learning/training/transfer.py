@@ -1,0 +1,324 @@
+"""Start a network from pretrained weights: a file, downloaded or not, or Quorum's own.
+
+All weights below `features` must fit, or all but the last layer in a network without `features`:
+that is the backbone. Other weights are loaded if they fit. For a 3D network, 2D kernels are
+repeated along z (Carreira 2017, arXiv 1705.07750). If the image has another number of channels, the
+first layer's kernels are averaged over them; what else the network sees, such as a mask, has no
+effect at first.
+
+The features of an encoder, or of Quorum's pretrained segmentation model, become additional inputs
+of a network with other layers, so that any network can start from them.
+"""
+
+import os
+from collections.abc import Collection, Iterable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import safetensors.torch
+import torch
+from torch import Tensor, nn
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError, reading
+from quorum.core.files import sha256_file
+from quorum.core.logs import LOG
+from quorum.data.download.weights import check_weights_file, is_safetensors
+from quorum.data.splits.seen_patients import find_seen
+from quorum.learning.networks import FeatureSourceConfig
+from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX, ENCODER_PREFIX
+from quorum.learning.networks.blocks.settings import DINOV2_SHA256
+from quorum.learning.training.model_files import (
+    PRETRAINED_TASKS,
+    SCHEMA,
+    TORCH_LOAD_ERRORS,
+    Weights,
+    load_model,
+    pretrained_path,
+)
+
+_FEATURES_PREFIX = "features."
+_IMAGENET_CLASSES = 1000
+_TOKEN_NDIM = 3
+
+
+class StartingPoint(NamedTuple):
+    """What a run must know of its pretrained weights before it builds its network."""
+
+    encoder: FeatureSourceConfig | None = None
+    """Their network, if its features become additional inputs of the run's own."""
+    patients: tuple[str, ...] = ()
+    """SHA-256 of the id of each patient that they learned from, if their file lists them."""
+    may_have_seen_patients: bool = True
+
+
+def with_start_file(experiment: Experiment, path: Path | None) -> Experiment:
+    """Return an experiment with a file, if one is given, in place of its `start_from.weights`.
+
+    Raises:
+        InputError: If `start_from.weights` is neither an experiment nor published weights.
+    """
+    settings = experiment.settings
+    is_planned_from_scratch = experiment.plan is not None and not settings.start_from.weights
+    if path is None or is_planned_from_scratch:
+        return experiment
+    if not settings.start_from.experiment and not settings.start_from.is_published:
+        raise InputError(
+            f"--start is {path}, but the experiment needs no such file",
+            "start_from.weights with an experiment, a URL, or a name on the hub",
+            "name the file in start_from.weights instead",
+        )
+    # With ./ in front, no relative path looks like a name on the hub.
+    start_from = settings.start_from.replace(weights=os.path.join(os.curdir, path))
+    return experiment.replace(settings=settings.replace(start_from=start_from))
+
+
+def inspect_start(settings: TrainingConfig) -> StartingPoint:
+    """Return what a run must know of the weights of `start_from` before it builds its network.
+
+    Only Quorum's own model files tell anything: the patients that they learned from, and their
+    network. That network becomes the run's added encoder if it offers features, and the run's
+    network can't simply load its layers.
+
+    Raises:
+        InputError: If their file is wrong, or is an encoder that the network can't use.
+    """
+    if not settings.start_from.weights:
+        return StartingPoint(may_have_seen_patients=False)
+    path = find_start(settings)
+    content = _load_file(path)
+    if content.get("schema") != SCHEMA:
+        is_from_photographs = _is_for_imagenet(content) or sha256_file(path) == DINOV2_SHA256
+        return StartingPoint(may_have_seen_patients=not is_from_photographs)
+    model = load_model(path)
+    source = model.settings.network
+    if not isinstance(source, FeatureSourceConfig):
+        return StartingPoint(patients=model.patients)
+
+    network = settings.network
+    shares_backbone = source.shares_backbone_with(network)
+    cannot_take_features = network.kind == "generator" and not shares_backbone
+    if cannot_take_features or source.dimensions != network.dimensions:
+        raise InputError(
+            f"{network.name} can't start from the encoder {settings.start_from.weights}",
+            "a network of the same dimensions that doesn't generate images",
+            "change the network, or start_from.weights",
+        )
+    return StartingPoint(None if shares_backbone else source, model.patients)
+
+
+def check_unseen(patient_ids: Iterable[str], seen_digests: Collection[str]) -> None:
+    """Check that pretrained weights haven't learned from patients that a run will be scored on.
+
+    If that can't be known, a warning says why.
+
+    Raises:
+        InputError: If the `patient_digest` of one of the ids is among `seen_digests`.
+    """
+    held_out = {str(patient_id) for patient_id in patient_ids}
+    leaked, doubt = find_seen(held_out, seen_digests)
+    if doubt and held_out:
+        LOG.warning("warning: start_from.weights may have seen held-out patients: %s", doubt)
+    if leaked:
+        raise InputError(
+            f"{len(leaked)} of {len(held_out)} held-out patients, such as {min(leaked)}, were "
+            "among those that start_from.weights learned from",
+            "weights that have seen none of them",
+            "use the split of the study that made it, or train it again on this one; if these are "
+            "different patients, rename them",
+        )
+
+
+def load_pretrained(
+    network: nn.Module, settings: TrainingConfig, num_image_channels: int | None = None
+) -> None:
+    """Load the weights of `start_from` into a network, if the settings name any.
+
+    Args:
+        network: The network of the settings.
+        settings: The experiment's settings.
+        num_image_channels: How many of the network's first inputs are the image; by default, all.
+
+    Raises:
+        InputError: If a weight of the backbone is missing or has another shape.
+    """
+    origin = settings.start_from.weights
+    if not origin:
+        return
+    pretrained = read_weights(find_start(settings))
+    initial = network.state_dict()
+    backbone = backbone_names(initial)
+
+    loaded = _fitting_weights(pretrained, initial, num_image_channels)
+
+    if missing := [name for name in backbone if name not in loaded]:
+        raise InputError(
+            f"{len(backbone) - len(missing)} of {len(backbone)} weights in {origin} fit the "
+            f"network {settings.network.name} (the first mismatch: {missing[0]})",
+            "weights of the same network, with the same names and shapes",
+            "correct start_from.weights, or the network's keys",
+        )
+    network.load_state_dict(loaded, strict=False)
+    LOG.info("starting from %d of %d weights in %s", len(loaded), len(initial), origin)
+
+
+def freeze_layers(network: nn.Module, settings: TrainingConfig, step: int) -> None:
+    """Freeze the pretrained backbone during the first `frozen_steps`, and unfreeze it later.
+
+    Frozen layers are in evaluation mode, so that their batch statistics don't change either.
+    """
+    start_from = settings.start_from
+    if not start_from.weights or not start_from.frozen_steps:
+        return
+    is_trainable = step >= start_from.frozen_steps
+    modules = dict(network.named_modules())
+    for name in backbone_names(network.state_dict()):
+        module = modules[_layer_of(name)]
+        module.train(is_trainable)
+        for parameter in module.parameters(recurse=False):
+            parameter.requires_grad_(is_trainable)
+
+
+def backbone_names(weight_names: Iterable[str]) -> list[str]:
+    """Return the names of the backbone's weights, which pretrained weights must supply.
+
+    The backbone is an added encoder's `features` if there is one, else the network's own
+    `features`, else all but the last layer. The clinical branch never belongs to it.
+    """
+    names = [name for name in weight_names if not name.startswith(CLINICAL_PREFIX)]
+    for prefix in (ENCODER_PREFIX + _FEATURES_PREFIX, _FEATURES_PREFIX):
+        if features := [name for name in names if name.startswith(prefix)]:
+            return features
+    last_layer = _layer_of(names[-1])
+    return [name for name in names if _layer_of(name) != last_layer]
+
+
+def find_start(settings: TrainingConfig) -> Path:
+    """Return the file that `start_from` names.
+
+    For `pretrained`, that is Quorum's model for the same task if it has the same network. Any
+    other network gets the features of the segmentation model.
+
+    Raises:
+        InputError: If the file is missing, too large, has another digest, or isn't downloaded yet.
+    """
+    start_from = settings.start_from
+    if start_from.is_published:
+        raise InputError(
+            f"the weights {start_from.weights} haven't been downloaded",
+            "the file of the rule download_weights",
+            "pass it as --start, or set start_from.weights to its path",
+        )
+    if start_from.weights != "pretrained":
+        path = Path(start_from.weights or "")
+        check_weights_file(path, start_from.sha256, str(path))
+        return path
+    if settings.task.name in PRETRAINED_TASKS:
+        path = pretrained_path(settings.task.name)
+        if load_model(path).settings.network.to_dict() == settings.network.to_dict():
+            return path
+    return pretrained_path("segmentation")
+
+
+def read_weights(path: Path) -> Weights:
+    """Return the tensors of a state dict, of a checkpoint that holds one, or of a `model.pt`."""
+    state_dict = _state_dict_in(_load_file(path))
+    # DataParallel prefixes all names.
+    return {
+        name.removeprefix("module."): value
+        for name, value in state_dict.items()
+        if isinstance(value, Tensor)
+    }
+
+
+def _is_for_imagenet(content: dict[str, Any]) -> bool:
+    """Return whether weights end in ImageNet's classes, as timm and torchvision name them."""
+    biases = (content.get(f"{layer}.bias") for layer in ("fc", "classifier", "head"))
+    return any(isinstance(bias, Tensor) and bias.numel() == _IMAGENET_CLASSES for bias in biases)
+
+
+def _state_dict_in(content: dict[str, Any]) -> dict[str, Any]:
+    """Return the state dict of a checkpoint or a `model.pt`; any other content is one itself."""
+    for key in ("state_dict", "weights"):
+        nested = content.get(key)
+        if isinstance(nested, dict):
+            return nested
+    return content
+
+
+def _fitting_weights(
+    pretrained: Weights, initial: Weights, num_image_channels: int | None
+) -> Weights:
+    """Return the pretrained weights that fit a network, adapted and named like its `initial` ones.
+
+    `initial` is the network's state dict. If the network has an added encoder, only that encoder
+    gets pretrained weights.
+    """
+    backbone = backbone_names(initial)
+    # A transformer's tokens come before the convolution that reads the image.
+    kernels = (name for name in backbone if initial[name].ndim > _TOKEN_NDIM)
+    first_layer = next(kernels, backbone[0])
+    has_added_encoder = first_layer.startswith(ENCODER_PREFIX)
+    names = backbone if has_added_encoder else list(initial)
+    fitting = {}
+    for name in names:
+        weight = _find_weight(pretrained, name.removeprefix(ENCODER_PREFIX))
+        if weight is None:
+            continue
+        weight = _inflate(weight, initial[name])
+        if name == first_layer:
+            weight = _adapt_input_channels(weight, initial[name], num_image_channels)
+        if weight.shape == initial[name].shape:
+            fitting[name] = weight
+    return fitting
+
+
+def _layer_of(weight_name: str) -> str:
+    return weight_name.rpartition(".")[0]
+
+
+def _find_weight(pretrained: Weights, name: str) -> Tensor | None:
+    """Return the pretrained weight of a name, or None if there is none.
+
+    The name is also tried without `features.`, which the names in published files lack.
+    """
+    return pretrained.get(name, pretrained.get(name.removeprefix(_FEATURES_PREFIX)))
+
+
+def _inflate(kernel: Tensor, target: Tensor) -> Tensor:
+    """Return a 2D kernel (out, in, y, x) spread along z, if the target is (out, in, z, y, x).
+
+    Any other weight is returned as it is.
+    """
+    if (kernel.ndim, target.ndim) != (4, 5):
+        return kernel
+    depth = target.shape[2]
+    return kernel[:, :, None].expand(-1, -1, depth, -1, -1) / depth
+
+
+def _adapt_input_channels(kernel: Tensor, target: Tensor, num_image_channels: int | None) -> Tensor:
+    """Return a first layer's kernel (out, in, ...) with as many inputs as the target's.
+
+    If the image has another number of channels than the kernel has inputs, the kernel is summed
+    over its inputs, and each of the image's channels gets an equal share of that sum. Further
+    inputs, such as a mask, get zeros. A weight that already fits, or is no such kernel (a bias, for
+    example), is returned as it is.
+    """
+    if kernel.shape == target.shape or kernel.ndim != target.ndim or kernel.ndim < 2:
+        return kernel
+    num_inputs = target.shape[1]
+    num_channels = num_image_channels or num_inputs
+    spatial_shape = kernel.shape[2:]
+    if kernel.shape[1] != num_channels:
+        kernel = kernel.sum(1, keepdim=True).expand(-1, num_channels, *spatial_shape) / num_channels
+    zeros = kernel.new_zeros((len(kernel), num_inputs - num_channels, *spatial_shape))
+    return torch.cat([kernel, zeros], 1)
+
+
+def _load_file(path: Path) -> dict[str, Any]:
+    if is_safetensors(path):
+        return safetensors.torch.load_file(path)
+    expected = "a safetensors file, or one that torch.load reads with weights_only=True"
+    with reading(path, expected, "correct start_from.weights", (*TORCH_LOAD_ERRORS, TypeError)):
+        return dict(torch.load(path, weights_only=True, map_location="cpu"))

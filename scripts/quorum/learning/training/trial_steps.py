@@ -1,0 +1,122 @@
+"""Trial steps: find the largest batch that fits into memory, and whether compiling pays off."""
+
+import bisect
+import functools
+import gc
+import statistics
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import torch
+
+from quorum.core.logs import LOG
+from quorum.learning.training import memory
+from quorum.learning.training.processes import ProcessGroup
+from quorum.learning.training.records import CompileTrial
+from quorum.learning.training.step_sequence import Steps
+
+if TYPE_CHECKING:
+    from quorum.learning.training.loop import Trainer
+
+# ASSUME: compiling takes about a minute, which is never recovered in fewer steps (PyTorch's docs).
+MIN_STEPS_TO_COMPILE = 2000
+# ASSUME: maximum time of a compiled step relative to the plain one (choice).
+_MAX_COMPILED_TIME_RATIO = 0.95
+_NUM_TIMED_STEPS = 5
+
+
+def find_batch_size(trainer: "Trainer", *, limit_mb: int | None = None) -> int:
+    """Return the largest batch size whose training step fits into the free memory.
+
+    It tries real steps, which change the trainer's weights.
+
+    Args:
+        trainer: A trainer that isn't needed afterwards.
+        limit_mb: The job's limit on the host's memory; it applies when training on a CPU.
+    """
+    fits = functools.partial(_step_fits, trainer)
+    num_samples = len(trainer.stores.train)
+    if trainer.device.type != "cpu":
+        return largest_batch(fits, num_samples)
+    available_mb = memory.device_memory("cpu").free_mb
+    if limit_mb is not None:
+        available_mb = min(available_mb, limit_mb - memory.used_mb())
+    with memory.bounded_memory(max(available_mb, 0)):
+        return largest_batch(fits, num_samples)
+
+
+def largest_batch(fits: Callable[[int], bool], max_size: int) -> int:
+    """Return the largest size up to `max_size` that fits: double until one doesn't, then bisect."""
+    fitting = 0
+    size = 1
+    while size <= max_size and fits(size):
+        fitting = size
+        size *= 2
+    untried = range(fitting + 1, min(size, max_size + 1))
+    num_more_that_fit = bisect.bisect_left(untried, True, key=lambda size: not fits(size))
+    return fitting + num_more_that_fit
+
+
+def measure_compiling(trainer: "Trainer") -> CompileTrial:
+    """Time a trainer's steps with and without `torch.compile`, if compiling could pay off."""
+    settings = trainer.settings
+    is_short = settings.max_steps - trainer.state.step < MIN_STEPS_TO_COMPILE
+    if trainer.speed.device != "cuda" or is_short or settings.is_deterministic:
+        return CompileTrial()
+
+    plain_s = time_step(trainer, is_compiled=False)
+    try:
+        compiled_s = time_step(trainer, is_compiled=True)
+    except (RuntimeError, ImportError, OSError) as error:
+        # There is no compiler, or the network can't be compiled: training goes on without.
+        LOG.info("not compiled: %s", repr(error).splitlines()[0])
+        return CompileTrial(plain_step_s=plain_s)
+    is_faster = compiled_s <= _MAX_COMPILED_TIME_RATIO * plain_s
+    LOG.info("a step takes %.4f s, compiled %.4f s: %s", plain_s, compiled_s, is_faster)
+    return CompileTrial(is_faster=is_faster, plain_step_s=plain_s, compiled_step_s=compiled_s)
+
+
+def time_step(trainer: "Trainer", *, is_compiled: bool) -> float:
+    """Return the median time of a step after the first [s], on a new trainer of the same kind."""
+    # Alone, so that no process waits for one that couldn't compile.
+    alone = ProcessGroup(trainer.device)
+    speed = replace(trainer.speed, is_compiled=is_compiled)
+    trial = type(trainer)(trainer.task, trainer.stores, alone, speed=speed)
+    return median_step_s(trial, _NUM_TIMED_STEPS)
+
+
+def median_step_s(trainer: "Trainer", num_steps: int) -> float:
+    """Train for some steps, and return their median time [s]. A warm-up step isn't counted."""
+    steps = Steps(trainer.task, trainer.stores.train, trainer.seed)
+    durations_s = []
+    for number in range(1 + num_steps):
+        started_s = time.perf_counter()
+        # A step returns plain numbers, so the GPU has finished.
+        trainer.training_step(*steps[number])
+        durations_s.append(time.perf_counter() - started_s)
+    return statistics.median(durations_s[1:])
+
+
+def _step_fits(trainer: "Trainer", batch_size: int) -> bool:
+    """Return whether two steps with this batch size succeed without running out of memory."""
+    # A step's second batch runs while the first one's gradients are in memory. Further batches
+    # need no more memory than that.
+    num_batches = min(trainer.settings.accumulate_batches, 2)
+    task = trainer.task.with_settings(batch_size=batch_size, accumulate_batches=num_batches)
+    steps = Steps(task, trainer.stores.train, trainer.seed)
+    fits = True
+    try:
+        # The optimizer's state exists from the second step on.
+        trainer.training_step(*steps[0])
+        trainer.training_step(*steps[1])
+    except (MemoryError, RuntimeError) as error:
+        if not memory.is_out_of_memory(error):
+            raise
+        fits = False
+    trainer.zero_grad()
+    gc.collect()
+    if trainer.device.type == "cuda":
+        torch.cuda.empty_cache()
+    return fits

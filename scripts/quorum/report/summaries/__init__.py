@@ -1,1 +1,0 @@
-"""Each task's main result, one per module. `quorum.report.summary` has their interface."""

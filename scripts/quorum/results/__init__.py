@@ -1,0 +1,1 @@
+"""The pipeline's third part: from trained models to predictions, scores, reports and exports."""

@@ -1,0 +1,142 @@
+"""Score an entry like one more reader: the masks of a model that was trained elsewhere.
+
+The benchmark and the external test share this. The scores are those of score_predictions, and the
+endpoints those of compare_with_readers.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.measures import MEASURES
+from quorum.core.arrays import BoolArray
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.files import atomic_folder
+from quorum.core.logs import LOG, progress
+from quorum.core.tables import Row, make_table, write_table
+from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.split import TEST_PART
+from quorum.pages.formatting import python_rows
+from quorum.results.evaluation.analysis_plan import AnalysisPlan
+from quorum.results.evaluation.comparison import NO_CLAIM, pair_with_readers, untruncated
+from quorum.results.evaluation.fifth_reader import StructureTest, count_votes
+from quorum.results.evaluation.scores import reference_masks, score_structure
+from quorum.results.prediction.prediction_files import ENSEMBLE
+
+_VERDICT_FILE = "verdict.csv"
+
+
+@dataclass(frozen=True)
+class Entry:
+    """One model's masks of a test set, scored.
+
+    Attributes:
+        test_set: The name of the benchmark, or of the external data set.
+        scores: The first result of `score_masks`.
+        votes: Its second.
+        num_seen_patients: How many of the test patients the model learned from; None if unknown.
+        num_absent_nodules: How many of the test set's nodules the shards lack.
+    """
+
+    test_set: str
+    scores: pd.DataFrame
+    votes: pd.DataFrame
+    num_seen_patients: int | None
+    num_absent_nodules: int = 0
+
+    def write(self, folder: Path, plan: AnalysisPlan) -> None:
+        """Write `scores`, `benchmark_summary` and `benchmark_verdict`, and log the verdict."""
+        names = self.scores[["experiment", "data_kind"]].iloc[0].to_dict()
+        shared = names | {"benchmark": self.test_set, "num_seen_patients": self.num_seen_patients}
+        obstacle = "; ".join(self._obstacles()) or None
+        tests = StructureTest.all_of(self.votes, plan)
+        rows = [row | shared for test in tests for row in test.judge(obstacle)[0]]
+        verdict = make_table(rows, "benchmark_verdict")
+        summary_rows = [row | names for row in summarize_scores(self.scores, plan.bootstrap)]
+        with atomic_folder(folder) as temporary:
+            write_table(self.scores, temporary / "scores.csv", "scores")
+            write_table(summary_rows, temporary / "summary.csv", "benchmark_summary")
+            write_table(verdict, temporary / _VERDICT_FILE, "benchmark_verdict")
+        if rows:
+            LOG.info("\n".join(Statement.of(names["experiment"], python_rows(verdict)).lines()))
+        else:
+            LOG.info("no verdict: no nodule has two readers")
+
+    def _obstacles(self) -> list[str]:
+        reasons = []
+        if self.num_seen_patients is None:
+            reasons.append("it isn't known which patients the model learned from")
+        elif self.num_seen_patients:
+            reasons.append(f"the model saw {self.num_seen_patients} of the test patients")
+        data_kind = self.scores["data_kind"].iloc[0]
+        if data_kind in NO_CLAIM:
+            reasons.append(NO_CLAIM[data_kind])
+        if self.num_absent_nodules:
+            reasons.append(f"the shards lack {self.num_absent_nodules} of the test nodules")
+        return reasons
+
+
+def score_masks(
+    name: str, samples: SampleSet, indices: Sequence[int], mask_of: Callable[[int], BoolArray]
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the tables `scores` and `votes` of a model's masks and the readers', on some nodules.
+
+    Args:
+        name: What the column `experiment` calls the model.
+        samples: Cubes around nodules.
+        indices: The nodules to score.
+        mask_of: Given a nodule's index, returns the model's mask (z, y, x) on the cube's grid.
+    """
+    rows = []
+    votes = []
+    for index in progress(indices, "masks"):
+        own_rows, own_votes = _score_nodule(mask_of(index), samples, index)
+        rows += own_rows
+        votes.append(own_votes)
+    scores = pd.DataFrame(rows).assign(
+        experiment=name,
+        fold=ENSEMBLE,
+        seed=ENSEMBLE,
+        data_kind=samples.data_kind,
+        part=TEST_PART,
+        readers_distance_mm=np.nan,
+        baseline_dice=np.nan,
+    )
+    return scores, pd.DataFrame(votes).assign(seed=ENSEMBLE)
+
+
+def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return each measure's mean over the untruncated nodules, as rows of `benchmark_summary`."""
+    rows = []
+    for key, paired in pair_with_readers(untruncated(scores), MEASURES).items():
+        for side in ("model", "reader", "difference"):
+            estimate = bootstrap.mean(paired[side], paired["patient_id"])
+            if estimate.num_nodules:
+                rows.append(key._asdict() | {"side": side} | estimate.as_row())
+    return rows
+
+
+def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> tuple[list[Row], Row]:
+    """Return the rows of `scores` and `votes` for a mask (z, y, x) on a sample's cube."""
+    coverage = samples.coverage(index) > 0
+    references = reference_masks(samples.readers(index)[0], int(samples.num_readers[index]))
+    # Predictions are keyed by the click's offset from the centre [mm]; here there is only 0.
+    rows = score_structure(
+        {0.0: mask},
+        references,
+        coverage=coverage,
+        spacing_mm=samples.spacing_zyx_mm,
+    )
+    description = {
+        "sample_id": str(samples.sample_id[index]),
+        "patient_id": str(samples.patient_id[index]),
+        "structure": samples.structures[0],
+        "is_truncated": samples.columns["is_truncated"][index],
+        "diameter_mm": samples.columns["diameter_mm"][index],
+    }
+    votes = count_votes(mask, references, coverage, samples)
+    return [row | description for row in rows], votes | description

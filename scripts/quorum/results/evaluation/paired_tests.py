@@ -1,0 +1,265 @@
+"""Compare experiments with each other: paired tests and ranks, always resampled by patient."""
+
+import itertools
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike
+
+from quorum.agreement.measures import MEASURES
+from quorum.core.arrays import FloatArray
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap, number_patients
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import Row
+from quorum.results.evaluation.analysis_plan import AnalysisPlan
+from quorum.results.evaluation.comparison import (
+    NO_CLAIM,
+    MeasureKey,
+    SampleValues,
+    average_seeds,
+    untruncated,
+)
+
+COMPARED = (
+    MeasureKey("dice", "others"),
+    MeasureKey("dice", "consensus"),
+    MeasureKey("hd95_mm", "consensus"),
+    MeasureKey("brier_band", "readers"),
+    MeasureKey("ged_squared", "readers"),
+)
+"""The measures by which experiments are compared."""
+
+# With this many flips, the smallest p is 0.01 after correcting for all tests in the table.
+_FLIPS_PER_TEST = 100
+# 20 MB for 500 patients.
+_FLIPS_AT_A_TIME = 10_000
+# Sums that differ by less than this, relatively, are equal: the signs are float32.
+_TIE_TOLERANCE = 1e-6
+# Means that agree to this many decimals share a rank.
+_RANK_DECIMALS = 12
+
+
+class SignFlipResult(NamedTuple):
+    """The two-sided p value of each column, and the number of flips behind them."""
+
+    p_values: FloatArray
+    num_flips: int
+
+
+def sign_flip_test(
+    differences: ArrayLike, patients: ArrayLike, *, max_flips: int, seed: int
+) -> SignFlipResult:
+    """Test whether the mean of each column of paired differences is 0.
+
+    Under the null hypothesis, a patient's differences are as likely as their negatives. All samples
+    of a patient change sign together.
+
+    Source: Good 2005, Permutation, Parametric and Bootstrap Tests; as scipy.stats.permutation_test
+    with permutation_type `samples` on patients' sums.
+
+    Args:
+        differences: (samples, columns); nan is missing.
+        patients: Each sample's patient.
+        max_flips: If there are no more possible flips than this, the test is exact. Otherwise this
+            many are drawn.
+        seed: Seed of that draw.
+    """
+    patient_ids, patient_numbers = number_patients(patients)
+    values = np.nan_to_num(np.asarray(differences, float))
+    patient_sums = np.zeros((len(patient_ids), values.shape[1]))
+    np.add.at(patient_sums, patient_numbers, values)
+    observed = np.abs(patient_sums.sum(0))
+    # p is the share of flips whose sum is extreme: as far from 0 as the observed one, or further.
+    min_extreme_sums = observed - _TIE_TOLERANCE * np.maximum(1, observed)
+
+    def count_extreme(signs: FloatArray) -> FloatArray:
+        """Count, per column, the rows of signs (flips, patients) whose sum is extreme too."""
+        counts: FloatArray = (np.abs(signs @ patient_sums) >= min_extreme_sums).sum(0, dtype=float)
+        return counts
+
+    if 2 ** len(patient_ids) <= max_flips:
+        all_signs = np.array(list(itertools.product((1, -1), repeat=len(patient_ids))), np.float32)
+        return SignFlipResult(count_extreme(all_signs) / len(all_signs), len(all_signs))
+    counts = [count_extreme(signs) for signs in _random_signs(len(patient_ids), max_flips, seed)]
+    # The observed signs count as one more flip, so that p is never 0.
+    return SignFlipResult((np.sum(counts, axis=0) + 1) / (max_flips + 1), max_flips)
+
+
+def compare_pairs(
+    values: Mapping[str, SampleValues], *, data_kind: str, plan: AnalysisPlan, bootstrap: Bootstrap
+) -> pd.DataFrame:
+    """Return the table `pairs`: a test of every pair of experiments, by every `COMPARED` measure.
+
+    Args:
+        values: Each experiment's, by its name.
+        data_kind: The kind of images. Some allow no conclusion.
+        plan: Has the significance level, and the correction for multiple tests.
+        bootstrap: For the confidence intervals. Its seed is also that of the tests.
+    """
+    rows = [row for key in COMPARED for row in _pair_rows(values, key, plan, bootstrap)]
+    table = pd.DataFrame(rows, columns=column_names("pairs"))
+
+    # ASSUME: all these tests are corrected together, because readers of the table look for
+    # differences in any pair and measure (choice; Holm 1979 needs no independence).
+    is_tested = table["p_value"].notna()  # a pair with too few patients has no p value
+    table["p_adjusted"] = np.nan
+    if is_tested.any():
+        from statsmodels.stats.multitest import multipletests
+
+        p_values = table["p_value"][is_tested]
+        _, p_adjusted, *_ = multipletests(p_values, method=plan.experiments_correction)
+        table.loc[is_tested, "p_adjusted"] = p_adjusted
+
+    if data_kind in NO_CLAIM:
+        table["no_claim_reason"] = NO_CLAIM[data_kind]
+    else:
+        too_few = pd.Series(f"fewer than {MIN_PATIENTS} patients", table.index)
+        table["no_claim_reason"] = too_few.mask(is_tested)  # missing for the tested pairs
+    is_different = (table["p_adjusted"] < plan.experiments_alpha).astype("boolean")
+    allows_no_claim = table["no_claim_reason"].notna()
+    return table.assign(
+        is_different=is_different.mask(allows_no_claim),  # missing there: neither true nor false
+        num_tests=int(is_tested.sum()),
+        test="patient_sign_flip",
+        correction=plan.experiments_correction,
+        data_kind=data_kind,
+    )
+
+
+def rank_rows(
+    values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap
+) -> list[Row]:
+    """Rank the experiments by one measure, and say how stable that is under resampling.
+
+    Only the untruncated samples that have a value in every experiment count.
+
+    Returns:
+        Rows of the table `ranks`, the best first, without the columns on the kind of data.
+    """
+    table, patients = _side_by_side(values, key)
+    table = table.dropna()
+    if table.empty:
+        return []
+    patients = patients[table.index]
+    num_patients = patients.nunique()
+    means = table.mean().to_numpy()
+    ranks = _rank(means, key.measure)
+    resampled_ranks = _rank(_resampled_means(table, patients, bootstrap), key.measure)
+    # (resamples, experiments). In `share_first`, experiments that tie split a resample equally.
+    is_first = resampled_ranks == resampled_ranks.min(axis=1, keepdims=True)
+    ranking = pd.DataFrame(
+        {
+            **key._asdict(),
+            "experiment": list(table.columns),
+            "value": means,
+            "rank": ranks,
+            "mean_rank": resampled_ranks.mean(0),
+            "share_first": (is_first / is_first.sum(axis=1, keepdims=True)).mean(0),
+            "num_experiments": len(table.columns),
+            "num_nodules": len(table),
+            "num_patients": num_patients,
+            "kendall_tau": mean_kendall_tau(ranks, resampled_ranks),
+        }
+    )
+    if num_patients >= MIN_PATIENTS:
+        ranking[["rank_low", "rank_high"]] = np.percentile(resampled_ranks, INTERVAL, axis=0).T
+    rows: list[Row] = ranking.sort_values("rank").to_dict("records")
+    return rows
+
+
+def mean_kendall_tau(ranks: FloatArray, resampled_ranks: FloatArray) -> float:
+    """Return the mean Kendall tau-b of a ranking with that of each resample.
+
+    Args:
+        ranks: (experiments,). For a single experiment, the result is nan.
+        resampled_ranks: (resamples, experiments).
+    """
+    # All pairs of experiments, and which of the two is ahead: -1, 1, or 0 for a tie.
+    first, second = np.triu_indices(len(ranks), 1)
+    order = np.sign(ranks[first] - ranks[second])
+    resampled_order = np.sign(resampled_ranks[:, first] - resampled_ranks[:, second])
+    # Tau-b is the pairs in the same order minus those in the opposite one, divided by the geometric
+    # mean of both rankings' numbers of untied pairs. It is undefined if a ranking is all ties.
+    concordance = resampled_order @ order
+    num_untied = (order**2).sum()
+    num_resampled_untied = (resampled_order**2).sum(1)
+    scale = np.sqrt(num_untied * num_resampled_untied)
+    taus = np.divide(concordance, scale, out=np.full(len(scale), np.nan), where=scale > 0)
+    return float(np.nanmean(taus)) if np.isfinite(taus).any() else np.nan
+
+
+def _resampled_means(table: pd.DataFrame, patients: pd.Series, bootstrap: Bootstrap) -> FloatArray:
+    """Return each column's mean in each resample of the rows' patients: (resamples, columns)."""
+    names, patient_numbers = number_patients(patients.to_numpy(str))
+    patient_sums = np.stack([np.bincount(patient_numbers, table[name]) for name in table], axis=1)
+    rows_per_patient = np.bincount(patient_numbers)
+    weights = bootstrap.patient_weights(len(names))
+    means: FloatArray = (weights @ patient_sums) / (weights @ rows_per_patient)[:, None]
+    return means
+
+
+def _random_signs(num_patients: int, num_flips: int, seed: int) -> Iterator[FloatArray]:
+    """Yield random signs, -1 or 1, in blocks (flips, patients) that add up to `num_flips`."""
+    generator = np.random.default_rng(seed)
+    for first in range(0, num_flips, _FLIPS_AT_A_TIME):
+        shape = (min(_FLIPS_AT_A_TIME, num_flips - first), num_patients)
+        yield generator.integers(0, 2, shape, dtype=np.int8).astype(np.float32) * 2 - 1
+
+
+def _side_by_side(
+    values: Mapping[str, SampleValues], key: MeasureKey
+) -> tuple[pd.DataFrame, pd.Series]:
+    """Return the untruncated samples' values, a column per experiment, and their patients."""
+    columns = {}
+    patient_of: dict[str, str] = {}
+    for experiment, experiment_values in values.items():
+        if key in experiment_values:
+            samples = untruncated(average_seeds(experiment_values[key]))
+            columns[experiment] = samples["value"]
+            patient_of.update(samples["patient_id"].items())
+    table = pd.DataFrame(columns, index=list(patient_of))
+    return table, pd.Series(patient_of, table.index, dtype=object)
+
+
+def _pair_rows(
+    values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
+) -> list[Row]:
+    """Return one row of the table `pairs` per two experiments, with its sign-flip test."""
+    table, patients = _side_by_side(values, key)
+    pairs = list(itertools.combinations(table.columns, 2))
+    if not pairs or table.empty:
+        return []
+    columns = [(table[first] - table[second]).to_numpy(float) for first, second in pairs]
+    max_flips = max(plan.resamples, _FLIPS_PER_TEST * len(pairs) * len(COMPARED))
+    test = sign_flip_test(np.stack(columns, 1), patients, max_flips=max_flips, seed=bootstrap.seed)
+
+    rows: list[Row] = []
+    for (first, second), differences, p_value in zip(pairs, columns, test.p_values, strict=True):
+        has_both = np.isfinite(differences)
+        difference = bootstrap.mean(differences, patients)
+        rows.append(
+            {
+                **key._asdict(),
+                **difference.as_row(),
+                "experiment_a": first,
+                "experiment_b": second,
+                "mean_a": table[first][has_both].mean(),
+                "mean_b": table[second][has_both].mean(),
+                "difference": difference.value,
+                "num_resamples": test.num_flips,
+                "p_value": p_value if difference.num_patients >= MIN_PATIENTS else np.nan,
+            }
+        )
+    return rows
+
+
+def _rank(means: FloatArray, measure: str) -> FloatArray:
+    """Rank a measure's means (..., experiments), from 1 for the best; ties share a rank."""
+    rounded = np.round(means, _RANK_DECIMALS)
+    # For measures outside `MEASURES`, the Brier score and the energy distance, lower is better.
+    larger_is_better = measure in MEASURES and MEASURES[measure].larger_is_better
+    table = pd.DataFrame(np.atleast_2d(rounded)).rank(axis=1, ascending=not larger_is_better)
+    ranks: FloatArray = table.to_numpy().reshape(rounded.shape)
+    return ranks

@@ -1,0 +1,183 @@
+"""Results by sample, the worst first, and by subgroup.
+
+Subgroups come from the table `samples`: its columns `class`, `site` and `covariate_*`, which hold
+what the data set knows, such as a nodule's diameter or any column of a user's table.
+"""
+
+import numpy as np
+import pandas as pd
+
+from quorum.agreement.subgroups import divide, is_number
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.tables import Row
+from quorum.results.evaluation.analysis_plan import GroupEdges
+from quorum.results.evaluation.comparison import (
+    MeasureKey,
+    against_single_readers,
+    average_seeds,
+    central_clicks,
+    model_against,
+    pair_with_readers,
+    run_means,
+    untruncated,
+)
+from quorum.results.evaluation.scores import MODEL
+
+_COVARIATE_PREFIX = "covariate_"
+# The readers' ratings are medians.
+_MEDIAN_SUFFIX = "_median"
+_LEVEL = ["group", "level_order", "level"]
+
+
+def sample_results(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return one experiment's table `sample_results`, without the experiment's name and part.
+
+    Failures come first: samples that the model missed in at least half of its runs. The others
+    follow, starting with the one where the model's Dice is furthest below the readers'.
+    """
+    by_structure = [_structure_results(rows) for _, rows in scores.groupby("structure", sort=False)]
+    results = pd.concat(by_structure)
+    is_failure = results["is_failure"]
+    failures = results[is_failure].sort_values("consensus_iou", kind="stable")
+    hits = results[~is_failure].sort_values(["difference", "pair_dice", "consensus_iou"])
+    ordered = pd.concat([failures, hits]).reset_index()
+    return ordered.assign(place=range(1, len(ordered) + 1))
+
+
+def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
+    """Sort samples into subgroups.
+
+    Each column is a group, and is divided into levels:
+
+    - Numbers, if the plan names any of the covariates: at the plan's edges. Columns that it
+      doesn't name are skipped.
+    - Numbers, if it names none: into thirds.
+    - Texts and booleans: a level per value. With too many, it is skipped.
+
+    Args:
+        samples: The table `samples`.
+        planned: The analysis plan's groups.
+
+    Returns:
+        A row per sample and group, with the columns sample_id, group, level and level_order.
+    """
+    covariates = {
+        name.removeprefix(_COVARIATE_PREFIX).removesuffix(_MEDIAN_SUFFIX): samples[name]
+        for name in samples
+        if name.startswith(_COVARIATE_PREFIX)
+    }
+    planned_edges = {group: edges for group, edges in planned if group in covariates}
+    covariates |= {"class": samples["class"], "site": samples["site"]}
+
+    tables = []
+    for group, column in covariates.items():
+        if is_number(column) and planned_edges and group not in planned_edges:
+            continue
+        levels = divide(column, planned_edges.get(group))
+        if levels is not None:
+            tables.append(levels.assign(sample_id=samples["sample_id"], group=group))
+    if not tables:
+        return pd.DataFrame(columns=["sample_id", *_LEVEL])
+    return pd.concat(tables, ignore_index=True)
+
+
+def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return one experiment's rows of the table `by_group`, without its name and part.
+
+    If any sample has enough readers to compare the model with a left-out reader, only such samples
+    are included. Truncated nodules appear only in the extra group `is_truncated`.
+
+    Args:
+        scores: The experiment's table `scores`.
+        groups: From `sample_groups`.
+        bootstrap: For the confidence intervals.
+    """
+    central = central_clicks(scores)
+    model = model_against(central)
+    samples = average_seeds(run_means(model, "dice")).rename(columns={"value": "consensus_dice"})
+    samples["hit_rate"] = average_seeds(run_means(model, "is_hit"))["value"]
+    paired = _paired_dice(central)
+    samples = samples.join(paired, how="inner" if len(paired) else "left")
+
+    memberships = groups[groups["sample_id"].isin(untruncated(samples).index)]
+    if samples["is_truncated"].any():
+        memberships = pd.concat([memberships, _truncation_groups(samples)])
+    rows = []
+    for level, members in memberships.groupby(_LEVEL, sort=False):
+        results = _group_results(samples[samples.index.isin(members["sample_id"])], bootstrap)
+        rows.append(results | dict(zip(_LEVEL, level, strict=True)))
+    return rows
+
+
+def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
+    """Return the model's and a left-out reader's Dice with the other readers' majority.
+
+    The columns are model_dice, reader_dice and difference, indexed by sample. The table is empty
+    if no sample has enough readers.
+    """
+    columns = ["model_dice", "reader_dice", "difference"]
+    paired = pair_with_readers(central).get(MeasureKey("dice", "others"))
+    if paired is None:
+        return pd.DataFrame(columns=columns, dtype=float)
+    paired = paired.rename(columns={"model": "model_dice", "reader": "reader_dice"})
+    return average_seeds(paired, columns)[columns]
+
+
+def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the model's and the readers' results at central clicks, indexed by sample."""
+    central = central_clicks(scores)
+    model = model_against(central)
+    results = model.groupby(["sample_id", "patient_id"]).agg(
+        num_runs=("seed", "size"),
+        consensus_dice=("dice", "mean"),
+        consensus_iou=("iou", "mean"),
+        is_failure=("is_hit", lambda hits: hits.mean() <= 0.5),
+        structure=("structure", "first"),
+        is_truncated=("is_truncated", "first"),
+        diameter_mm=("diameter_mm", "first"),
+    )
+    results = results.reset_index("patient_id")
+    # `is_penalized` means that exactly one of the two masks is empty; here it must be the model's.
+    empty_predictions = model[model["is_penalized"] & (model["volume_mm3"] == 0)]
+    results["is_empty"] = results.index.isin(empty_predictions["sample_id"])
+
+    reader_pairs = against_single_readers(central[central["subject"] != MODEL])
+    pair_dice = reader_pairs.groupby("sample_id")["dice"]
+    results["pair_dice"] = pair_dice.mean()
+    results["lowest_pair_dice"] = pair_dice.min()
+    results = results.join(_paired_dice(central))
+    # This is the fifth-reader test, not the test set.
+    results["is_in_test"] = ~results["is_truncated"].astype(bool) & results["difference"].notna()
+    return results
+
+
+def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
+    """Return each sample's level in the group `is_truncated`."""
+    is_truncated = samples["is_truncated"].astype(bool)
+    return pd.DataFrame(
+        {
+            "sample_id": samples.index,
+            "group": "is_truncated",
+            "level_order": is_truncated.astype(int),
+            "level": np.where(is_truncated, "extends beyond the cube", "whole"),
+        }
+    )
+
+
+def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+    """Return a subgroup's mean results, with intervals from resampling its patients."""
+    consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
+    difference = bootstrap.mean(samples["difference"], samples["patient_id"])
+    return {
+        "num_nodules": consensus_dice.num_nodules,
+        "num_patients": consensus_dice.num_patients,
+        "consensus_dice": consensus_dice.value,
+        "consensus_low": consensus_dice.low,
+        "consensus_high": consensus_dice.high,
+        "hit_rate": samples["hit_rate"].mean(),
+        "model_dice": samples["model_dice"].mean(),
+        "reader_dice": samples["reader_dice"].mean(),
+        "difference": difference.value,
+        "low": difference.low,
+        "high": difference.high,
+    }

@@ -1,0 +1,226 @@
+"""One experiment's results: its means, their spread over runs, its clicks and its volumes."""
+
+from collections import defaultdict
+
+import numpy as np
+import pandas as pd
+
+from quorum.agreement.measures import MEASURES
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.data_kinds import label_of
+from quorum.core.tables import Row
+from quorum.results.evaluation.comparison import (
+    CROSS_VALIDATION,
+    SampleValues,
+    against_others,
+    average_seeds,
+    central_clicks,
+    estimate_mean,
+    model_against,
+    sample_values,
+    split_measure,
+    untruncated,
+)
+from quorum.results.evaluation.distributions import bin_rows
+from quorum.results.evaluation.paired_tests import COMPARED
+from quorum.results.evaluation.scores import CONSENSUS, MODEL
+
+# 95 % of a normal distribution are within this many standard deviations.
+_LIMITS_OF_AGREEMENT_SD = 1.96
+# ASSUME: a slope needs at least three volumes (choice).
+_MIN_SLOPE_POINTS = 3
+_TRUNCATED = "truncated"
+
+
+def summary_rows(
+    scores: pd.DataFrame, distributions: pd.DataFrame, values: SampleValues, bootstrap: Bootstrap
+) -> list[Row]:
+    """Return one experiment's rows of the table `summary`.
+
+    There are rows for the untruncated samples (subset `whole`), for the truncated ones, and for
+    each structure if there are several.
+
+    Args:
+        scores: The experiment's table `scores`.
+        distributions: Its table `distributions`.
+        values: Their `sample_values`.
+        bootstrap: For the confidence intervals.
+    """
+    rows = _subset_rows(scores, values, ["whole", _TRUNCATED], bootstrap)
+    structures = scores["structure"].unique()
+    if len(structures) > 1:
+        for structure in structures:
+            structure_scores = scores[scores["structure"] == structure]
+            structure_distributions = distributions[distributions["structure"] == structure]
+            structure_values = sample_values(structure_scores, structure_distributions)
+            rows += _subset_rows(structure_scores, structure_values, [structure], bootstrap)
+    return rows
+
+
+def is_quotable(name: str, subset: str, data_kind: str) -> bool:
+    """Return whether a row of the summary may be quoted as a main result.
+
+    Never for simulated images, for truncated nodules, or for surface distances in cut-out volumes.
+    """
+    if label_of(data_kind).is_simulated or subset == _TRUNCATED:
+        return False
+    _, measure = split_measure(name)
+    is_of_surface = measure in MEASURES and MEASURES[measure].is_of_surface
+    return not (is_of_surface and data_kind == "cut_out")
+
+
+def offset_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return one experiment's rows of `offsets`: Dice with the consensus by click offset."""
+    rows = []
+    for offset_mm, clicks in untruncated(model_against(scores)).groupby("offset_mm", sort=False):
+        dice = estimate_mean(clicks, "dice", bootstrap)
+        rows.append(dice.as_row() | {"offset_mm": offset_mm, "dice": dice.value})
+    return rows
+
+
+def spread_rows(values: SampleValues) -> list[Row]:
+    """Return one experiment's rows of `spread`: how its means vary over folds, seeds and runs."""
+    rows: list[Row] = []
+    for key in COMPARED:
+        if key not in values:
+            continue
+        runs = untruncated(values[key])  # a row per sample and run
+        sample_means = runs.groupby(["fold", "sample_id"], as_index=False)["value"].mean()
+        means_by_unit = {
+            "folds": sample_means.groupby("fold")["value"].mean(),
+            "seeds": runs.groupby("seed")["value"].mean(),
+            "runs": runs.groupby(["fold", "seed"])["value"].mean(),
+        }
+        rows += [
+            {
+                **key._asdict(),
+                "over": unit,
+                "num_values": len(means),
+                "mean": means.mean(),
+                "standard_deviation": means.std(),
+                "smallest": means.min(),
+                "largest": means.max(),
+            }
+            for unit, means in means_by_unit.items()
+        ]
+    return rows
+
+
+def bland_altman_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return one experiment's rows of `bland_altman`: the bias and spread of volume errors.
+
+    The model is compared with the consensus, and both the model and a left-out reader with the
+    other readers' majority. Errors are in mm3, and in percent of the mean of the two volumes.
+
+    Source: Bland and Altman 1986, doi 10.1016/S0140-6736(86)90837-8.
+    """
+    central = untruncated(central_clicks(scores))
+    left_out = against_others(central)
+    is_model = left_out["subject"] == MODEL
+    comparisons = {
+        (MODEL, CONSENSUS): model_against(central),
+        (MODEL, "others"): left_out[is_model],
+        ("reader", "others"): left_out[~is_model],
+    }
+    rows = []
+    for (subject, reference), compared in comparisons.items():
+        errors_mm3 = compared["volume_error_mm3"].astype(float)
+        # The error is the subject's volume minus the reference's, so their mean lies half-way.
+        means_mm3 = compared["volume_mm3"].astype(float) - errors_mm3 / 2
+        errors_percent = 100 * errors_mm3 / means_mm3.where(means_mm3 > 0)
+        for scale, errors in (("mm3", errors_mm3), ("percent", errors_percent)):
+            if errors.notna().any():
+                volumes = compared.assign(error=errors, mean_mm3=means_mm3)
+                row = _limits_of_agreement(volumes, bootstrap)
+                rows.append(row | {"subject": subject, "reference": reference, "scale": scale})
+    return rows
+
+
+def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
+    """Return one experiment's rows of `calibration`, with the bins of all its runs pooled."""
+    num_voxels = calibration["num_voxels"]
+    # Back from means to the three sums of `count_bins`, which can be added.
+    sums = calibration[["mean_probability", "mean_share"]].mul(num_voxels, axis=0).fillna(0)
+    sums.insert(0, "num_voxels", num_voxels)
+    pooled = sums.groupby(calibration["bin"]).sum().to_numpy(float)
+    return [row | {"part": CROSS_VALIDATION} for row in bin_rows(pooled)]
+
+
+def _subset_rows(
+    scores: pd.DataFrame, values: SampleValues, subsets: list[str], bootstrap: Bootstrap
+) -> list[Row]:
+    """Return one row of the table `summary` per subset and measure that has samples.
+
+    The subset `truncated` has the truncated samples; one of any other name has the whole ones.
+    """
+    data_kind = scores["data_kind"].iloc[0]
+    num_runs = len(scores[["fold", "seed"]].drop_duplicates())
+    penalized = _penalized_samples(scores)
+    by_sample = {key: average_seeds(means) for key, means in values.items()}
+
+    rows: list[Row] = []
+    for subset in subsets:
+        for key, all_samples in by_sample.items():
+            is_truncated = all_samples["is_truncated"].astype(bool)
+            samples = all_samples[is_truncated if subset == _TRUNCATED else ~is_truncated]
+            if samples.empty:
+                continue
+            side, measure = split_measure(key.measure)
+            num_penalized = None
+            if measure in MEASURES and MEASURES[measure].is_distance:
+                num_penalized = len(penalized[side, key.reference].intersection(samples.index))
+            rows.append(
+                {
+                    **key._asdict(),
+                    **bootstrap.mean(samples["value"], samples["patient_id"]).as_row(),
+                    "subset": subset,
+                    "num_runs": num_runs,
+                    "num_penalized": num_penalized,
+                    "median": samples["value"].median(),
+                    "is_quotable": is_quotable(key.measure, subset, data_kind),
+                }
+            )
+    return rows
+
+
+def _penalized_samples(scores: pd.DataFrame) -> defaultdict[tuple[str, str], set[str]]:
+    """Return the samples for which one of two compared masks was empty in any run.
+
+    Their distances are a penalty, not a measurement. The keys are (side, reference) as in the
+    summary, so `others1`, `others2` and so on are merged into `others`.
+    """
+    central = central_clicks(scores)
+    is_penalized = central["is_penalized"] & central["dice"].notna()  # not an absent structure
+    penalized = central.loc[is_penalized, ["subject", "reference", "sample_id"]]
+    samples = defaultdict(set)
+    for subject, reference, sample_id in penalized.itertuples(index=False):
+        side = "model" if subject == MODEL else "reader"
+        reference_group = "others" if reference.startswith("others") else reference
+        samples[side, reference_group].add(sample_id)
+        samples["difference", reference_group].add(sample_id)
+    return samples
+
+
+def _limits_of_agreement(volumes: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+    """Return a Bland-Altman analysis: the bias, the limits of agreement, and the error's slope.
+
+    `volumes` are rows of `scores` with two more columns: the `error` of a volume, and `mean_mm3`,
+    the mean of that volume and the reference's.
+    """
+    bias = estimate_mean(volumes, "error", bootstrap)
+    deviation = volumes["error"].std()
+    known = volumes[volumes["error"].notna()]
+    slope = None
+    if len(known) >= _MIN_SLOPE_POINTS and np.ptp(known["mean_mm3"]) > 0:
+        slope = np.polyfit(known["mean_mm3"], known["error"], 1)[0]
+    return {
+        "num_nodules": bias.num_nodules,
+        "num_patients": bias.num_patients,
+        "bias": bias.value,
+        "bias_low": bias.low,
+        "bias_high": bias.high,
+        "standard_deviation": deviation,
+        "limit_low": bias.value - _LIMITS_OF_AGREEMENT_SD * deviation,
+        "limit_high": bias.value + _LIMITS_OF_AGREEMENT_SD * deviation,
+        "slope": slope,
+    }

@@ -1,0 +1,187 @@
+"""Export a run's masks of whole images, on the images' own grids."""
+
+import itertools
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.agreement.consensus import consensus_table, share_of_readers, staple_table
+from quorum.config.types import Consensus
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.errors import Dropped, InputError, reading
+from quorum.core.logs import progress
+from quorum.data.datasets.folder import CaseSource
+from quorum.data.datasets.folder.samples import to_label_map
+from quorum.data.samples.description import read_description
+from quorum.data.samples.grid import as_stored, nominal_geometry
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.source import SourceConfig
+from quorum.folders.cases import Case
+from quorum.folders.grids import from_canonical
+from quorum.folders.reading import CaseMasks, read_masks
+from quorum.folders.writing import MaskWriter, NewMask
+from quorum.images.dicom_masks.sources import series_headers
+from quorum.images.geometry import Geometry, tight_box
+from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend, Structure
+from quorum.images.resampling import resample_all
+from quorum.images.series_masks import scan_around
+from quorum.images.whole_series import axial_geometry
+from quorum.results.export.run_masks import RunMasks
+
+# ASSUME: steps between slices may differ by 0.01 mm, the precision of their positions.
+_MAX_UNEVENNESS_MM = 0.01
+
+
+def has_own_files(source: SourceConfig) -> bool:
+    """Return whether a data set's masks are files on this machine, as `export_cases` needs."""
+    return isinstance(source, CaseSource) and not source.downloaded_collection
+
+
+def export_cases(
+    run: RunMasks, sample_ids: Sequence[str], consensus: Consensus, listing: Path, folder: Path
+) -> None:
+    """Write the folders `prediction` and `consensus`, in the format of the readers' files.
+
+    Args:
+        run: The predictions and their samples.
+        sample_ids: Which to export.
+        consensus: How the readers' original masks are combined.
+        listing: The results of the rule list_samples.
+        folder: Where to write.
+
+    Raises:
+        InputError: If the data set's files aren't on this machine any more.
+    """
+    source = read_description(listing / "description.json").source
+    listed = {sample.sample_id: sample for sample in read_listing(listing / "samples.parquet")}
+    for sample_id in progress(sample_ids, "images"):
+        case = listed[sample_id].recipe_as(Case)
+        with reading(sample_id, "the files that the study used", "put them back", Dropped):
+            masks = read_masks(case, source.root_folder or Path())
+        writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
+        grid = nominal_geometry(masks.geometry, run.cubes.legend)
+        predicted = _predicted(run, sample_id, case.legend.structures, grid)
+        writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)
+        if agreed := list(_agreed(case, masks, consensus)):
+            writer.write_masks(folder / "consensus", agreed, f"consensus {consensus}")
+
+
+def export_stored(
+    run: RunMasks,
+    sample_id: str,
+    consensus: Consensus,
+    folder: Path,
+    *,
+    slices: pd.DataFrame | None,
+    headers: pd.DataFrame | None,
+) -> None:
+    """Write an image's prediction and consensus without its files, as of a streamed collection.
+
+    Args:
+        run: The predictions and their samples.
+        sample_id: Which to export.
+        consensus: How the readers' masks in the sample are combined.
+        folder: Gets the folders `prediction` and `consensus`.
+        slices: The table `series_slices`, for the series' grid; None for the sample's.
+        headers: The table `headers`, for DICOM SEG; None for NIfTI.
+
+    Raises:
+        InputError: If the sample isn't one of these series, or NIfTI can't hold its grid.
+    """
+    samples = run.cubes
+    index = run.index_of[sample_id]
+    stored_grid = samples.geometry(index)
+    if slices is None:
+        grid = stored_grid
+    elif sample_id in set(slices["series_uid"]):
+        grid = scan_around(slices[slices["series_uid"] == sample_id], stored_grid).geometry
+    else:
+        fix = "pass --format nifti --grid cube"
+        raise InputError(f"{sample_id} isn't one series", "a series' grid", fix)
+
+    structures = tuple(map(Structure, samples.structures))
+    references = _resampled(structures, samples.consensus_map(index, consensus), stored_grid, grid)
+    masks_by_name = {
+        "prediction": list(_predicted(run, sample_id, structures, grid)),
+        "consensus": list(itertools.compress(references, samples.drawn_by[index])),
+    }
+    methods = {"prediction": run.subjects[1].label, "consensus": run.subjects[0].label}
+    if headers is None:
+        require_even_slices(sample_id, grid)
+    for name, masks in masks_by_name.items():
+        writer = MaskWriter(
+            sample_id,
+            Legend(structures=structures),
+            grid,
+            ".nii.gz" if headers is None else "SEG",
+            headers=() if headers is None else series_headers(headers, sample_id),
+            is_model=name == "prediction",
+        )
+        if masks:
+            writer.write_masks(folder / name, masks, methods[name])
+
+
+def require_even_slices(name: str, geometry: Geometry) -> None:
+    """Raise an `InputError` if a series' slices are unevenly spaced, which NIfTI can't express."""
+    steps_mm = np.diff(geometry.axes[0].centers_mm)
+    if len(steps_mm) and np.ptp(steps_mm) > _MAX_UNEVENNESS_MM:
+        raise InputError(
+            f"the slices of {name} are {steps_mm.min():.3f} to {steps_mm.max():.3f} mm apart",
+            "evenly spaced slices, which NIfTI needs",
+            "pass --grid cube or --format dicom",
+        )
+
+
+def _predicted(
+    run: RunMasks, sample_id: str, structures: Sequence[Structure], grid: Geometry
+) -> Iterator[NewMask]:
+    predictions = run.predictions
+    stored_grid = run.cubes.geometry(run.index_of[sample_id])
+    # Of large images, only the masks are stored.
+    if "probability" not in predictions.arrays:
+        yield from _resampled(structures, predictions.label_map(sample_id), stored_grid, grid)
+        return
+    upright = as_stored(axial_geometry(grid).canonical(), stored_grid)
+    stored = predictions.probability(sample_id)
+    probabilities = from_canonical(resample_all(stored, stored_grid, upright), grid)
+    are_inside = probabilities >= predictions.thresholds[:, None, None, None]
+    if predictions.is_argmax:
+        is_highest = np.arange(len(stored))[:, None, None, None] == probabilities.argmax(axis=0)
+        are_inside = is_highest & (probabilities > 1 - probabilities.sum(axis=0))
+    yield from map(_cropped, structures, are_inside, probabilities)
+
+
+def _resampled(
+    structures: Sequence[Structure], stored: LabelMap, stored_grid: Geometry, grid: Geometry
+) -> Iterator[NewMask]:
+    upright = stored.resampled(
+        stored_grid, as_stored(axial_geometry(grid).canonical(), stored_grid)
+    )
+    masks = LabelMap(from_canonical(upright.values, grid), upright.table)
+    return (NewMask.of(structure, masks.mask(k)) for k, structure in enumerate(structures))
+
+
+def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:
+    legend = case.legend
+    coverage = np.ones(masks.geometry.shape, bool) if masks.ignored is None else ~masks.ignored
+    label_map = to_label_map(masks, legend)
+    drawn_by = np.array(
+        [sum(1 << legend.readers.index(name) for name in drawn) for drawn in masks.drawn.values()]
+    )
+    staple = staple_table(label_map, drawn_by, coverage) if consensus == "staple" else None
+    is_inside = consensus_table(label_map.table, drawn_by, staple, consensus)
+    for number in np.flatnonzero(drawn_by).tolist():
+        box = label_map.box(number, margin=1)
+        shares = share_of_readers(label_map.readers(number, box), int(drawn_by[number]).bit_count())
+        start = np.array([side.start for side in box])
+        mask = is_inside[:, number][label_map.values[box]]
+        yield NewMask(legend.structures[number], mask, shares, start)
+
+
+def _cropped(structure: Structure, mask: BoolArray, probability: FloatArray) -> NewMask:
+    box = tight_box(mask)
+    start = np.array([side.start for side in box])
+    return NewMask(structure, mask[box].copy(), probability[box].copy(), start)

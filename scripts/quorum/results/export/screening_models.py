@@ -1,0 +1,288 @@
+"""Export trained models for `quorum.screening` and its page.
+
+Each becomes one ONNX file. Its graph takes raw values such as HU and includes the normalisation.
+Its metadata say how to apply it; see `quorum.screening.models.metadata`.
+"""
+
+from pathlib import Path
+
+import numpy as np
+import onnx
+import torch
+from torch import Tensor, nn
+
+from quorum.core.arrays import FloatArray
+from quorum.core.errors import InputError
+from quorum.core.files import atomic_file
+from quorum.data.samples.grid import SPACING_TOLERANCE
+from quorum.images.intensities import FULL_SCALE, SCALING_PERCENTILES
+from quorum.learning.networks.local_detector import LocalDetectorConfig
+from quorum.learning.tasks.detection.calibration import DetectionCalibration
+from quorum.learning.tasks.masses.segmentation import predict_masses, side_divisor
+from quorum.learning.tasks.rating.calibration import RatingCalibration
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
+from quorum.learning.tasks.segmentation.nodules import flip_sets, to_probability
+from quorum.learning.tasks.segmentation.postprocessing import steps_of
+from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.model_files import PRETRAINED_TASKS, TrainedModel
+from quorum.results.export.onnx import trace_onnx
+from quorum.results.export.sliced_detector import NUM_PHASES, declare_equal_shapes, slice_detectors
+from quorum.results.prediction.new_images.ensembles import needs_crf
+from quorum.screening.models.metadata import (
+    MAX_SPACING_MM,
+    METADATA_KEY,
+    MIN_SPACING_MM,
+    DetectionMetadata,
+    MassMetadata,
+    Metadata,
+    RatingMetadata,
+    SegmentationMetadata,
+    WholeImageMetadata,
+)
+from quorum.screening.models.network import Network
+
+_SEARCHING_TASKS = ("detection", "masses")
+"""Their networks take whole lungs, of any size."""
+# Rounding changes an output by far less. A trace that has frozen a size or a branch, by far more.
+_MAX_RELATIVE_ERROR = 0.01
+
+
+def export_screening_model(model: TrainedModel, folder: Path) -> Path:
+    """Write a model as `<role>.onnx` in a folder, and return that path.
+
+    The file is run once, and compared with PyTorch.
+
+    Raises:
+        InputError: If the model can't read scans, needs a CRF, or can't be expressed in ONNX.
+    """
+    kind = metadata_class(model)
+    refuse_unfit(model, is_whole=kind is WholeImageMetadata)
+    if needs_crf(model):
+        raise _refusal(model, "it needs a CRF")
+    graph = ScreeningGraph(model).eval()
+    traced_image, other_image = example_images(model)
+    with torch.no_grad():
+        expected = graph(other_image)[0].numpy()
+    slice_detectors(graph)
+    metadata = model_metadata(model)
+
+    path = folder / f"{kind.role}.onnx"
+    with atomic_file(path) as temporary:
+        try:
+            traced = trace_onnx(graph, traced_image, has_dynamic_size=kind.role in _SEARCHING_TASKS)
+        except RuntimeError as error:
+            raise _refusal(model, str(error).partition("\n")[0]) from error
+        proto = onnx.load_from_string(traced)
+        declare_equal_shapes(proto.graph)
+        onnx.helper.set_model_props(proto, {METADATA_KEY: metadata.model_dump_json()})
+        temporary.write_bytes(proto.SerializeToString())
+
+        try:
+            output = Network(temporary, kind, threads=1).run(other_image[0].numpy())
+        except InputError as error:
+            raise _refusal(model, error.what) from error
+        if not _is_close(output, expected):
+            raise _refusal(model, "its graph gives other results than PyTorch")
+    return path
+
+
+def metadata_class(model: TrainedModel) -> type[Metadata]:
+    """Return the class of a model's metadata, which names its role."""
+    match model.settings.task.name:
+        case "detection":
+            return DetectionMetadata
+        case "masses":
+            return MassMetadata
+        case "rating":
+            return RatingMetadata
+    # Only a run on whole images names its structures; for nodules' cubes, there are none.
+    return WholeImageMetadata if model.run.structures else SegmentationMetadata
+
+
+def why_unfit(model: TrainedModel, *, is_whole: bool = False) -> str | None:
+    """Return why a model can't read a scan, if so: it must be a network that sees only the CT.
+
+    Args:
+        model: Any model.
+        is_whole: Whether it may have learned from whole images, as detectors always do.
+    """
+    run = model.run
+    settings = model.settings
+    if model.is_baseline:
+        return f"is the baseline {settings.method}"
+    if settings.task.name not in PRETRAINED_TASKS:
+        return f"has learned the task {settings.task.name}"
+    if settings.inputs != "image":
+        return f"uses {settings.inputs}, not only the image"
+    if run.num_channels > 1:
+        return "uses images with several channels"
+    if min(run.spacing_zyx_mm) < MIN_SPACING_MM or max(run.spacing_zyx_mm) > MAX_SPACING_MM:
+        return f"has voxels of {list(run.spacing_zyx_mm)} mm"
+    if run.clinical:
+        return "uses clinical data"
+    if settings.network.dimensions == 2:
+        return "uses 2D images"
+    if run.structures and not is_whole and settings.task.name not in _SEARCHING_TASKS:
+        return "has learned other structures than nodules"
+    return None
+
+
+def refuse_unfit(model: TrainedModel, *, is_whole: bool = False) -> None:
+    """Check that a model can read a scan.
+
+    Raises:
+        InputError: If it can't; see `why_unfit`.
+    """
+    if reason := why_unfit(model, is_whole=is_whole):
+        raise InputError(
+            f"the model of {model.run.experiment.name} {reason}",
+            "a network trained on nodules on CT",
+            "choose another model",
+        )
+
+
+class ScreeningGraph(nn.Module):
+    """A model's network with its pre- and post-processing, to be exported as one ONNX graph."""
+
+    def __init__(self, model: TrainedModel) -> None:
+        super().__init__()
+        self.network = model.load_network()
+        self.role = metadata_class(model).role
+        self.model = model
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return probabilities or logits, as the class of the model's metadata describes them.
+
+        `image` is (1, channels, z, y, x), with raw values such as HU. Any channels of
+        `append_channels` follow. For a rating model, the last is the nodule's mask, as 0 and 1.
+        """
+        if self.role == "masses":
+            return predict_masses(self.network, image, self.model.settings.hu_window)
+        # In ONNX, taking the only channel would copy the whole scan.
+        intensities = image[:, :1] if image.shape[1] > 1 else image
+        inputs = normalize(intensities.clone(), self.model.settings.hu_window)
+        num_before_mask = image.shape[1] - 1 if self.role == "rating" else image.shape[1]
+        if num_before_mask > 1:
+            inputs = torch.cat([inputs, image[:, 1:num_before_mask]], 1)
+        if self.role == "rating":
+            signed_mask = image[:, -1:] * 2 - 1  # -1 and 1, the range of the normalized image
+            inputs = torch.cat([inputs, signed_mask], 1)
+        logits: Tensor = self.network(inputs)
+        match self.role:
+            case "rating":
+                return logits.sigmoid()
+            case "detection":
+                scaling = self.model.calibration_as(DetectionCalibration)
+                return (scaling.slope * logits + scaling.intercept).sigmoid()
+            case "segmentation":
+                temperature = self.model.calibration_as(NoduleCalibration).temperature
+                return to_probability(logits, temperature)
+            case _:
+                # The page blends the logits of overlapping windows.
+                return logits
+
+
+def example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
+    """Return inputs of noise: to trace the graph, and to check it, at a new size if it may."""
+    settings = model.settings
+    shapes = [settings.crop_vox, settings.crop_vox]
+    if settings.task.name in _SEARCHING_TASKS:
+        divisors = _shape_divisors(model)
+        pairs = zip(settings.crop_vox, divisors, strict=True)
+        z, y, x = (side + -side % divisor for side, divisor in pairs)
+        shapes = [(z, y, x), (z + divisors[0], y + divisors[1], x + 2 * divisors[2])]
+
+    generator = torch.Generator().manual_seed(0)
+    images = []
+    for shape in shapes:
+        image = torch.empty(1, 1, *shape).uniform_(*settings.hu_window, generator=generator)
+        if settings.task.name == "rating":
+            mask = image > image.mean()
+            image = torch.cat([image, mask.float()], 1)
+        images.append(image)
+    return images[0], images[1]
+
+
+def _shape_divisors(model: TrainedModel) -> tuple[int, int, int]:
+    network = model.settings.network
+    divisor = network.crop_divisors()[0]
+    if model.settings.task.name == "masses":
+        divisor = side_divisor(model.settings)
+    if isinstance(network, LocalDetectorConfig):
+        return NUM_PHASES, divisor, divisor
+    return divisor, divisor, divisor
+
+
+def model_metadata(model: TrainedModel) -> Metadata:
+    """Return how to apply a model's `ScreeningGraph`."""
+    run = model.run
+    kind = metadata_class(model)
+    fields: dict[str, object] = {
+        "experiment": run.experiment.name,
+        "fold": run.fold,
+        "is_final": run.fold == run.num_folds,
+        "seed": run.seed,
+        "data_kind": run.data_kind,
+        "crop_vox": run.settings.crop_vox,
+        "flips": [flip.nonzero()[:, 0].tolist() for flip in flip_sets(run.settings.flip_axes)],
+        "spacing_mm": run.spacing_zyx_mm if kind is WholeImageMetadata else run.spacing_mm,
+    }
+    if kind is DetectionMetadata:
+        fields["flips"] = [[]]
+        fields["shape_divisors"] = _shape_divisors(model)
+        fields["output_stride"] = run.settings.network.output_stride
+        fields["context_vox"] = run.settings.network.context_vox
+        fields["min_probability"] = model.calibration_as(DetectionCalibration).min_probability
+    elif kind is MassMetadata:
+        fields["flips"] = [[]]  # the graph itself averages over mirror images
+        fields["shape_divisors"] = _shape_divisors(model)
+    elif kind is RatingMetadata:
+        fields["known_nodules"] = model.calibration_as(RatingCalibration).known.fully_rated()
+    elif kind is SegmentationMetadata:
+        fields |= _postprocessing_fields(model)
+    else:
+        fields |= _whole_image_fields(model)
+    return kind.parse(fields, origin=f"the model of {run.experiment.name}")
+
+
+def _postprocessing_fields(model: TrainedModel) -> dict[str, object]:
+    """Return the threshold, post-processing and flips that were chosen on the validation fold."""
+    operating_point = model.calibration_as(NoduleCalibration).operating_point()
+    steps = steps_of(operating_point.postprocess)
+    fields: dict[str, object] = {
+        "threshold": operating_point.threshold,
+        "keeps_nearest_component": "component" in steps,
+        "fills_holes": "holes" in steps,
+    }
+    if not operating_point.is_flipped:
+        fields["flips"] = [[]]  # one pass, with no axis reversed
+    return fields
+
+
+def _whole_image_fields(model: TrainedModel) -> dict[str, object]:
+    return {
+        "spacing_tolerance": SPACING_TOLERANCE,
+        "structures": model.run.structures,
+        "thresholds": model.calibration_as(WholeImageCalibration).thresholds,
+        "largest_component": model.settings.largest_component,
+        "is_hu": model.run.image_unit == "HU",
+        "window": model.settings.hu_window,
+        "scaling_percentiles": SCALING_PERCENTILES,
+        "full_scale": FULL_SCALE,
+    }
+
+
+def _is_close(output: FloatArray, expected: FloatArray) -> bool:
+    if output.shape != expected.shape:
+        return False
+    # The sigmoid of ONNX Runtime has an absolute error, which counts in an almost empty map.
+    tolerance = _MAX_RELATIVE_ERROR * np.abs(expected).mean() + np.finfo(np.float32).eps
+    return bool(np.abs(output - expected).mean() <= tolerance)
+
+
+def _refusal(model: TrainedModel, reason: str) -> InputError:
+    return InputError(
+        f"the model of {model.run.experiment.name} can't be exported: {reason}",
+        "a model that runs in ONNX Runtime alone",
+        "choose another model",
+    )

@@ -1,0 +1,117 @@
+"""What a protocol is given, and what it returns."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple, Self, TypeAlias
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.bootstrap import Estimate
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.data.datasets.lidc.marks import AnnotationTables
+
+
+class Measurement(NamedTuple):
+    """One of our numbers. A count has no interval.
+
+    Attributes:
+        interval: What `low` and `high` are, such as "95 % bootstrap interval over patients".
+    """
+
+    value: float
+    low: float = np.nan
+    high: float = np.nan
+    interval: str | None = None
+
+    @classmethod
+    def from_bootstrap(cls, estimate: Estimate, resampled: str) -> Self:
+        """Return an estimate for which these units, such as "patients", were resampled."""
+        if np.isnan(estimate.low):
+            return cls(estimate.value)
+        interval = f"95 % bootstrap interval over {resampled}"
+        return cls(estimate.value, estimate.low, estimate.high, interval)
+
+
+Measurements: TypeAlias = dict[str, Measurement]
+"""By the names that a paper's figures and caveats refer to."""
+
+
+@dataclass(frozen=True)
+class PaperInputs:
+    """The files of the tables so named, and the folders of a paper's files, checkpoints, study."""
+
+    series: Path | None = None
+    slices: Path | None = None
+    annotations: Path | None = None
+    contours: Path | None = None
+    nodules: Path | None = None
+    files: Path | None = None
+    checkpoints: Path | None = None
+    study_results: Path | None = None
+
+    def read_annotations(self) -> AnnotationTables:
+        """Return all of LIDC-IDRI's annotations."""
+        return AnnotationTables(
+            annotations=_read_required(self.annotations, "annotations"),
+            contours=_read_required(self.contours, "contours"),
+            slices=_read_required(self.slices, "slices"),
+            series=_read_required(self.series, "series"),
+        )
+
+    def read_nodules(self) -> pd.DataFrame:
+        """Return the table `nodules`, with all of pylidc's groups."""
+        return _read_required(self.nodules, "nodules")
+
+    def require_files(self) -> Path:
+        """Return the folder of the paper's files.
+
+        Raises:
+            InputError: If the paper names none.
+        """
+        if self.files is None:
+            raise InputError(
+                "the protocol reads files, but got none",
+                "a folder as --files",
+                "add the block files to the paper",
+            )
+        return self.files
+
+    def require_checkpoints(self) -> Path:
+        """Return the folder for a training's checkpoints.
+
+        Raises:
+            InputError: If there is none.
+        """
+        if self.checkpoints is None:
+            raise InputError(
+                "the protocol trains a network, but got no folder for its checkpoints",
+                "one as --checkpoints",
+                "name a new folder",
+            )
+        return self.checkpoints
+
+    def require_study(self) -> Path:
+        """Return the results folder of the protocol's study.
+
+        Raises:
+            InputError: If there is none.
+        """
+        if self.study_results is None:
+            raise InputError(
+                "the protocol reads a study's results, but got none",
+                "their folder as --study-results",
+                "run the study, and name its folder",
+            )
+        return self.study_results
+
+
+def _read_required(path: Path | None, table: str) -> pd.DataFrame:
+    if path is None:
+        raise InputError(
+            f"the protocol reads the table {table}, but didn't get it",
+            f"its file as --{table}",
+            "set needs_annotations in the protocol's class",
+        )
+    return read_table(path, table)

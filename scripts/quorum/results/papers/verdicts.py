@@ -1,0 +1,115 @@
+"""Put our measurements beside a paper's figures."""
+
+from collections import Counter
+from dataclasses import dataclass
+from typing import Literal, NamedTuple, TypeAlias
+
+from quorum.core.errors import check_name
+from quorum.core.tables import Row
+from quorum.results.papers.measuring import Measurement, Measurements
+from quorum.results.papers.paper import Caveat, Figure, Paper
+
+Status: TypeAlias = Literal["reproduced", "depends on a guess", "differs", "compared", "not run"]
+
+# A difference of exactly the tolerance is within it, despite rounding errors.
+_ROUNDING = 1e-9
+
+
+class Verdict(NamedTuple):
+    """A published figure, and ours if it was measured."""
+
+    figure: Figure
+    ours: Measurement | None
+    alternatives: tuple[Measurement, ...] = ()
+    is_comparison: bool = False
+
+    @property
+    def status(self) -> Status:
+        """Whether ours is within the figure's tolerance, also under the other guesses.
+
+        A comparison follows another method than the paper, so it reproduces nothing.
+        """
+        if self.ours is None:
+            return "not run"
+        if self.is_comparison:
+            return "compared"
+        if not self._matches(self.ours):
+            return "differs"
+        if not all(self._matches(each) for each in self.alternatives):
+            return "depends on a guess"
+        return "reproduced"
+
+    def _matches(self, measurement: Measurement) -> bool:
+        distance = abs(measurement.value - self.figure.published)
+        return distance <= self.figure.tolerance + _ROUNDING
+
+
+@dataclass(frozen=True)
+class Reproduction:
+    """A paper with our measurements; None if it wasn't run."""
+
+    name: str
+    paper: Paper
+    measurements: Measurements | None
+
+    def verdicts(self) -> list[Verdict]:
+        """Return one verdict per figure.
+
+        Raises:
+            InputError: If a figure names a measurement that the protocol didn't make.
+        """
+        return [self._judge(figure) for figure in self.paper.figures]
+
+    def count_statuses(self) -> Counter[Status]:
+        """Return how many of its figures have each status."""
+        return Counter(verdict.status for verdict in self.verdicts())
+
+    def answers(self, caveat: Caveat) -> dict[str, Measurement]:
+        """Return a caveat's measurements by their labels; none if the paper wasn't run."""
+        measured = {label: self._find(name) for label, name in caveat.measurements.items()}
+        return {label: ours for label, ours in measured.items() if ours is not None}
+
+    def figure_rows(self) -> list[Row]:
+        """Return its rows of the table `paper_figures`."""
+        return [
+            {
+                "paper": self.name,
+                "figure": verdict.figure.name,
+                "published": verdict.figure.published,
+                "tolerance": round(verdict.figure.tolerance, 6),
+                "status": verdict.status,
+                "kind": verdict.figure.kind,
+                "guessed": list(self.paper.guesses),
+                "note": verdict.figure.note,
+                **_columns_of(verdict.ours),
+            }
+            for verdict in self.verdicts()
+        ]
+
+    def caveat_rows(self) -> list[Row]:
+        """Return its rows of the table `paper_caveats`."""
+        return [
+            {"paper": self.name, "question": caveat.question, "variant": label, **_columns_of(ours)}
+            for caveat in self.paper.caveats
+            for label, ours in self.answers(caveat).items()
+        ]
+
+    def _judge(self, figure: Figure) -> Verdict:
+        alternatives = [self._find(name) for name in figure.alternatives]
+        measured = tuple(each for each in alternatives if each is not None)
+        is_comparison = self.paper.kind == "comparison"
+        return Verdict(figure, self._find(figure.measurement), measured, is_comparison)
+
+    def _find(self, measurement: str | None) -> Measurement | None:
+        """Return our measurement of this name; None without a name, or if the paper wasn't run."""
+        if measurement is None or self.measurements is None:
+            return None
+        fix = f"correct it in config/papers/{self.name}.yaml"
+        check_name(measurement, self.measurements, "measurement", fix)
+        return self.measurements[measurement]
+
+
+def _columns_of(ours: Measurement | None) -> Row:
+    if ours is None:
+        return {}
+    return {"ours": ours.value, "low": ours.low, "high": ours.high, "interval": ours.interval}

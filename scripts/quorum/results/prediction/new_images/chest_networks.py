@@ -1,0 +1,176 @@
+"""Ensembles as networks of the CT reader, and how well their runs agree on its findings."""
+
+import copy
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple, Self, TypeVar
+
+import numpy as np
+import torch
+from torch import nn
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError
+from quorum.images.geometry import Geometry
+from quorum.learning.tasks.segmentation.crf import crf_probability
+from quorum.learning.training.added_inputs import encode_clinical, position_in_scan
+from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.model_files import TrainedModel
+from quorum.results.prediction.new_images.ensembles import Kind, needs_crf
+from quorum.results.prediction.quality import dice_between_runs, f1_between_runs
+from quorum.screening.candidates.masses import find_masses
+from quorum.screening.candidates.nodules import find_nodules
+from quorum.screening.findings import Finding
+from quorum.screening.masks.segmenter import RegionSegmenter
+from quorum.screening.models.loading import Models
+from quorum.screening.models.metadata import (
+    DetectionMetadata,
+    MassMetadata,
+    Metadata,
+    RatingMetadata,
+    SegmentationMetadata,
+)
+from quorum.screening.models.network import Network
+from quorum.screening.reading import ScanReading
+
+_Metadata = TypeVar("_Metadata", bound=Metadata)
+
+
+class ChestRun(NamedTuple):
+    """A run with its `ScreeningGraph`, on the device that it runs on."""
+
+    path: Path
+    model: TrainedModel
+    graph: nn.Module
+    metadata: Metadata
+
+
+class EnsembleNetwork(Network[_Metadata]):
+    """The runs' mean output, at their mean threshold, computed by PyTorch.
+
+    A CRF follows if most runs need it. Flips and other post-processing are the first's.
+
+    Args:
+        runs: Those of one experiment.
+        kind: The class of their metadata.
+        clinical: The scan's `clinical_columns`.
+    """
+
+    def __init__(
+        self, runs: Sequence[ChestRun], kind: type[_Metadata], clinical: Mapping[str, Array]
+    ) -> None:
+        self.runs = runs
+        self.clinical = clinical
+        self.path = runs[0].path
+        self._settings = runs[0].model.settings
+        self._position_zyx: FloatArray | None = None
+        fields = [run.metadata.to_dict() for run in runs]
+        thresholds = {
+            name: float(np.mean([own[name] for own in fields]))
+            for name in ("threshold", "min_probability")
+            if name in fields[0]
+        }
+        self.metadata = kind.parse(fields[0] | thresholds, origin=str(self.path))
+
+    def at(self, crop: Geometry, scan: Geometry) -> Self:
+        """Return the network with a crop's position, if that is one of its inputs."""
+        placed = copy.copy(self)
+        if self._settings.inputs == "position":
+            placed._position_zyx = position_in_scan(crop, scan)[0]
+        return placed
+
+    def run(self, image: Array) -> FloatArray:
+        """Return the mean of the runs' outputs for one image (channel, z, y, x)."""
+        return self._run_flipped(image, ())
+
+    def predict(self, image: Array) -> FloatArray:
+        """Return the mean over runs and flips, after the CRF if there is one."""
+        output = super().predict(image)
+        if sum(needs_crf(run.model) for run in self.runs) <= len(self.runs) / 2:
+            return output
+        inputs = normalize(torch.from_numpy(image[0].astype(np.float32)), self._settings.hu_window)
+        return crf_probability(output, inputs.numpy())
+
+    @torch.inference_mode()
+    def _run_flipped(self, image: Array, axes: tuple[int, ...]) -> FloatArray:
+        flipped = torch.from_numpy(np.flip(image, axes).astype(np.float32))
+        outputs = []
+        for run in self.runs:
+            constants = torch.tensor(self._added_inputs(run, axes))
+            added = constants[:, None, None, None].expand(-1, *image.shape[1:])
+            inputs = torch.cat([flipped[:1], added, flipped[1:]])
+            device = next(run.graph.parameters()).device
+            outputs.append(run.graph(inputs[None].to(device))[0].numpy(force=True))
+        mean: FloatArray = np.mean(outputs, axis=0)
+        if not np.isfinite(mean).all():
+            raise InputError(
+                f"the output of {self.path} or of another run isn't finite",
+                "runs that didn't diverge",
+                "choose other models",
+            )
+        return mean
+
+    def _added_inputs(self, run: ChestRun, flipped_axes: tuple[int, ...]) -> list[float]:
+        """Return the values of `append_channels`. A mirrored crop has a mirrored position."""
+        values: list[float] = []
+        if self._position_zyx is not None:
+            position_zyx = self._position_zyx.copy()
+            position_zyx[list(flipped_axes)] *= -1
+            values += position_zyx.tolist()
+        if encodings := run.model.run.clinical:
+            values += encode_clinical(self.clinical, encodings)[0].tolist()
+        return values
+
+
+def chest_models(
+    runs: Mapping[Kind, Sequence[ChestRun]], pretrained: Models, clinical: Mapping[str, Array]
+) -> Models:
+    """Return the runs' ensembles for a scan with these `clinical_columns`.
+
+    If none of them finds lesions, or none segments them, the pretrained models do that.
+    """
+
+    def join(kind: Kind, metadata: type[_Metadata]) -> Network[_Metadata] | None:
+        return EnsembleNetwork(runs[kind], metadata, clinical) if kind in runs else None
+
+    # A detector is shown with what it finds by itself.
+    other_masses = None if "boxes" in runs else pretrained.masses
+    return Models(
+        segmentation=join("masks", SegmentationMetadata) or pretrained.segmentation,
+        rating=join("ratings", RatingMetadata),
+        detection=join("boxes", DetectionMetadata) or pretrained.detection,
+        masses=join("masses", MassMetadata) or other_masses,
+    )
+
+
+def several_runs(network: Network[_Metadata] | None) -> Sequence[Network[_Metadata]]:
+    """Return the runs of an ensemble; none if there aren't two to compare."""
+    if isinstance(network, EnsembleNetwork) and len(network.runs) > 1:
+        kind = type(network.metadata)
+        return [EnsembleNetwork([run], kind, network.clinical) for run in network.runs]
+    return ()
+
+
+def mask_agreement(reading: ScanReading, finding: Finding) -> float | None:
+    """Return the Dice between the runs' masks of a finding; None if its mask isn't theirs."""
+    if finding.segmentation is None or finding.is_indeterminate:
+        return None
+    regions = (segmented.prediction.region for segmented in reading.regions)
+    region = next(region for region in regions if region.name == finding.region)
+    segmenters = map(RegionSegmenter, several_runs(reading.models.segmentation))
+    return dice_between_runs(
+        [one.predict(reading.scan, region, reading.lungs).mask for one in segmenters]
+    )
+
+
+def detection_agreements(reading: ScanReading) -> list[float]:
+    """Return the `f1_between_runs` of the ensembles that searched a scan."""
+    nodules = [
+        [candidate.center_lps_mm for candidate in find_nodules(network, reading.scan)]
+        for network in several_runs(reading.models.detection)
+    ]
+    masses = [
+        [mass.center_lps_mm for mass in find_masses(network, reading.scan)]
+        for network in several_runs(reading.models.masses)
+    ]
+    return [f1_between_runs(marks) for marks in (nodules, masses) if marks]

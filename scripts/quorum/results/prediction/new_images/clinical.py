@@ -1,0 +1,79 @@
+"""New images' clinical data, from a CSV in their folder as in training."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from quorum.core.arrays import Array
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.folders.cases import Case
+from quorum.folders.file_table import FolderQuery
+from quorum.folders.formats import case_table
+from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
+
+
+def with_clinical_data(cases: Sequence[Case], root: Path, names: Sequence[str]) -> list[Case]:
+    """Return the cases with these columns as labels. One without a row is excluded.
+
+    A row names an image's first file, or the folder of its files.
+
+    Raises:
+        InputError: If the folder has no such table.
+    """
+    if not names:
+        return list(cases)
+    table = case_table.list_files(FolderQuery(root))
+    rows = table.with_role("image") if table else []
+    if missing := [name for name in names if not rows or name not in (rows[0].labels or {})]:
+        raise InputError(
+            f"the model needs clinical data, but no table in {root} has {', '.join(missing)}",
+            f"a CSV with the columns image, {', '.join(names)}",
+            "add it there; leave a cell empty if its value is unknown",
+        )
+    labels_by_path = {(root / row.path).resolve(): row.labels for row in rows}
+
+    def with_labels(case: Case) -> Case:
+        first_file = case.files_on_disk(root)[0]
+        for path in (first_file, *first_file.parents):
+            if labels := labels_by_path.get(path.resolve()):
+                return replace(case, labels={name: labels[name] for name in names})
+        return replace(case, dropped=DropReason("no clinical data", "the table has no row for it"))
+
+    return [case if case.dropped else with_labels(case) for case in cases]
+
+
+def clinical_columns(case: Case, runs: Sequence[RunSpec]) -> dict[str, Array]:
+    """Return the values that an ensemble needs, each as a column (1,); nan or "" if unknown.
+
+    Raises:
+        Dropped: If a number is none, or no run has seen a category.
+    """
+    columns: dict[str, Array] = {}
+    for name in runs[0].clinical:
+        value = case.labels[name]
+        text = str(value)
+        if isinstance(value, float):
+            text = "" if math.isnan(value) else text.removesuffix(".0")
+        if categories := known_categories(runs, name):
+            if text and text not in categories:
+                detail = f"its {name} is {text}, but the model knows {', '.join(categories)}"
+                raise Dropped("other clinical data", detail)
+            columns[name] = np.array([text])
+            continue
+        try:
+            columns[name] = np.array([float(text or "nan")])
+        except ValueError as error:
+            raise Dropped("other clinical data", f"its {name} is {text}, not a number") from error
+    return columns
+
+
+def known_categories(runs: Sequence[RunSpec], name: str) -> list[str]:
+    """Return the values that any run has seen in a clinical column; none if it holds numbers."""
+    categories: set[str] = set()
+    for run in runs:
+        if isinstance(column := run.clinical[name], CategoricalColumn):
+            categories.update(column.values)
+    return sorted(categories)

@@ -1,0 +1,189 @@
+"""Find the runs of an experiment, to apply them together."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal, TypeAlias
+
+from quorum.core.data_kinds import label_of
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.images.legend import HU
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
+from quorum.learning.tasks.segmentation.postprocessing import steps_of
+from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.learning.training.run_spec import RunSpec
+
+Kind: TypeAlias = Literal["masks", "classes", "ratings", "boxes", "masses"]
+
+_KIND_BY_TASK: dict[str, Kind] = {
+    "segmentation": "masks",
+    "rating": "ratings",
+    "detection": "boxes",
+    "masses": "masses",
+}
+
+
+@dataclass(frozen=True)
+class Ensemble:
+    """The runs of one experiment on one data set. They differ in fold or seed."""
+
+    models: list[TrainedModel]
+    files: list[Path]
+
+    @property
+    def run(self) -> RunSpec:
+        """The first run, which stands for all."""
+        return self.models[0].run
+
+    @property
+    def name(self) -> str:
+        """The experiment's name."""
+        return self.run.experiment.name
+
+    @property
+    def kind(self) -> Kind:
+        """What it predicts."""
+        kind = kind_of(self.models[0])
+        assert kind is not None, "only applicable models form ensembles"
+        return kind
+
+
+def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
+    """Return at most one ensemble of each kind: all for whole images, or all for nodules.
+
+    Args:
+        locations: Each is a model.pt, or a folder. In folders, unsuitable models are skipped.
+
+    Raises:
+        InputError: If a named file is unsuitable, no model is left, or the choice is open.
+    """
+    models = []
+    skipped = set()
+    for location in locations:
+        for path in _model_files(location):
+            model = load_model(path)
+            reason = why_not_applicable(model)
+            if reason is None:
+                models.append((path, model))
+            elif location.is_dir():
+                skipped.add(f"{model.run.experiment.name} {reason}")
+            else:
+                raise _refusal(f"the model {path} {reason}")
+    if not models:
+        raise _refusal(f"no model can be applied: {', '.join(sorted(skipped))}")
+    for remark in sorted(skipped):
+        LOG.warning("skipped: %s", remark)
+
+    ensembles = group_runs(models)
+    is_mixed = len({is_for_nodules(model) for _, model in models}) > 1
+    if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
+        names = [ensemble.name for ensemble in ensembles]
+        raise InputError(
+            f"the models come from {len(ensembles)} experiments ({', '.join(names)})",
+            "one experiment per task, and either all for whole images or all for nodules",
+            "choose the experiments with --models, as in results/train_model/unet",
+        )
+    return ensembles
+
+
+def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
+    """Return the ensemble of each experiment, given models with their files.
+
+    Raises:
+        InputError: If a run comes twice, or runs of one name have other settings or data.
+    """
+    ensembles: dict[str, Ensemble] = {}
+    for path, model in models:
+        name = model.run.experiment.name
+        ensemble = ensembles.setdefault(name, Ensemble([], []))
+        for other in ensemble.models:
+            is_alike = is_same_experiment(model.run, other.run)
+            if other.run == model.run or not is_alike:
+                fault = (
+                    "include the same run twice" if is_alike else "have different settings or data"
+                )
+                raise InputError(
+                    f"the runs of {name} {fault}",
+                    "the folds and seeds of one study, each once",
+                    "pass the results folder of one study, or individual model.pt files",
+                )
+        ensemble.models.append(model)
+        ensemble.files.append(path)
+    return list(ensembles.values())
+
+
+def why_not_applicable(model: TrainedModel) -> str | None:
+    """Return why a model can't be applied to new images, if so."""
+    run = model.run
+    if model.is_baseline:
+        return f"is the baseline {model.settings.method}"
+    if kind_of(model) is None:
+        return f"has learned the task {model.settings.task.name}"
+    if label_of(run.data_kind).is_simulated:
+        return f"was trained on {run.data_kind} data"
+    if model.settings.inputs == "coverage":
+        return "uses coverage, not the image"
+    sees_one_nodule = is_for_nodules(model) and kind_of(model) not in ("boxes", "masses")
+    if model.settings.inputs == "position" and not sees_one_nodule:
+        return "uses position, which only a crop around a nodule has"
+    is_for_ct_volumes = model.settings.network.dimensions == 3 and run.num_channels == 1
+    if is_for_nodules(model) and kind_of(model) != "classes" and not is_for_ct_volumes:
+        return "is for nodules, but uses 2D images or several channels"
+    return None
+
+
+def needs_crf(model: TrainedModel) -> bool:
+    """Return whether a model's validation fold chose a CRF to refine its masks."""
+    if not isinstance(model.calibration, NoduleCalibration):
+        return False
+    return "crf" in steps_of(model.calibration.operating_point().postprocess)
+
+
+def kind_of(model: TrainedModel) -> Kind | None:
+    """Return what a model predicts; None for other tasks, such as learning features."""
+    if isinstance(model.calibration, ClassificationCalibration):
+        return "classes"
+    return _KIND_BY_TASK.get(model.settings.task.name)
+
+
+def is_for_nodules(model: TrainedModel) -> bool:
+    """Return whether a model searches lungs or looks at one nodule, instead of a whole image."""
+    run = model.run
+    match kind_of(model):
+        case "masks":
+            return not run.structures
+        case "classes":
+            # Cubes around nodules are CT, and name neither structures nor channels.
+            return run.image_unit == HU and not run.structures and not run.legend.channels
+    return True
+
+
+def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:
+    """Return whether two runs differ only in their fold and seed, and what follows from these."""
+    # Each run scales the clinical data by its own training samples.
+    return other.replace(fold=run.fold, seed=run.seed, clinical=run.clinical) == run
+
+
+def _model_files(location: Path) -> list[Path]:
+    if not location.is_dir():
+        return [location]
+    # The results of other studies may be in further folders.
+    trained = location / "train_model"
+    paths = sorted((trained if trained.is_dir() else location).rglob("model.pt"))
+    if not paths:
+        raise InputError(
+            f"there is no model.pt in {location}",
+            "the results of a study, such as results/studies/my_folder",
+            "correct --models, or train first",
+        )
+    return paths
+
+
+def _refusal(what: str) -> InputError:
+    return InputError(
+        what,
+        "a network that predicts masks, classes, ratings or boxes",
+        "choose another model",
+    )

@@ -1,0 +1,256 @@
+"""Apply the ensembles that find, segment, rate or classify nodules, through the CT reader."""
+
+import itertools
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+import torch
+from markupsafe import Markup
+
+from quorum.core.arrays import Array, paste
+from quorum.core.errors import Dropped, InputError
+from quorum.core.tables import Row
+from quorum.folders import reading as folder_reading
+from quorum.folders.cases import Case
+from quorum.folders.grids import from_canonical
+from quorum.folders.reading import CaseImage
+from quorum.folders.writing import NewMask
+from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.legend import HU, Channel, Legend, Structure
+from quorum.images.mask import Mask
+from quorum.images.scans import Scan, read_grid
+from quorum.images.series_masks import to_series
+from quorum.images.whole_series import axial_geometry
+from quorum.learning.training.added_inputs import position_in_scan
+from quorum.results.prediction.new_images.chest_networks import (
+    ChestRun,
+    chest_models,
+    detection_agreements,
+    mask_agreement,
+    several_runs,
+)
+from quorum.results.prediction.new_images.classes import EnsembleClassifier
+from quorum.results.prediction.new_images.clinical import clinical_columns
+from quorum.results.prediction.new_images.ensembles import Kind
+from quorum.results.prediction.new_images.masks import DicomFormat, MaskFiles
+from quorum.results.prediction.new_images.page import draw_contours
+from quorum.results.prediction.new_images.reading import prepare_image
+from quorum.results.prediction.new_images.results import CasePredictions, Prediction, lowest
+from quorum.results.prediction.quality import rating_agreement
+from quorum.screening.findings import Finding
+from quorum.screening.masks.segmenter import NoduleMask
+from quorum.screening.measurements.ratings import rate_nodule
+from quorum.screening.models.loading import Models
+from quorum.screening.outputs.console import progress_bar
+from quorum.screening.points import Point
+from quorum.screening.reading import ScanReader, ScanReading
+from quorum.screening.series.opening import open_files, open_series
+from quorum.screening.settings import ReadingConfig
+
+_CT = Legend((Channel("CT", HU),))
+_CONTOUR = "the first findings, from left to right"
+_MAX_PICTURES = 4
+_PICTURE_VOX = (96, 96, 96)
+_PICTURE_SPACING_MM = 1.0
+
+
+class NodulePredictor:
+    """Reads chest CTs with a user's ensembles.
+
+    Args:
+        runs: Those of each ensemble that the CT reader applies.
+        pretrained: The models for the other roles.
+        classifier: One that learned from cubes around nodules, if any.
+        points_lps_mm: Clicks on nodules. With these, no detector runs.
+        dicom: How masks of DICOM series are written besides NIfTI.
+    """
+
+    contour_names = (_CONTOUR,)
+
+    def __init__(
+        self,
+        runs: Mapping[Kind, Sequence[ChestRun]],
+        pretrained: Models,
+        classifier: EnsembleClassifier | None,
+        points_lps_mm: Sequence[Point],
+        dicom: DicomFormat,
+    ) -> None:
+        self._runs = runs
+        self._pretrained = pretrained
+        self._classifier = classifier
+        self._points_lps_mm = points_lps_mm
+        self._dicom = dicom
+
+    def predict(self, case: Case, root: Path, folder: Path) -> CasePredictions:
+        """Read a scan of `list_images`, and write its files into a folder.
+
+        Raises:
+            Dropped: If it is no usable CT of the chest, or its clinical data don't suit a model.
+        """
+        if case.dropped:
+            raise Dropped(*case.dropped)
+        clinical = self._clinical_columns(case)
+        models = chest_models(self._runs, self._pretrained, clinical)
+        reader = ScanReader(models, ReadingConfig(max_findings=len(self._points_lps_mm)))
+        try:
+            scan = _open(case, root)
+            with progress_bar() as on_stage:
+                reading = reader.read(scan, points_lps_mm=self._points_lps_mm, on_stage=on_stage)
+            self._write_masks(case, root, reading.findings, folder)
+        except InputError as error:
+            raise Dropped("no usable chest CT", error.what) from error
+
+        case = replace(case, legend=_CT)
+        predictions = [self._describe_search(reading, list(clinical))]
+        for finding in reading.findings:
+            own = [_box(reading, finding)]
+            if finding.ratings:
+                own.append(_ratings(reading, finding))
+            if self._classifier and finding.segmentation and not finding.is_indeterminate:
+                own.append(
+                    _classes(self._classifier, case, reading.scan, finding, clinical, folder)
+                )
+            for row in itertools.chain.from_iterable(one.rows for one in own):
+                row.update(image=case.name, finding=finding.rank)
+            predictions += own
+        shown = reading.findings[:_MAX_PICTURES]
+        return CasePredictions(
+            predictions, lambda: [_draw(case, reading.scan, one) for one in shown]
+        )
+
+    def _clinical_columns(self, case: Case) -> dict[str, Array]:
+        ensembles = [[run.model for run in runs] for runs in self._runs.values()]
+        if self._classifier:
+            ensembles.append(self._classifier.ensemble.models)
+        columns: dict[str, Array] = {}
+        for models in ensembles:
+            columns |= clinical_columns(case, [model.run for model in models])
+        return columns
+
+    def _describe_search(self, reading: ScanReading, clinical_names: Sequence[str]) -> Prediction:
+        agreement = lowest(detection_agreements(reading))
+        remark = f"findings: {len(reading.findings)}"
+        if self._points_lps_mm:
+            remark += f"; points given: {len(self._points_lps_mm)}"
+        if clinical_names and len(reading.findings) > 1:
+            remark += f"; all were given the scan’s {', '.join(clinical_names)}"
+        if agreement is not None:
+            remark += f"; F1 between runs {agreement:.2f}"
+        return Prediction("predicted_boxes", [], agreement, [*reading.limitations, remark], {})
+
+    def _write_masks(
+        self, case: Case, root: Path, findings: Sequence[Finding], folder: Path
+    ) -> None:
+        """Write the findings on the grid of the image's files, with their numbers as labels."""
+        scans = folder_reading.open_scans(case, root)
+        grid = folder_reading.read_grid(case, scans).geometry
+        masks = []
+        for finding in findings:
+            if finding.segmentation:
+                structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
+                masks.append(NewMask.of(structure, _on_grid(finding.segmentation, grid)))
+        files = MaskFiles(case.name, grid, ".nii.gz", scans[0] if scans else None, self._dicom)
+        files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
+
+
+def _open(case: Case, root: Path) -> Scan:
+    if case.is_series:
+        return open_files(root, case.series_files[0], case.images[0])
+    return open_series(case.images[0])
+
+
+def _box(reading: ScanReading, finding: Finding) -> Prediction:
+    agreement = mask_agreement(reading, finding)
+    row: Row = {
+        "kind": finding.kind if finding.segmentation else "candidate",
+        "center_lps_mm": np.round(finding.center_lps_mm, 1).tolist(),
+        "dice_between_runs": agreement,
+    }
+    remark = f"{finding.rank}. {row['kind']}"
+    if nodule := finding.segmentation:
+        row["box_lps_mm"] = _corners_lps_mm(nodule)
+        row["diameter_mm"] = round(nodule.measurements.diameter_mm, 1)
+        remark += f" of {row['diameter_mm']} mm"
+    if finding.probability is not None:
+        row["probability"] = round(finding.probability, 3)
+        remark += f", detection score {finding.probability:.2f}"
+    if agreement is not None:
+        remark += f"; Dice between runs {agreement:.2f}"
+    if finding.segmentation is None or finding.is_indeterminate:
+        remark += "; the segmenter of nodules failed"
+        if finding.is_indeterminate:
+            remark += ", so the mask is from the network for masses"
+        if several_runs(reading.models.segmentation):
+            agreement = 0
+    return Prediction("predicted_boxes", [row], agreement, [remark], {})
+
+
+def _corners_lps_mm(nodule: NoduleMask) -> list[float]:
+    """Return x0 y0 z0 x1 y1 z1 of the box around the outer faces of a mask's voxels."""
+    faces = [(side.start - 0.5, side.stop - 0.5) for side in Mask.of(nodule.mask).box]
+    corners = np.array([nodule.geometry.index_to_lps(index) for index in itertools.product(*faces)])
+    return [round(float(mm), 1) for mm in (*corners.min(0), *corners.max(0))]
+
+
+def _ratings(reading: ScanReading, finding: Finding) -> Prediction:
+    """Return a nodule's ratings. The agreement is 1 minus the runs' widest share of a scale."""
+    ratings = finding.ratings
+    assert ratings is not None
+    assert finding.segmentation is not None
+    networks = several_runs(reading.models.rating)
+    by_run = [rate_nodule(network, reading.scan, finding.segmentation) for network in networks]
+    rows: list[Row] = []
+    agreements = []
+    for name, mean in ratings.mean.items():
+        rows.append(
+            {"rating": name, "mean": round(mean, 2), "spread": round(ratings.spread[name], 2)}
+        )
+        if means := [own.mean[name] for own in by_run]:
+            rows[-1] |= {"lowest": round(min(means), 2), "highest": round(max(means), 2)}
+            agreements.append(rating_agreement(name, means))
+    rows += [{"rating": name, "category": word} for name, word in ratings.categories.items()]
+    remark = f"{ratings.texture}; radiologists’ suspicion {ratings.mean['malignancy']:.1f} of 5"
+    return Prediction("predicted_ratings", rows, lowest(agreements), [remark], {})
+
+
+def _classes(
+    classifier: EnsembleClassifier,
+    case: Case,
+    scan: Scan,
+    finding: Finding,
+    clinical: Mapping[str, Array],
+    folder: Path,
+) -> Prediction:
+    run = classifier.ensemble.run
+    cube = _cut_out(scan, finding, run.settings.crop_vox, run.spacing_mm)
+    case = replace(case, name=f"{case.name}_finding{finding.rank}")
+    image = prepare_image(case, cube, scan, run)
+    if run.settings.inputs == "position":
+        position = position_in_scan(cube.geometry, scan.geometry)
+        image.store.columns["position"] = torch.from_numpy(position[None])
+    return classifier.predict(image, clinical, folder)
+
+
+def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:
+    """Return an axial close-up of a finding."""
+    image = _cut_out(scan, finding, _PICTURE_VOX, _PICTURE_SPACING_MM)
+    contours = {}
+    if nodule := finding.segmentation:
+        contours[_CONTOUR] = partial(_on_grid, nodule, image.geometry)
+    case = replace(case, name=f"{case.name}, finding {finding.rank}")
+    return draw_contours(case, image, contours, [_CONTOUR])[0]
+
+
+def _cut_out(scan: Scan, finding: Finding, shape: Sequence[int], spacing_mm: float) -> CaseImage:
+    grid = cube_geometry(scan.geometry, finding.center_lps_mm, shape=shape, spacing_mm=spacing_mm)
+    image_hu, coverage = read_grid(scan, grid)
+    return CaseImage(image_hu[None], coverage > 0, grid)
+
+
+def _on_grid(nodule: NoduleMask, grid: Geometry) -> Mask:
+    upright = axial_geometry(grid).canonical()
+    placed = to_series(nodule.mask, nodule.geometry, upright)
+    return Mask.of(from_canonical(paste(placed.mask, placed.start, upright.shape), grid))

@@ -1,0 +1,379 @@
+"""Prediction files: the masks that one run predicted for each sample, on its grid, in HDF5.
+
+The file's attributes are `schema` (quorum-predictions), `schema_version`, `shape_vox` and those of
+`PredictionAttributes`.
+
+A sample has one mask per structure and click. Nodules have several clicks at different distances
+from a reader's centre; whole images have none.
+
+    sample_id      text     (n,)
+    size_vox       int      (n, 3)               the part of the arrays that is the sample
+    structure      text     (masks,)             what each mask shows
+    offsets_mm     float64  (masks,)             distance of the click from a reader's centre
+    click_zyx_vox  float64  (n, masks, 3)        in voxels of the sample; nan without a click
+    inside_crop    int16    (n, masks, 6)        z0 y0 x0 z1 y1 x1: the model's input, half-open
+    probability    float16  (n, masks, z, y, x)  0 outside the crop; missing for large images. A
+                                                 nodule's mask is where it reaches the threshold
+    label_map/<row>    int    (z, y, x)          only for whole images: each voxel's row of
+    label_table/<row>  uint8  (value, masks)     this table, which has 1 for the masks it is in
+    samples        uint8    (n, draws, z, y, x)  only for probabilistic models: sampled masks,
+                                                 0 or 1, from the first click
+
+An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed are -1. It also has
+`dice_between_runs`, float64 (n, masks), if there are several runs.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import Any, NotRequired, Self, TypeAlias, TypedDict
+
+import h5py
+import numpy as np
+from numpy.typing import ArrayLike, DTypeLike, NDArray
+
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
+from quorum.core.errors import InputError, reading
+from quorum.core.hdf5 import open_hdf5
+from quorum.core.tables import Row
+from quorum.data.samples.shards import NODULE, SampleSet
+from quorum.images.label_map import LabelMap
+
+SCHEMA = "quorum-predictions"
+SCHEMA_VERSION = 3
+
+ENSEMBLE = -1
+"""The fold and the seed of an ensemble's predictions."""
+
+# ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
+MIN_STORED_PROBABILITY = 1e-3
+
+MaskIndex: TypeAlias = int | np.integer | slice | list[int] | IntArray
+"""Some of a sample's masks. As in NumPy, a single number drops the axis."""
+
+_ALL_MASKS = slice(None)
+_PREDICT_AGAIN = "run the rule predict_samples again"
+
+
+class PredictionAttributes(TypedDict):
+    """What a file says of the run that made it."""
+
+    experiment: str
+    fold: int
+    seed: int
+    part: str
+    """The part of the split that was predicted, such as `fold0`."""
+    data_kind: str
+    method: str
+    """`network`, or the name of a baseline."""
+    made_by: Mapping[str, object]
+    """The step's provenance; it is stored as JSON."""
+    threshold: float | FloatArray | None
+    """The lowest probability inside a mask: one number, or one per structure.
+
+    None, and missing in the file, if each voxel goes to the most probable structure or background.
+    """
+    postprocess: NotRequired[str]
+    """The steps that have been applied, as in `tasks.segmentation.postprocessing`, or `none`."""
+    num_members: NotRequired[int]
+    """The number of runs in an ensemble."""
+    seeds: NotRequired[IntArray]
+    """Their seeds."""
+    analysis_plan_sha256: NotRequired[str]
+    """The digest of the frozen plan under which the test set was predicted."""
+
+
+class PredictionsWriter:
+    """Writes the predictions of one run. Use it as a context manager, inside `atomic_file`.
+
+    Args:
+        path: The file.
+        attributes: The run, and its threshold.
+        sample_id: The samples, in the order of their rows.
+        cube_vox: Their largest size along z, y, x.
+        size_vox: Each one's own size, (n, 3), if they differ.
+        structures: What is segmented in each.
+        offsets_mm: Those of the clicks for each structure; the default suits whole images.
+        num_samples: How many masks the model samples per nodule; 0 for deterministic models.
+        has_probabilities: False to store only the label maps of whole images.
+
+    Raises:
+        ValueError: If an attribute is missing.
+    """
+
+    def __init__(
+        self,
+        path: str | Path,
+        attributes: PredictionAttributes,
+        *,
+        sample_id: Sequence[str],
+        cube_vox: Sequence[int],
+        size_vox: IntArray | None = None,
+        structures: Sequence[str] = (NODULE,),
+        offsets_mm: Sequence[float] = (0.0,),
+        num_samples: int = 0,
+        has_probabilities: bool = True,
+    ) -> None:
+        if missing := PredictionAttributes.__required_keys__ - attributes.keys():
+            raise ValueError(f"the attributes {sorted(missing)} are missing")
+        num_masks = len(structures) * len(offsets_mm)
+        self._sample_id = sample_id
+        self._shape_vox = tuple(cube_vox)
+
+        self._file = h5py.File(path, "w", libver=("earliest", "v110"))
+        self._file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, shape_vox=cube_vox)
+        made_by = json.dumps(attributes["made_by"], sort_keys=True)
+        stored = {"postprocess": "none", **attributes, "made_by": made_by}
+        self._file.attrs.update(
+            {name: value for name, value in stored.items() if value is not None}
+        )
+
+        text = h5py.string_dtype("utf-8")
+        self._file["sample_id"] = np.array(sample_id, text)
+        # A sample's masks are all clicks of the first structure, then those of the next.
+        self._file["structure"] = np.array(structures, text).repeat(len(offsets_mm))
+        self._file["offsets_mm"] = np.tile(np.array(offsets_mm, np.float64), len(structures))
+        self._file["size_vox"] = np.broadcast_to(
+            cube_vox if size_vox is None else size_vox, (len(sample_id), 3)
+        )
+        rows = (len(sample_id), num_masks)
+        self._file.create_dataset("click_zyx_vox", (*rows, 3), np.float64, fillvalue=np.nan)
+        self._file.create_dataset("inside_crop", (*rows, 6), np.int16)
+        if has_probabilities:
+            self._create_volumes("probability", (*rows, *cube_vox), np.float16)
+        if num_samples:
+            self._create_volumes("samples", (len(sample_id), num_samples, *cube_vox), np.uint8)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self._file.close()
+
+    def put(
+        self, row: int, column: int, *, click: ArrayLike, box: ArrayLike, probability: FloatArray
+    ) -> None:
+        """Store one mask of one sample.
+
+        Args:
+            row: The sample.
+            column: The mask: all clicks of the first structure, then those of the next.
+            click: (z, y, x) [voxels]; nan without one.
+            box: The model's input, z0 y0 x0 z1 y1 x1.
+            probability: Inside that box, (z, y, x).
+
+        Raises:
+            InputError: If it isn't a probability.
+        """
+        _check_probability(probability, f"the model's output for {self._sample_id[row]}")
+        stored = np.where(probability < MIN_STORED_PROBABILITY, 0, probability).astype(np.float16)
+        start = np.asarray(box)[:3]
+        self._file["probability"][row, column] = paste(stored, start, self._shape_vox)
+        self._file["click_zyx_vox"][row, column] = click
+        self._file["inside_crop"][row, column] = box
+
+    def put_image(self, row: int, masks: LabelMap, probabilities: FloatArray | None) -> None:
+        """Store a whole image's masks, and its probabilities (structure, z, y, x) if there are any.
+
+        Raises:
+            InputError: If they aren't probabilities.
+        """
+        self._file.create_dataset(
+            f"label_map/{row}", data=masks.values, compression="gzip", compression_opts=1
+        )
+        self._file[f"label_table/{row}"] = masks.table
+        box = [0, 0, 0, *masks.shape]
+        self._file["inside_crop"][row] = box
+        for column, probability in enumerate(() if probabilities is None else probabilities):
+            self.put(row, column, click=np.nan, box=box, probability=probability)
+
+    def put_agreement(self, row: int, column: int, dice_between_runs: float) -> None:
+        """Store how well an ensemble's runs agree on a mask of `put`."""
+        shape = self._file["inside_crop"].shape[:2]
+        dataset = self._file.require_dataset("dice_between_runs", shape, np.float64)
+        dataset[row, column] = dice_between_runs
+
+    def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
+        """Store a nodule's sampled masks, (draws, z, y, x), which are inside a box as for `put`."""
+        dataset = self._file["samples"]
+        box_start_zyx = np.asarray(box)[:3]
+        dataset[row] = paste(masks, (0, *box_start_zyx), dataset.shape[1:])
+
+    def _create_volumes(self, name: str, shape: tuple[int, ...], dtype: DTypeLike) -> None:
+        """Create a dataset whose last three axes are z, y, x, compressed a volume at a time."""
+        self._file.create_dataset(
+            name,
+            shape,
+            dtype,
+            chunks=(1, 1, *shape[2:]),
+            compression="gzip",
+            compression_opts=1,
+            shuffle=True,
+        )
+
+
+class Predictions:
+    """A run's file of predictions, read one sample at a time.
+
+    Attributes:
+        attributes: All HDF5 attributes. `experiment`, `fold`, `seed`, `part`, `data_kind` and
+            `method` are also attributes of this object.
+        arrays: The names of the file's datasets.
+        sample_id: The predicted samples.
+        row_of: Each sample's row, by its name.
+        structure: What each of a sample's masks shows: str (masks,).
+        offsets_mm: The distance of each mask's click from the centre: (masks,).
+        thresholds: The lowest probability inside each mask: (masks,).
+        is_argmax: Whether the masks are those of the most probable structure instead.
+        central: For each structure, the mask whose click is nearest to the centre.
+
+    Raises:
+        InputError: If the file is damaged.
+    """
+
+    def __init__(self, path: str | Path) -> None:
+        self.path = str(path)
+        with self._reading(), open_predictions(path) as file:
+            self.attributes: dict[str, Any] = dict(file.attrs)
+            self.arrays: set[str] = set(file)
+            self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
+            self.structure: Array = file["structure"].asstr()[()]
+            self.offsets_mm: FloatArray = file["offsets_mm"][()]
+            self.size_vox: IntArray = file["size_vox"][()]
+            self.experiment = str(self.attributes["experiment"])
+            self.fold = int(self.attributes["fold"])
+            self.seed = int(self.attributes["seed"])
+            self.part = str(self.attributes["part"])
+            self.data_kind = str(self.attributes["data_kind"])
+            self.method = str(self.attributes["method"])
+        # Without a threshold, a probability above one half is certain to be the highest.
+        threshold = self.attributes.get("threshold", 0.5)
+        self.row_of = {name: row for row, name in enumerate(self.sample_id)}
+        self.thresholds: FloatArray = np.broadcast_to(threshold, self.offsets_mm.shape)
+        self.is_argmax = "threshold" not in self.attributes
+        self.central: IntArray = np.flatnonzero(self.offsets_mm == self.offsets_mm.min())
+
+    @property
+    def run(self) -> Row:
+        """The columns that name the run in a table."""
+        return {
+            "experiment": self.experiment,
+            "fold": self.fold,
+            "seed": self.seed,
+            "part": self.part,
+            "data_kind": self.data_kind,
+        }
+
+    @property
+    def shows_probability(self) -> bool:
+        """Whether pictures can show the probability: it is stored, and there is one structure."""
+        return "probability" in self.arrays and len(self.central) == 1
+
+    def read(self, name: str, sample_id: str, which: MaskIndex = _ALL_MASKS) -> Array:
+        """Return a sample's part of a dataset, as it is stored."""
+        with self._reading(), open_predictions(self.path) as file:
+            values: Array = file[name][self.row_of[sample_id], which]
+        return values
+
+    def probability(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> FloatArray:
+        """Return a sample's probabilities: float32 (masks, z, y, x)."""
+        probability = self.read("probability", sample_id, which).astype(np.float32)
+        depth, height, width = self.size_vox[self.row_of[sample_id]]
+        probability = probability[..., :depth, :height, :width]
+        _check_probability(probability, f"the prediction of {sample_id} in {self.path}")
+        return probability
+
+    def masks(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> BoolArray:
+        """Return a sample's masks: (masks, z, y, x). For many structures, use `label_map`."""
+        if "label_map" in self.arrays:
+            masks = self.label_map(sample_id)
+            is_inside: BoolArray = (masks.table.T[which] > 0)[..., masks.values]
+            return is_inside
+        return self.probability(sample_id, which) >= self.thresholds[which, None, None, None]
+
+    def label_map(self, sample_id: str) -> LabelMap:
+        """Return a sample's masks of all structures; for a nodule, from the central click."""
+        if "label_map" not in self.arrays:
+            return LabelMap.from_readers(self.masks(sample_id, self.central))
+        row = self.row_of[sample_id]
+        with self._reading(), open_predictions(self.path) as file:
+            values, table = file[f"label_map/{row}"], file[f"label_table/{row}"]
+            has_size = values.shape == tuple(self.size_vox[row])
+            if (
+                has_size
+                and table.shape[1:] == self.structure.shape
+                and len(table) <= values.size + 1
+            ):
+                masks = LabelMap(values[()], table[()])
+                if 0 <= masks.values.min() <= masks.values.max() < len(masks.table):
+                    return masks
+        what = f"the label map of {sample_id} in {self.path} is damaged"
+        raise InputError(what, "one of the sample's size, with its table", _PREDICT_AGAIN)
+
+    def indices_in(self, samples: SampleSet) -> list[int]:
+        """Return each predicted sample's index in the shards.
+
+        Raises:
+            InputError: If the predictions are of another cohort, kind of data or grid, or have a
+                sample twice.
+        """
+        num_foreign = sum(name not in samples.index_of for name in self.sample_id)
+        num_repeated = len(self.sample_id) - len(self.row_of)
+        if num_foreign or num_repeated or self.data_kind != samples.data_kind:
+            raise InputError(
+                f"{self.path} contains {num_foreign} samples that are in no shard and "
+                f"{num_repeated} twice ({self.data_kind} predictions, {samples.data_kind} shards)",
+                "predictions of the same cohort and source",
+                _PREDICT_AGAIN,
+            )
+        shape_vox = tuple(self.attributes["shape_vox"].tolist())
+        if shape_vox != samples.shape_vox:
+            raise InputError(
+                f"the predictions' samples are {shape_vox}, but the shards' {samples.shape_vox}",
+                "predictions on the shards' own grid",
+                _PREDICT_AGAIN,
+            )
+        return [samples.index_of[name] for name in self.sample_id]
+
+    def _reading(self) -> AbstractContextManager[None]:
+        expected = "a complete file of predictions"
+        return reading(self.path, expected, _PREDICT_AGAIN, (OSError, KeyError))
+
+
+def open_predictions(path: str | Path) -> h5py.File:
+    """Open one run's predictions for reading, as `open_hdf5` does."""
+    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="predict_samples")
+
+
+def read_fold_masks(
+    paths: Sequence[str | Path], fold: int, sample_ids: Sequence[str]
+) -> NDArray[np.uint8]:
+    """Return the masks of a held-out fold's samples, from the first click: (n, 1, z, y, x).
+
+    Args:
+        paths: The predictions of one experiment. Of several for the fold, the first is used.
+        fold: The fold; `ENSEMBLE` for the test set.
+        sample_ids: Some of its samples.
+
+    Raises:
+        InputError: If no file has these samples.
+    """
+    for run in map(Predictions, paths):
+        if run.fold == fold and set(sample_ids) <= set(run.sample_id):
+            return np.stack([run.masks(name, [0]) for name in sample_ids]).astype(np.uint8)
+    raise InputError(
+        f"none of the predictions {', '.join(map(str, paths))} contains the samples of fold {fold}",
+        "predictions of a run with the same held-out fold and split",
+        "make them with predict_samples",
+    )
+
+
+def _check_probability(values: FloatArray, label: str) -> None:
+    # Every comparison with nan is false.
+    if not 0 <= values.min() <= values.max() <= 1:
+        raise InputError(
+            f"{label} is not a probability (nan or outside 0 to 1)",
+            "numbers from 0 to 1 in every voxel",
+            "train and predict the run again; its history.csv shows whether it diverged",
+        )

@@ -1,0 +1,183 @@
+"""The model card, data card, methods and checklists, from the templates in workflow/cards."""
+
+import re
+from typing import NamedTuple
+
+import jinja2
+import markdown
+
+from quorum.agreement.consensus import TIE_RULE
+from quorum.core.bootstrap import MIN_PATIENTS
+from quorum.core.settings import Settings
+from quorum.core.tables import Row
+from quorum.core.yaml_files import load_yaml
+from quorum.pages.formatting import MISSING, Record, capitalize, format_count, format_interval
+from quorum.pages.templating import open_templates
+from quorum.results.report import CARD_TEMPLATES, CARDS, recipe, references
+from quorum.results.report.answers import REPORTED, Answer, answer_items, mark_gap
+from quorum.results.report.facts import StudyFacts
+from quorum.results.report.labels import LIDC_TERMS
+
+MAX_RECIPES = 3
+"""Of more ways to train, as in a sweep, the methods describe only the last."""
+
+# A citation that follows an answer belongs before its full stop.
+_CITATION_AFTER_STOP = re.compile(r"\. (\[[a-z0-9_; ]+\])(?!\()")
+
+
+class Checklist(Settings):
+    """An entry of workflow/cards/checklists.yaml."""
+
+    title: str
+    """Its name and edition."""
+    reference: str
+    """Its key in references.bib."""
+    items: tuple[tuple[int | str, str, str, str], ...]
+    """Each item's number, section, topic, and the name of its answer in answers.yaml."""
+
+
+class Cards(NamedTuple):
+    """The documents' texts by file name, and the rows of the table `checklists`."""
+
+    files: dict[str, str]
+    checklist_rows: list[Row]
+
+
+def card_templates() -> jinja2.Environment:
+    """Return the cards' templates. They are Markdown: pass foreign text through `untrusted`."""
+    return open_templates(
+        CARD_TEMPLATES,
+        is_html=False,
+        mean=_format_mean,
+        counted=format_count,
+        percent=lambda percent: MISSING if percent is None else f"{percent:.1f} %",
+        shape=recipe.format_shape,
+        sentence=capitalize,
+        part=lambda part: LIDC_TERMS.code_label("part", part),
+        measure=LIDC_TERMS.measure_label,
+        training=recipe.describe_training,
+        crops=recipe.describe_crops,
+        scaling=recipe.describe_scaling,
+        start=recipe.describe_start,
+        losses=recipe.describe_losses,
+        regularization=recipe.describe_regularization,
+        choice=recipe.describe_selection,
+        untrusted=_escape_cell,
+    )
+
+
+def make_cards(facts: StudyFacts) -> Cards:
+    """Return every document as Markdown and as HTML, and the bibliography."""
+    templates = card_templates()
+    used = references.used_keywords(facts)
+    templates.globals.update(
+        facts=facts,
+        study=facts.study,
+        network=facts.network,
+        samples=facts.samples,
+        terms=facts.inputs.terms,
+        tie_rule=TIE_RULE,
+        min_patients=MIN_PATIENTS,
+        gap=mark_gap,
+        cite=lambda *keywords: references.cite(used.intersection(keywords)),
+    )
+    answers = answer_items(templates, is_lidc=facts.is_lidc)
+    variables = {
+        "answers": {name: answer.text for name, answer in answers.items()},
+        "warning": f"**{facts.data_label.warning}** " if facts.data_label.warning else "",
+        "networks_paragraph": _describe_networks(facts),
+    }
+    pages = {name: templates.get_template(f"{name}.md.j2").render(variables) for name in CARDS}
+    all_rows = []
+    for name, entry in load_yaml(CARD_TEMPLATES / "checklists.yaml").items():
+        checklist = Checklist.parse(entry, f"the checklist {name}")
+        rows = _checklist_rows(name, checklist, answers)
+        all_rows += rows
+        num_reported = sum(row["status"] == REPORTED for row in rows)
+        pages[f"checklist_{name}"] = templates.get_template("checklist.md.j2").render(
+            variables, checklist=checklist, rows=rows, num_reported=num_reported
+        )
+
+    files = {"references.bib": references.bibliography(facts)}
+    for name, page in pages.items():
+        # Names of classes and structures come from users' files.
+        text = _CITATION_AFTER_STOP.sub(r" \1.", _escape_tags(page))
+        files[f"{name}.md"] = text
+        files[f"{name}.html"] = _to_html(text, templates)
+    return Cards(files, all_rows)
+
+
+def _to_html(text: str, templates: jinja2.Environment) -> str:
+    """Return a Markdown document as a whole page, whose title is the first heading."""
+    title = text.splitlines()[0].removeprefix("# ")
+    body = markdown.markdown(text, extensions=["tables"]).replace("<th>", '<th scope="col">')
+    return templates.get_template("page.html.j2").render(title=title, body=body)
+
+
+def _checklist_rows(name: str, checklist: Checklist, answers: dict[str, Answer]) -> list[Row]:
+    return [
+        {
+            "checklist": name,
+            "item": str(item),
+            "section": section,
+            "topic": topic,
+            "status": answers[answer].status,
+            "answer": answers[answer].text or None,
+            "link": answers[answer].link,
+        }
+        for item, section, topic, answer in checklist.items
+    ]
+
+
+def _describe_networks(facts: StudyFacts) -> str:
+    """Return the methods' sentences on the architectures and their training."""
+    if not facts.networks:
+        return ""
+    architectures = dict.fromkeys(
+        f"{network.model_label} ({network.num_parameters:,} parameters) "
+        f"[network_{network.settings.network.name}]"
+        for network in facts.networks
+    )
+    verb = "was" if len(architectures) == 1 else "were"
+    citations = references.cite(references.training_keywords(facts))
+    libraries = "PyTorch [torch], MONAI [monai] and Lightning [lightning]"
+    opening = f"{', '.join(architectures)} {verb} trained with {libraries}."
+    methods = [f"For the methods of training, see{citations}."] if citations else []
+    return " ".join([opening, *_describe_recipes(facts), *methods])
+
+
+def _describe_recipes(facts: StudyFacts) -> list[str]:
+    """Return a sentence for each distinct way to train, with the experiments that share it.
+
+    If there are more than `MAX_RECIPES` ways, only the last is described. A second sentence then
+    counts the experiments that were trained in the other ways.
+    """
+    names_by_recipe: dict[str, list[str]] = {}
+    for network in facts.networks:
+        text = recipe.describe_training(network.settings)
+        names_by_recipe.setdefault(text, []).append(network.name)
+    if len(names_by_recipe) == 1:
+        return [f"Training: {text}" for text in names_by_recipe]
+    sentences = [f"{', '.join(names)}: {text}" for text, names in names_by_recipe.items()]
+    if len(sentences) <= MAX_RECIPES:
+        return sentences
+    *omitted, _ = names_by_recipe.values()
+    others = f"The other {sum(map(len, omitted))} experiments"
+    return [sentences[-1], f"{others} differ in the settings that the report lists for every run."]
+
+
+def _escape_cell(text: object) -> str:
+    """Return untrusted text, such as that of a DICOM header, made safe for a Markdown table.
+
+    A `<` that would open an HTML tag is escaped, and a `|`, which would end the cell, becomes `/`.
+    """
+    return _escape_tags(str(text)).replace("|", "/")
+
+
+def _escape_tags(text: str) -> str:
+    return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", text)
+
+
+def _format_mean(row: Record | None) -> str:
+    """Return a row's mean with its interval, such as `0.801 (0.761 to 0.831)`."""
+    return MISSING if row is None else format_interval(row["value"], row["low"], row["high"])

@@ -1,0 +1,34 @@
+"""The report's Jinja environment, and its own scripts and style sheets."""
+
+import jinja2
+from markupsafe import Markup, escape
+
+from quorum import __version__
+from quorum.core import advice
+from quorum.pages.formatting import capitalize, slug
+from quorum.pages.templating import open_templates
+from quorum.results.report import ASSETS
+from quorum.results.report.folders import REPORT_TEMPLATES, report_template_folders
+
+
+def report_templates() -> jinja2.Environment:
+    """Return the report's templates, with those of the extensions."""
+    templates = open_templates(
+        report_template_folders(), is_html=True, bold=_bold, slug=slug, sentence=capitalize
+    )
+    templates.globals.update(version=__version__, assets=ASSETS, advice=advice)
+    return templates
+
+
+def read_asset(name: str) -> str:
+    """Return a style sheet or script of `workflow/report`."""
+    return (REPORT_TEMPLATES / name).read_text(encoding="utf-8")
+
+
+def _bold(text: str) -> Markup:
+    """Return text as HTML, with **these words** in bold."""
+    html = Markup()
+    # "a **b** c" splits into "a ", "b" and " c": the parts at odd positions are bold.
+    for position, part in enumerate(escape(text).split("**")):
+        html += Markup("<b>{}</b>").format(part) if position % 2 else part
+    return html

@@ -1,0 +1,358 @@
+"""A study's results, as the cards and the checklists quote them."""
+
+import functools
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+from quorum.agreement.fifth_reader.wording import Statement
+from quorum.config.training import TrainingConfig
+from quorum.core.data_kinds import (
+    DataLabel,
+    label_of,
+)
+from quorum.core.errors import InputError
+from quorum.data.datasets.folder import FolderSource
+from quorum.data.splits.split import TEST_PART
+from quorum.learning.training.records import RunRecord, load_record
+from quorum.pages.formatting import Record, format_number, python_rows
+from quorum.results.evaluation.fifth_reader import averaging_gain
+from quorum.results.report.inputs import LIDC_COLLECTION, ReportInputs
+from quorum.results.report.labels import LIDC_TERMS
+from quorum.results.report.sections.answer import Answer, MainResults
+
+
+@dataclass(frozen=True)
+class ExperimentFacts:
+    """An experiment's runs and results.
+
+    Attributes:
+        name: Its name.
+        records: One per run.
+        means: Its rows of the table `summary`, by measure and reference; none of truncated nodules.
+    """
+
+    name: str
+    records: Sequence[RunRecord]
+    means: Mapping[tuple[str, str], Record]
+
+    @property
+    def settings(self) -> TrainingConfig:
+        """How it was trained."""
+        return self.records[0].run.settings
+
+    @property
+    def is_network(self) -> bool:
+        """False for a baseline."""
+        return self.settings.method == "network"
+
+    @property
+    def model_label(self) -> str:
+        """The architecture, such as `3D U-Net`, or the baseline's method."""
+        if not self.is_network:
+            return self.settings.method
+        if self.settings.crop_vox[0] == 1:
+            return self.settings.network.display_name(dimensions=2)
+        return self.settings.network.display_name()
+
+    @property
+    def num_parameters(self) -> int:
+        """The number of fitted parameters."""
+        return self.records[0].training.num_parameters
+
+    @property
+    def num_steps(self) -> int:
+        """The number of optimizer steps of its first run."""
+        return self.records[0].training.num_steps
+
+    @property
+    def operating_points(self) -> list[str]:
+        """Each run's threshold and post-processing."""
+        calibrations = [record.calibration for record in self.records]
+        return [
+            f"{calibration.threshold}, {calibration.postprocess}"
+            for calibration in calibrations
+            if calibration.threshold is not None
+        ]
+
+    @property
+    def percent_missed(self) -> float | None:
+        """The share of nodules that it didn't hit [%]."""
+        hit_rate = self.means.get(("hit_rate", "consensus"))
+        return 100 * (1 - hit_rate["value"]) if hit_rate else None
+
+
+class Part(NamedTuple):
+    """A part of the split, with its size as numbers and in words, and its samples per class."""
+
+    name: str
+    num_patients: int
+    num_samples: int
+    counts: str
+    classes: Counter[str]
+
+
+class StudyFacts:
+    """Any study that trains models.
+
+    Args:
+        inputs: Its settings, tables and samples.
+        records: The record.json of every run.
+
+    Attributes:
+        experiments: In the order of the configuration.
+
+    Raises:
+        InputError: If the results are of different studies, or no mask was scored.
+    """
+
+    def __init__(self, inputs: ReportInputs, records: Sequence[Path]) -> None:
+        inputs.check()
+        self.inputs = inputs
+        self.study = inputs.study
+        self.tables = inputs.tables
+        self.samples = inputs.require_samples()
+        self.data_kind = inputs.data_kind
+        if "scores" in self.tables and self.tables["scores"].empty:
+            what = f"the scores contain no {inputs.terms.sample}"
+            raise InputError(what, "at least one scored run", "train and score one first")
+        runs: dict[str, list[RunRecord]] = {}
+        for record in map(load_record, records):
+            runs.setdefault(record.run.experiment.name, []).append(record)
+        # The subset `whole` has all samples except nodules that extend beyond their cube.
+        summary = [row for row in self._rows("summary") if row["subset"] == "whole"]
+        self.experiments: list[ExperimentFacts] = []
+        for name, experiment_runs in runs.items():
+            rows = [row for row in summary if row["experiment"] == name]
+            means = {(row["measure"], row["reference"]): row for row in rows}
+            self.experiments.append(ExperimentFacts(name, experiment_runs, means))
+
+    @property
+    def segmentations(self) -> list[ExperimentFacts]:
+        """The experiments that predict masks."""
+        return [each for each in self.experiments if each.settings.task.predicts_masks]
+
+    @property
+    def is_lidc(self) -> bool:
+        """Whether it segments LIDC-IDRI's nodules."""
+        return self.study.source.is_lidc_nodules and bool(self.segmentations)
+
+    @property
+    def tasks(self) -> list[str]:
+        """The names of the experiments' tasks."""
+        return sorted({each.settings.task.name.replace("_", " ") for each in self.experiments})
+
+    @functools.cached_property
+    def results(self) -> list[Answer]:
+        """The main results, as on the report's front page."""
+        return MainResults(self.inputs).answers()
+
+    @property
+    def networks(self) -> list[ExperimentFacts]:
+        """The experiments that train a network."""
+        return [experiment for experiment in self.experiments if experiment.is_network]
+
+    @property
+    def baseline_names(self) -> list[str]:
+        """The names of the experiments that aren't networks."""
+        return [experiment.name for experiment in self.experiments if not experiment.is_network]
+
+    @functools.cached_property
+    def main_networks(self) -> list[ExperimentFacts]:
+        """Of each task, the network that the report shows first."""
+        by_task: dict[str, dict[str, ExperimentFacts]] = {}
+        for network in self.networks:
+            by_task.setdefault(network.settings.task.name, {})[network.name] = network
+        return [
+            by_name[self.inputs.main_experiment(by_name) or list(by_name)[-1]]
+            for by_name in by_task.values()
+        ]
+
+    @property
+    def network(self) -> ExperimentFacts | None:
+        """The main network that segments, or else that of another task; None without any."""
+        segmenting = [each for each in self.main_networks if each in self.segmentations]
+        return next(iter(segmenting or self.main_networks), None)
+
+    @property
+    def main_name(self) -> str:
+        """The name of `network`, or else of the first baseline."""
+        return (self.network or self.experiments[0]).name
+
+    @property
+    def folds(self) -> list[int]:
+        """The held-out folds."""
+        return sorted(
+            {record.run.fold for experiment in self.experiments for record in experiment.records}
+        )
+
+    @property
+    def seeds(self) -> list[int]:
+        """The seeds of all runs."""
+        return sorted(
+            {record.run.seed for experiment in self.experiments for record in experiment.records}
+        )
+
+    @property
+    def versions(self) -> dict[str, str]:
+        """The versions of the packages that the first run was made with."""
+        versions = self.experiments[0].records[0].made_by.get("versions")
+        if not isinstance(versions, dict):
+            return {}
+        return {package: str(version) for package, version in versions.items() if version}
+
+    @property
+    def counts(self) -> str:
+        """Such as `20 images of 10 patients`."""
+        num_patients = len(set(self.samples.patient_id))
+        return self.inputs.terms.count(self.data_kind, len(self.samples), num_patients)
+
+    @functools.cached_property
+    def parts(self) -> list[Part]:
+        """The folds and the test set, without excluded samples."""
+        samples = self.samples.table()
+        part_of = self.tables["splits"].set_index("patient_id")["part"]
+        parts = []
+        for name, rows in samples.groupby(samples["patient_id"].map(part_of)):
+            num_patients = rows["patient_id"].nunique()
+            counts = self.inputs.terms.count(self.data_kind, len(rows), num_patients)
+            labels = [label for joined in rows.get("class", ()) for label in str(joined).split("|")]
+            parts.append(Part(name, num_patients, len(rows), counts, Counter(filter(None, labels))))
+        return parts
+
+    @property
+    def classes(self) -> list[str]:
+        """The samples' classes, if they have any."""
+        return sorted({name for part in self.parts for name in part.classes})
+
+    @property
+    def has_test_set(self) -> bool:
+        """Whether the split has one."""
+        return any(part.name == TEST_PART for part in self.parts)
+
+    @property
+    def has_published_split(self) -> bool:
+        """Whether the data set fixes its test set or its folds."""
+        if "samples" not in self.tables:
+            return False
+        parts = self.tables["samples"]["published_part"].dropna()
+        return any(part.startswith((TEST_PART, "fold")) for part in parts)
+
+    @property
+    def source_title(self) -> str:
+        """The name of a public data set."""
+        return self.study.source.title or self.study.source.kind
+
+    @property
+    def citation(self) -> str:
+        """What to cite for the data, with their licence; empty for a user's own."""
+        source = self.study.source
+        name = LIDC_COLLECTION if source.is_lidc_nodules else source.downloaded_collection
+        if collection := self.inputs.catalog.get(name or ""):
+            doi = f" doi {collection.doi}." if collection.doi else ""
+            return f"{collection.citation.strip()}{doi} {collection.licence}."
+        return "" if isinstance(source, FolderSource) else source.citation
+
+    @property
+    def spacing(self) -> str:
+        """The samples' spacing with its unit; along y and x only in 2D."""
+        steps = self.samples.spacing_zyx_mm
+        shown = steps[1:] if self.samples.shape_vox[0] == 1 else steps
+        return f"{' × '.join(f'{step:.3g}' for step in shown)} {self.inputs.terms.length}"
+
+    @property
+    def structures(self) -> str:
+        """What was segmented."""
+        return ", ".join(self.inputs.structure_labels)
+
+    @property
+    def max_readers(self) -> int:
+        """The most readers that a sample has."""
+        return int(self.samples.num_readers.max())
+
+    @property
+    def is_explained(self) -> bool:
+        """Whether heat maps were made and checked."""
+        return len(self.tables.get("explanation_sanity", ())) > 0
+
+    @property
+    def data_label(self) -> DataLabel:
+        """What the results must say of their images."""
+        return label_of(self.data_kind)
+
+    @property
+    def images_label(self) -> str:
+        """The kind of images as text."""
+        return LIDC_TERMS.code_label("data_kind", self.data_kind)
+
+    @property
+    def exclusions(self) -> Counter[str]:
+        """How many samples couldn't be made, by reason."""
+        return Counter(row["reason"] for row in self._rows("dropped_samples"))
+
+    @property
+    def num_series(self) -> Counter[str]:
+        """How many DICOM series were accepted, repaired or excluded."""
+        return Counter(row["decision"] for row in self._rows("issues"))
+
+    @property
+    def attrition(self) -> list[Record]:
+        """How many nodules each criterion of selection dropped."""
+        return self._rows("attrition")
+
+    @property
+    def readers_dice(self) -> float | None:
+        """The mean Dice of one reader with the majority of the others, on the images' own grid."""
+        if "agreement" in self.tables:
+            dice = self.tables["agreement"].query("kind == 'against_others'")["dice"]
+        else:
+            dice = self.tables["structure_agreement"]["others_dice"]
+        return float(dice.mean()) if dice.notna().any() else None
+
+    @functools.cached_property
+    def correction(self) -> str | None:
+        """The correction for multiple tests; None if no experiments were compared."""
+        return next((row["correction"] for row in self._rows("pairs")), None)
+
+    @property
+    def subgroups(self) -> list[Record]:
+        """The main experiment's rows of the table `performance`."""
+        return self._main_rows("performance")
+
+    @property
+    def is_test_set_open(self) -> bool:
+        """Whether the test set was predicted."""
+        return self.study.compare_with_readers.opens_test_set
+
+    @property
+    def fifth_reader_result(self) -> str:
+        """The result of the main experiment's fifth-reader test, in sentences; or "".
+
+        It is the result on the test set if there is one, or else that of the cross-validation.
+        """
+        rows = self._main_rows("fifth_reader")
+        rows = [row for row in rows if row["part"] == TEST_PART] or rows
+        if not rows:
+            return ""
+        terms = self.inputs.terms
+        part = terms.code_label("part", rows[0]["part"])
+        statements = Statement.by_structure(rows[0]["experiment"], rows)
+        text = " ".join(
+            f"Fifth-reader test ({', '.join(filter(None, [structure, part]))}): {each.paragraph()}"
+            for structure, each in statements.items()
+        )
+        if self.max_readers > 2 and (averaging := averaging_gain(rows)):
+            text += (
+                f" Averaging {terms.reader}s alone gains {format_number(averaging.gain)} in Dice: "
+                f"{format_number(averaging.majority)} between one of them and the majority of the "
+                f"others, {format_number(averaging.pair)} between two."
+            )
+        return text
+
+    def _main_rows(self, table: str) -> list[Record]:
+        return [row for row in self._rows(table) if row["experiment"] == self.main_name]
+
+    def _rows(self, table: str) -> list[Record]:
+        return python_rows(self.tables[table]) if table in self.tables else []

@@ -1,0 +1,345 @@
+"""Everything that the report reads: settings, tables, samples and predictions."""
+
+import functools
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Annotated, NamedTuple, TypeAlias
+
+import pandas as pd
+
+from quorum.config.sweeps import SWEEP_SEPARATOR
+from quorum.core.command_line import json_flag
+from quorum.core.data_kinds import label_of
+from quorum.core.errors import InputError, reading
+from quorum.core.tables import read_tables
+from quorum.data.download.catalog import Collection
+from quorum.data.samples.shards import MM, SampleSet
+from quorum.images.label_map import LabelMap
+from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.results.prediction.explanations.files import Explanations
+from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.report.labels import Terms
+from quorum.study_config import StudyConfig
+
+LIDC_COLLECTION = "lidc_idri"
+"""LIDC-IDRI's entry in config/datasets.yaml."""
+
+StudyFlag: TypeAlias = Annotated[
+    StudyConfig, json_flag(lambda block: StudyConfig.parse(block, "--study"))
+]
+"""A step's parameter for all settings of a study, given as JSON on the command line."""
+
+_READERS = "readers"  # in the column `experiment`, for the rows that are about no model
+_METADATA_SUFFIX = "-metadata.json"
+_NUM_CONTOUR_COLORS = 6  # the classes `tone0`, ... of contours.css
+
+
+class TableOrigin(NamedTuple):
+    """What made a table's file."""
+
+    table: str
+    script: str | None
+    code_digest: str | None
+    config_digest: str | None
+
+
+class StudyTables(NamedTuple):
+    """Tables by the name of their schema, and what made their files."""
+
+    tables: dict[str, pd.DataFrame]
+    origins: list[TableOrigin]
+
+
+class Link(NamedTuple):
+    """A link from the report to a document; the URL is relative."""
+
+    label: str
+    url: str
+
+
+@dataclass(frozen=True)
+class ReportInputs:
+    """The results of a study. All are optional.
+
+    Attributes:
+        study: Its settings.
+        tables: Its tables by schema. Several files of one schema are one table.
+        origins: What made each of these files.
+        samples: The images and masks.
+        predictions: One file per run.
+        explanations: The heat maps, one file per run.
+        catalog: The public collections of config/datasets.yaml.
+        links: To the cards.
+        benchmarks: The folder of Snakemake's benchmarks.
+        niivue: The script of the 3D viewer.
+        max_viewer_samples: Most samples that the viewer can open; 0 for as many as fit.
+    """
+
+    study: StudyConfig = field(default_factory=StudyConfig)
+    tables: Mapping[str, pd.DataFrame] = field(default_factory=dict)
+    origins: Sequence[TableOrigin] = ()
+    samples: SampleSet | None = None
+    predictions: Sequence[Predictions] = ()
+    explanations: Sequence[Explanations] = ()
+    catalog: Mapping[str, Collection] = field(default_factory=dict)
+    links: Sequence[Link] = ()
+    benchmarks: Path | None = None
+    niivue: Path | None = None
+    max_viewer_samples: int = 0
+
+    # The data.
+
+    @functools.cached_property
+    def data_kind(self) -> str:
+        """The kind of images, such as `scan`; `empty` if there are none."""
+        return next(iter(self._data_kinds()), "empty")
+
+    @functools.cached_property
+    def terms(self) -> Terms:
+        """What this data set's samples, patients and readers are called, and its unit."""
+        source = self.study.source
+        # Only a study of LIDC-IDRI's nodules has the table `nodules`.
+        is_lidc = "nodules" in self.tables
+        has_nodules = is_lidc or "detections" in self.tables
+        sample = "nodule" if is_lidc else source.sample_noun
+        patient = label_of(self.data_kind).patient_noun or source.owner_noun
+        if self.samples is not None and (self.samples.sample_id == self.samples.patient_id).all():
+            patient = sample  # the data set names no patients: each sample is its own
+        return Terms(
+            sample=sample,
+            patient=patient,
+            nodule="nodule" if has_nodules else sample,
+            reader="radiologist" if has_nodules else "reader",
+            length_unit=MM if self.samples is None else self.samples.length_unit,
+        )
+
+    @property
+    def structure_labels(self) -> list[str]:
+        """What the readers segmented; empty if the samples have no masks."""
+        if not self.samples or not self.samples.num_readers.any():
+            return []
+        return [self.structure_label(name) for name in self.samples.structures]
+
+    def structure_label(self, name: str) -> str:
+        """Return what to call a structure of the samples."""
+        labels = {UNNAMED_STRUCTURE: "the region of interest", **self.study.source.structure_labels}
+        return labels.get(name, name.replace("_", " "))
+
+    def require_samples(self) -> SampleSet:
+        """Return `samples`, for a section that shows images.
+
+        Raises:
+            InputError: If there are none.
+        """
+        if self.samples is None:
+            raise InputError(
+                "the report has results of samples, but no shards",
+                "the shards that these results are about",
+                "pass them with --shards",
+            )
+        return self.samples
+
+    def consensus_masks(self, index: int) -> LabelMap:
+        """Return a sample's reference by the study's consensus."""
+        return self.require_samples().consensus_map(index, self.study.consensus)
+
+    def picture_title(self, text: str) -> str:
+        """Return a picture's title, which starts with a warning if the images aren't real."""
+        warning = label_of(self.data_kind).tag
+        return f"{warning}. {text}" if warning else text
+
+    # The experiments.
+
+    @functools.cached_property
+    def experiments(self) -> list[str]:
+        """The experiments that have results, in the order of the study's configuration."""
+        names = [run.experiment for run in self.predictions]
+        for table in self.tables.values():
+            if "experiment" in table:
+                names += table["experiment"].dropna().unique().tolist()
+        ordered_names = dict.fromkeys([*self.study.experiments, *names])
+        return [name for name in ordered_names if name in names and name != _READERS]
+
+    def main_experiment(self, candidates: Iterable[str]) -> str:
+        """Return the experiment among the candidates that the report shows first; "" for none.
+
+        It prefers, in this order: experiments that were scored on the test set as the analysis plan
+        says, networks that see the images, and such networks that aren't part of a sweep. Of those
+        that remain, the last in the configuration is chosen. Scores play no part.
+        """
+        candidate_names = set(candidates)
+        names = [name for name in self.experiments if name in candidate_names]
+        # Each preference narrows the choice, unless it would leave nothing.
+        names = [name for name in names if name in self._planned_experiments()] or names
+        names = [name for name in names if name in self._image_networks] or names
+        single_networks = [
+            name for name in names if name in self._image_networks and SWEEP_SEPARATOR not in name
+        ]
+        names = single_networks or names
+        return names[-1] if names else ""
+
+    @functools.cached_property
+    def shown_experiment(self) -> str:
+        """The experiment whose masks are shown first."""
+        with_masks = [run.experiment for run in self.predictions]
+        return self.main_experiment(with_masks or self.experiments)
+
+    def architecture_of(self, experiment: str) -> str | None:
+        """Return the name of an experiment's network, such as `2D U-Net`; None if it has none."""
+        runs = self.tables.get("runs")
+        if runs is None or "architecture" not in runs:
+            return None
+        names = runs.loc[runs["experiment"] == experiment, "architecture"].dropna()
+        return str(names.iloc[0]) if len(names) else None
+
+    def display_name(self, experiment: str) -> str:
+        """Return what a sentence calls an experiment, such as `the 2D U-Net`."""
+        architecture = self.architecture_of(experiment)
+        if architecture is None:
+            return experiment
+        namesakes = [
+            name for name in self.experiments if self.architecture_of(name) == architecture
+        ]
+        return f"the {architecture}" if len(namesakes) == 1 else f"the {architecture} {experiment}"
+
+    def training_minutes(self, experiment: str) -> float | None:
+        """Return the mean training time of an experiment's runs; None if it isn't known."""
+        runs = self.tables.get("runs")
+        if runs is None:
+            return None
+        times_s = runs.loc[runs["experiment"] == experiment, "training_s"].dropna()
+        return float(times_s.mean()) / 60 if len(times_s) else None
+
+    def ordered(self, table: str) -> pd.DataFrame:
+        """Return a table with its rows in the order of `experiments`."""
+        positions = {name: k for k, name in enumerate([_READERS, *self.experiments])}
+        return self.tables[table].sort_values(
+            "experiment", key=lambda names: names.map(positions), kind="stable"
+        )
+
+    def chart_color(self, experiment: str) -> int:
+        """Return the number of an experiment's colour in charts."""
+        return self.experiments.index(experiment)
+
+    @functools.cached_property
+    def contour_colors(self) -> dict[str, int]:
+        """The number of each experiment's colour in pictures; `shown_experiment` has the first."""
+        names = sorted(self.experiments, key=lambda name: name != self.shown_experiment)
+        return {name: position % _NUM_CONTOUR_COLORS for position, name in enumerate(names)}
+
+    def drawn_run(self, experiment: str, sample_id: str) -> Predictions | None:
+        """Return the run whose mask of a sample the report shows: the first seed's, or None."""
+        return self._drawn_runs.get((experiment, sample_id))
+
+    def check(self) -> None:
+        """Check that the results belong together.
+
+        Raises:
+            InputError: If they are of two kinds of images, or of samples that the shards lack.
+        """
+        data_kinds = self._data_kinds()
+        if len(data_kinds) > 1:
+            raise InputError(
+                f"the results come from different kinds of images: {sorted(data_kinds)}",
+                "results of a single source",
+                "run Snakemake again, to make everything from one source",
+            )
+        if self.samples is None:
+            return
+        sample_ids = {str(run.path): set(run.sample_id) for run in self.predictions}
+        for name, table in self.tables.items():
+            if {"sample_id", "experiment"} <= set(table):
+                sample_ids[f"the table {name}"] = set(table["sample_id"])
+        for origin, ids in sample_ids.items():
+            if unknown_ids := sorted(ids - self.samples.index_of.keys()):
+                raise InputError(
+                    f"{origin} contains {len(unknown_ids)} samples that are not in the shards, "
+                    f"such as {unknown_ids[0]}",
+                    "results of the same cohort",
+                    "run Snakemake again, to make everything from one cohort",
+                )
+
+    def _data_kinds(self) -> set[str]:
+        """Return the kinds of images, such as `scan`, in all predictions, shards and tables."""
+        data_kinds: set[str] = {run.data_kind for run in self.predictions}
+        if self.samples:
+            data_kinds.add(self.samples.data_kind)
+        for table in self.tables.values():
+            table_kinds = set(table["data_kind"].dropna()) if "data_kind" in table else set()
+            if "pasted" in table_kinds:
+                table_kinds.discard("scan")  # a study of pasted nodules also has plain scans
+            data_kinds |= table_kinds
+        return data_kinds - {"empty"}  # the kind of shards without any sample
+
+    def _planned_experiments(self) -> set[str]:
+        """Return the experiments that were scored on the test set as the analysis plan says."""
+        accesses = self.tables.get("test_set_accesses")
+        if accesses is None:
+            return set()
+        return set(accesses.loc[accesses["is_exploratory"].eq(False), "experiment"])
+
+    @functools.cached_property
+    def _image_networks(self) -> set[str]:
+        """The names of the experiments that train a network on the images.
+
+        This excludes baselines, and control networks that see only the coverage.
+        """
+        names = {run.experiment for run in self.predictions if run.method == "network"}
+        runs = self.tables.get("runs")
+        if runs is None:
+            return names
+        is_control = runs["diff"].map(lambda diff: json.loads(diff).get("inputs") == "coverage")
+        names |= set(runs.loc[runs["method"] == "network", "experiment"])
+        return names - set(runs.loc[is_control, "experiment"])
+
+    @functools.cached_property
+    def _drawn_runs(self) -> dict[tuple[str, str], Predictions]:
+        """The run with the lowest seed that predicted a sample, by experiment and sample id."""
+        runs: dict[tuple[str, str], Predictions] = {}
+        for run in sorted(self.predictions, key=lambda run: (run.seed, run.fold)):
+            for sample_id in run.sample_id:
+                runs.setdefault((run.experiment, sample_id), run)
+        return runs
+
+
+def read_study_tables(paths: Iterable[Path]) -> StudyTables:
+    """Read any CSV tables of the pipeline, or folders of them. Their metadata name their schemas.
+
+    Raises:
+        InputError: If a table has no metadata, or doesn't fit its schema.
+    """
+    files = [file for path in paths for file in _table_files(path)]
+    files_by_schema: dict[str, list[Path]] = {}
+    origins = []
+    for file in dict.fromkeys(files):
+        origin = _read_origin(file)
+        files_by_schema.setdefault(origin.table, []).append(file)
+        origins.append(origin)
+    tables = {schema: read_tables(group, schema) for schema, group in files_by_schema.items()}
+    return StudyTables(tables, origins)
+
+
+def _table_files(path: Path) -> list[Path]:
+    """Return all CSV files below a folder that have a metadata file.
+
+    If there are none, as when `path` is itself a file, return just `path`.
+    """
+    metadata_files = sorted(path.rglob(f"*.csv{_METADATA_SUFFIX}"))
+    files = [file.with_name(file.name.removesuffix(_METADATA_SUFFIX)) for file in metadata_files]
+    return files or [path]
+
+
+def _read_origin(file: Path) -> TableOrigin:
+    metadata_file = file.with_name(file.name + _METADATA_SUFFIX)
+    expected = f"a table of the pipeline with {metadata_file.name} in the same folder"
+    with reading(f"the metadata of {file}", expected, "run Snakemake, which creates both"):
+        metadata = json.loads(metadata_file.read_text(encoding="utf-8"))
+    made_by = metadata["made_by"]
+    return TableOrigin(
+        table=metadata["table"],
+        script=made_by.get("script"),
+        code_digest=made_by.get("code_digest"),
+        config_digest=made_by.get("config_digest"),
+    )

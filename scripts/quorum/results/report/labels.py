@@ -1,0 +1,188 @@
+"""What a reader sees in place of the codes and column names of tables."""
+
+from dataclasses import dataclass
+
+from quorum.agreement.measures import MEASURES
+from quorum.core.settings import Settings
+from quorum.data.samples.shards import MM, PIXEL, LengthUnit
+from quorum.pages.formatting import format_count, plural
+from quorum.results.evaluation.comparison import split_measure
+from quorum.results.report.folders import REPORT_TEMPLATES
+
+
+class PageLabel(Settings):
+    """A page of the report."""
+
+    title: str
+    """Its name in the menu."""
+    description: str = ""
+    """What it shows."""
+
+
+class Labels(Settings):
+    """The file workflow/report/labels.yaml. Its texts can use the placeholders of `Terms`."""
+
+    codes: dict[str, dict[str, str]]
+    """By a table's column, the label of each code in it."""
+    image_origins: dict[str, str]
+    """By `source.kind`, where the images of LIDC-IDRI came from."""
+    sample_adjectives: dict[str, str]
+    """By the kind of images, what is said before the noun for a sample."""
+    pages: dict[str, PageLabel]
+    """The pages, in reading order."""
+    documents: dict[str, str]
+    """By file name, the documents that the first page links to, in that order."""
+
+
+LABELS = Labels.read(REPORT_TEMPLATES / "labels.yaml")
+
+IS_BETTER = {1: "yes", 0: "no", -1: "no", None: "too few patients"}
+"""Whether something is better, by the result of `quorum.core.bootstrap.significant_signs`."""
+
+_NAME_PREFIXES = ("num", "is", "has")
+_COLUMNS_OF_NAMES = ("characteristic", "group", "stratum", "statistic")
+_COLUMNS_OF_PHRASES = ("decision", "reason")
+
+
+@dataclass(frozen=True)
+class Terms:
+    """A data set's own nouns and unit. The defaults are those of LIDC-IDRI.
+
+    Attributes:
+        sample: One sample, such as "photograph".
+        patient: Whom a sample belongs to. Only patients are called patients.
+        nodule: What a column such as `num_nodules` counts: nodules, or else samples.
+        reader: A person who drew masks.
+        length_unit: Photographs have no physical size, only pixels.
+    """
+
+    sample: str = "nodule"
+    patient: str = "patient"
+    nodule: str = "nodule"
+    reader: str = "radiologist"
+    length_unit: LengthUnit = MM
+
+    @property
+    def samples(self) -> str:
+        """The plural of `sample`."""
+        return plural(self.sample)
+
+    @property
+    def patients(self) -> str:
+        """The plural of `patient`."""
+        return plural(self.patient)
+
+    @property
+    def nodules(self) -> str:
+        """The plural of `nodule`."""
+        return plural(self.nodule)
+
+    @property
+    def length(self) -> str:
+        """The unit of lengths, as it follows a number."""
+        return "pixels" if self.length_unit == PIXEL else "mm"
+
+    @property
+    def volume(self) -> str:
+        """The unit of volumes, as it follows a number."""
+        return "pixels" if self.length_unit == PIXEL else "mm³"
+
+    def fill(self, text: str, **values: object) -> str:
+        """Return one of our own texts with placeholders such as `{patients}` filled in."""
+        return text.format(
+            **self._nouns(),
+            reader=self.reader,
+            length_unit=self.length_unit,
+            length=self.length,
+            volume=self.volume,
+            **values,
+        )
+
+    def count(self, data_kind: str, num_samples: int, num_patients: int | None = None) -> str:
+        """Return for example `121 nodules of 60 patients`."""
+        noun = f"{LABELS.sample_adjectives.get(data_kind, '')} {self.sample}".strip()
+        samples = format_count(num_samples, noun)
+        if num_patients is None or self.patient == self.sample:
+            return samples
+        return f"{samples} of {format_count(num_patients, self.patient)}"
+
+    def column_label(self, column: str) -> str:
+        """Return a column's name as a heading: `diameter_mm` becomes `diameter, mm`.
+
+        A leading `num_`, `is_` or `has_` and a trailing `_id` are dropped. Words such as `patients`
+        are replaced by the data set's own nouns.
+        """
+        parts = column.removesuffix("_id").split("_")
+        if len(parts) > 1 and parts[0] in _NAME_PREFIXES:
+            parts = parts[1:]
+        units = {
+            "mm3": self.volume,
+            "mm": self.length,
+            "years": "years",
+            "s": "s",
+            "median": "median",
+        }
+        nouns = self._nouns()
+        *leading, last = (nouns.get(part, part) for part in parts)
+        if leading and last in units:
+            return f"{' '.join(leading)}, {units[last]}"
+        return " ".join([*leading, last])
+
+    def measure_label(self, measure: str) -> str:
+        """Return the name of a measure as text, with its unit."""
+        if measure in MEASURES or measure in LABELS.codes["measure"]:
+            return self._declared_measure_label(measure)
+        if measure.startswith("alpha_"):
+            return f"Krippendorff’s α of {self.column_label(measure.removeprefix('alpha_'))}"
+        if measure.startswith("share_marked_by_"):
+            num_readers = measure.removeprefix("share_marked_by_")
+            return f"fraction of nodules marked by {num_readers} of 4 readers"
+        # `reader_dice` and `dice_difference` are labelled after `dice`. A name with neither affix
+        # has the side "model", and at this point is no known measure.
+        side, plain_measure = split_measure(measure)
+        if side == "model":
+            return self.column_label(measure)
+        label = self.measure_label(plain_measure)
+        return f"reader’s {label}" if side == "reader" else f"{label}, model − reader"
+
+    def code_label(self, column: str, code: object) -> str:
+        """Return the text that the report shows for `code`, a value in this column of a table."""
+        if isinstance(code, bool):
+            return "yes" if code else "no"
+        if isinstance(code, list):
+            return ", ".join(map(str, code))
+        text = str(code)
+        if column == "measure":
+            return self.measure_label(text)
+        if text in LABELS.codes.get(column, {}):
+            return self.fill(LABELS.codes[column][text])
+        if column == "part":
+            return text.replace("fold", "fold ")
+        if column in _COLUMNS_OF_NAMES:
+            return self.column_label(text)
+        if column in _COLUMNS_OF_PHRASES:
+            return text.replace("_", " ")
+        return text
+
+    def _nouns(self) -> dict[str, str]:
+        return {
+            "sample": self.sample,
+            "samples": self.samples,
+            "patient": self.patient,
+            "patients": self.patients,
+            "nodule": self.nodule,
+            "nodules": self.nodules,
+        }
+
+    def _declared_measure_label(self, name: str) -> str:
+        """Return a measure's label from labels.yaml, or else from `MEASURES` with its unit."""
+        if name in LABELS.codes["measure"]:
+            return self.fill(LABELS.codes["measure"][name])
+        measure = MEASURES[name]
+        if not measure.unit:
+            return measure.label
+        units = {"mm": self.length, "mm3": self.volume, "mm³": self.volume}
+        return f"{measure.label}, {units.get(measure.unit, measure.unit)}"
+
+
+LIDC_TERMS = Terms()

@@ -1,0 +1,183 @@
+"""Put the report's pages together from their sections."""
+
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+import jinja2
+from markupsafe import Markup
+
+from quorum.core.data_kinds import label_of
+from quorum.core.tables import csv_text
+from quorum.pages.formatting import capitalize, format_count, python_rows
+from quorum.pages.templating import read_style
+from quorum.results.report import ASSETS, SECTIONS
+from quorum.results.report.environment import read_asset, report_templates
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.labels import LABELS, PageLabel
+from quorum.results.report.sample_pictures import legend_layers
+from quorum.results.report.section import Content, File, Section
+from quorum.results.report.viewer import has_viewer
+
+# ASSUME: below 50 patients, the 95 % confidence interval of a proportion near 0.5 is wider than 28
+# points (normal approximation), too wide to tell most models apart.
+_FEW_PATIENTS = 50
+_Z_95 = 1.96
+_SMALL_IMAGE_VOX = 48  # images up to this size are shown small, with visible pixels
+_FRONT_PAGE = "index"
+
+
+@dataclass(frozen=True)
+class _RenderedSection:
+    name: str
+    title: str
+    gist: str
+    body: Markup
+    pages: Mapping[str, int]
+    is_folded: bool
+
+
+@dataclass(frozen=True)
+class _Page:
+    name: str
+    title: str
+    description: str
+    sections: list[_RenderedSection]
+
+    @property
+    def heading(self) -> str:
+        return self.sections[0].title if self.sections else "Data set"
+
+
+def report_files(inputs: ReportInputs) -> Iterator[File]:
+    """Yield every file of the report. The pages come last, and index.html last of all."""
+    for name, table in inputs.tables.items():
+        labelled = table if "data_kind" in table else table.assign(data_kind=inputs.data_kind)
+        yield File(f"{ASSETS}/data/{name}.csv", csv_text(labelled))
+    yield File(f"{ASSETS}/report.css", read_style())
+    yield File(f"{ASSETS}/report.js", read_asset("report.js"))
+
+    templates = report_templates()
+    templates.globals.update(_study_variables(inputs))
+    rendered_sections = []
+    for name, section_type in SECTIONS.all().items():
+        if not set(section_type.required_tables) <= set(inputs.tables):
+            continue
+        section = section_type(inputs)
+        content = section.build()
+        if content is not None:
+            # The kind "none" keeps the warning about simulated images off the section.
+            data_kind = inputs.data_kind if section.depends_on_images else "none"
+            yield from _asset_files(content, data_kind)
+            rendered_sections.append(_render_section(templates, name, section, content, data_kind))
+
+    pages = _arrange_pages(inputs, rendered_sections)
+    template = templates.get_template("page.html.j2")
+    for page in reversed(pages):
+        html = template.render(page=page, pages=pages, is_front_page=page.name == _FRONT_PAGE)
+        yield File(f"{page.name}.html", html)
+
+
+def _asset_files(content: Content, data_kind: str) -> Iterator[File]:
+    for table in content.tables:
+        yield File(f"{ASSETS}/tables/{table.name}.csv", table.csv_text(data_kind))
+    for figure in content.figures:
+        yield File(f"{ASSETS}/figures/{figure.name}.svg", figure.standalone(data_kind))
+    for file in content.files:
+        yield File(f"{ASSETS}/{file.path}", file.content)
+
+
+def _render_section(
+    templates: jinja2.Environment, name: str, section: Section, content: Content, data_kind: str
+) -> _RenderedSection:
+    """Return a section as HTML, from its own template if it has one, with links to its tables."""
+    shown_tables = [table.name for table in content.tables]
+    sources = dict.fromkeys([*section.required_tables, *section.optional_tables, *shown_tables])
+    template = templates.select_template([f"sections/{name}.html.j2", "section.html.j2"])
+    body = template.render(
+        content.values,
+        tables=content.tables,
+        figures=content.figures,
+        terms=section.terms,
+        warning=label_of(data_kind).tag,
+        downloads={table: table.replace("_", " ") for table in sources if table in section.tables},
+    )
+    title = content.title or section.title
+    return _RenderedSection(
+        name, title, content.gist, Markup(body), section.pages, section.is_folded
+    )
+
+
+def _arrange_pages(inputs: ReportInputs, sections: list[_RenderedSection]) -> list[_Page]:
+    """Return the pages that have a section: those of labels.yaml, then any others."""
+    used_names = {_FRONT_PAGE}.union(*(section.pages for section in sections))
+    names = [name for name in LABELS.pages if name in used_names]
+    names += sorted(used_names - set(names))
+    pages = []
+    for name in names:
+        label = LABELS.pages.get(name) or PageLabel(title=capitalize(name.replace("_", " ")))
+        page_sections = [section for section in sections if name in section.pages]
+        page_sections.sort(key=lambda section: section.pages[name])
+        pages.append(_Page(name, label.title, inputs.terms.fill(label.description), page_sections))
+    return pages
+
+
+def _study_variables(inputs: ReportInputs) -> dict[str, object]:
+    """Return the variables that every template can use."""
+    samples = inputs.samples
+    patients = set(samples.patient_id) if samples else set()
+    if "splits" in inputs.tables:
+        patients |= set(inputs.tables["splits"]["patient_id"])
+    return {
+        "data_kind": inputs.data_kind,
+        "data_label": label_of(inputs.data_kind),
+        "is_quick_run": inputs.study.train_model.has_laptop_budget,
+        "terms": inputs.terms,
+        "subject": _subject(inputs),
+        "counts": inputs.terms.count(inputs.data_kind, len(samples or ()), len(patients)),
+        "num_dropped": len(inputs.tables.get("dropped_samples", ())),
+        "patient_count": format_count(len(patients), inputs.terms.patient),
+        "chance_points": _chance_points(len(patients)),
+        "planned_accesses": _test_set_accesses(inputs, is_exploratory=False),
+        "exploratory_accesses": _test_set_accesses(inputs, is_exploratory=True),
+        "links": inputs.links,
+        "layers": legend_layers(inputs),
+        "has_samples": bool(samples),
+        "has_viewer": has_viewer(inputs),
+        "has_small_images": samples is not None and max(samples.shape_vox) <= _SMALL_IMAGE_VOX,
+    }
+
+
+def _subject(inputs: ReportInputs) -> dict[str, str]:
+    """Return what the study is about: its data set, what was segmented, and by which network."""
+    subject = {"Data set": inputs.study.source.title or inputs.study.source.kind}
+    if inputs.structure_labels:
+        subject["Structure"] = ", ".join(inputs.structure_labels)
+    experiment = inputs.shown_experiment
+    if architecture := inputs.architecture_of(experiment):
+        subject["Network"] = f"{architecture} (experiment {experiment})"
+    return subject
+
+
+def _chance_points(num_patients: int) -> int | None:
+    """Return by how many percentage points a proportion can be off by chance in a small study.
+
+    This is half the width of the 95 % confidence interval of a proportion near 0.5. It is None if
+    there are no patients, or at least `_FEW_PATIENTS`.
+    """
+    if not 0 < num_patients < _FEW_PATIENTS:
+        return None
+    standard_error = math.sqrt(0.5 * 0.5 / num_patients)
+    return round(100 * _Z_95 * standard_error)
+
+
+def _test_set_accesses(inputs: ReportInputs, *, is_exploratory: bool) -> list[str]:
+    """Return a phrase for each exploratory access to the test set, or for each planned one."""
+    if "test_set_accesses" not in inputs.tables:
+        return []
+    accesses = inputs.tables["test_set_accesses"].drop_duplicates("access").sort_values("access")
+    return [
+        f"access {row['access']} ({row['experiment']})"
+        for row in python_rows(accesses)
+        if bool(row["is_exploratory"]) == is_exploratory
+    ]

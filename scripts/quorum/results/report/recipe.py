@@ -1,0 +1,138 @@
+"""How a network was trained, in phrases that follow from its settings."""
+
+from collections.abc import Iterable
+from pathlib import PurePath
+
+from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.training import TrainingConfig
+from quorum.data.splits.split import MAX_VALIDATION_SAMPLES
+from quorum.images.intensities import FULL_SCALE, PHYSICAL_SCALE, SCALING_PERCENTILES
+from quorum.images.legend import RELATIVE, Channel
+
+
+def describe_training(settings: TrainingConfig) -> str:
+    """Return a text on a network's training: start, steps, data, loss, optimizer, selection."""
+    batches = f"batches of {settings.batch_size}"
+    if settings.accumulate_batches > 1:
+        batches = f"{settings.accumulate_batches} {batches}"
+    crops = f"crops of {describe_crops(settings)}"
+    data = f"at most {settings.max_steps} steps on {batches} {crops}{_describe_subset(settings)}"
+    if settings.strategy is not None and settings.strategy.describe():
+        data += f", {settings.strategy.describe()}"
+    clauses = [describe_start(settings), data]
+    if settings.task.predicts_masks:
+        clauses.append(f"target `{settings.target}`; loss {describe_losses(settings)}")
+    optimizer = settings.optimizer
+    clauses.append(f"{optimizer.name} with learning rate {optimizer.learning_rate:g}")
+    return f"{'; '.join(clauses)}. {describe_selection(settings)}"
+
+
+def describe_crops(settings: TrainingConfig) -> str:
+    """Return the size of the crops in training, such as `256 × 256 pixels`."""
+    depth, *plane = settings.train_crop_vox
+    size = f"{format_shape(settings.train_crop_vox)} voxels (z, y, x)"
+    if depth == 1:
+        size = f"{format_shape(plane)} pixels"
+    task = settings.task
+    if isinstance(task, ImageLevelTaskConfig) and max(task.downsampling) > 1:
+        size += f", downsampled by {format_shape(task.downsampling)} (z, y, x)"
+    return size
+
+
+def describe_scaling(channel: Channel) -> str:
+    """Return a sentence on how a channel's values were changed in the samples; "" if not at all."""
+    if channel.is_physical:
+        factor = PHYSICAL_SCALE / channel.magnitude
+        return f"{channel.name} ({channel.unit}) was multiplied by {factor:g}."
+    if channel.unit != RELATIVE:
+        return ""
+    low, high = SCALING_PERCENTILES
+    percentiles = f"the percentiles {low} and {high} of {channel.name}"
+    return f"In each image, {percentiles} were mapped to 0 and {FULL_SCALE}."
+
+
+def describe_start(settings: TrainingConfig) -> str:
+    """Return which weights training started from."""
+    start = settings.start_from
+    if not start.weights:
+        return "randomly initialised weights"
+    if start.experiment:
+        return f"weights that started from the experiment {start.experiment}"
+    name = start.weights.partition("@")[0] if start.is_hub_name else start.weights
+    return f"weights that started from {PurePath(name).name}"
+
+
+def describe_losses(settings: TrainingConfig) -> str:
+    """Return the weighted sum of losses, such as `1 × dice + 1 × cross entropy`."""
+    weights = {name.replace("_", " "): weight for name, weight in settings.losses.items() if weight}
+    return " + ".join(f"{weight:g} × {name}" for name, weight in weights.items())
+
+
+def describe_selection(settings: TrainingConfig) -> str:
+    """Return a sentence on which weights were kept, and where thresholds were chosen."""
+    chosen = "any thresholds"
+    if settings.task.predicts_masks:
+        chosen = "thresholds and any post-processing"
+    if settings.has_validation_fold:
+        return (
+            "The weights that were best on the validation fold were kept; "
+            f"{chosen} were chosen there."
+        )
+    return (
+        "There was no validation fold: the last weights were kept; "
+        f"{chosen} were chosen on up to {MAX_VALIDATION_SAMPLES} training samples."
+    )
+
+
+def describe_regularization(settings: TrainingConfig, unit: str) -> str:
+    """Return a phrase that lists the augmentations and other measures against overfitting used."""
+    intensity = settings.intensity
+    patience = settings.patience_validations if settings.has_validation_fold else None
+    # Each phrase with its amount. It applies unless that is zero or empty.
+    amounts: dict[str, object] = {
+        "random shifts of up to {} voxels (z, y, x)": (
+            format_shape(settings.max_shift_vox) if any(settings.max_shift_vox) else None
+        ),
+        "translations of up to {:.0%} of the crop": settings.max_translation,
+        "random flips along {}": ", ".join(settings.flip_axes),
+        "intensity shifts of up to {:g} {unit}": intensity.max_shift_hu,
+        "intensity scaling of up to {:g}": intensity.max_scale,
+        "noise of {:g} {unit}": intensity.noise_hu,
+        "elastic deformation of up to {:g} voxels": settings.elastic.max_displacement_vox,
+        "rotation of {:.0%} of the crops": settings.rotation.probability,
+        "scaling of {:.0%} of the crops": settings.scaling.probability,
+        "blur in {:.0%} of the crops": settings.blur.probability,
+        "a lower resolution in {:.0%} of the crops": settings.low_resolution.probability,
+        "gamma correction in {:.0%} of the crops": settings.gamma.probability,
+        "up to {} end slices hidden": settings.max_hidden_end_slices,
+        "dropout {:g}": settings.network.to_dict().get("dropout"),
+        "weight decay {:g}": settings.optimizer.weight_decay,
+        "weights averaged over steps (decay {:g})": settings.ema_decay,
+        "early stopping after {} validations without improvement": patience,
+    }
+    return (
+        ", ".join(
+            phrase.format(amount, unit=unit or "grey levels")
+            for phrase, amount in amounts.items()
+            if amount
+        )
+        or "none"
+    )
+
+
+def format_shape(sides: Iterable[float]) -> str:
+    """Return for example `32 × 64 × 64`."""
+    return " × ".join(map(str, sides))
+
+
+def _describe_subset(settings: TrainingConfig) -> str:
+    """Return the end of a sentence that says which training samples were used; "" for all."""
+    conditions = []
+    if patients := settings.training_patients:
+        # Up to 1, the setting is a share of the patients; above that, their number.
+        amount = f"{100 * patients:g} % of the" if patients <= 1 else f"{patients:g}"
+        conditions.append(f"{amount} patients")
+    for column, wanted in settings.training_samples.items():
+        values = wanted if isinstance(wanted, tuple) else (wanted,)
+        conditions.append(f"{column} {', '.join(map(str, values))}")
+    return f" of the training folds, only {' and '.join(conditions)}" if conditions else ""

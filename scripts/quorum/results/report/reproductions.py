@@ -1,0 +1,134 @@
+"""The page of the rule reproduce_papers. It is one file, and loads nothing else."""
+
+import math
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple, Self, get_args
+
+from markupsafe import Markup
+
+from quorum import __version__
+from quorum.config.published import PublishedDetections, PublishedFile
+from quorum.core import advice
+from quorum.pages.formatting import capitalize, format_number
+from quorum.pages.templating import open_templates, read_style
+from quorum.results.papers.measuring import Measurement
+from quorum.results.papers.paper import Figure, FigureKind, Unit
+from quorum.results.papers.verdicts import Reproduction, Status
+from quorum.results.report.environment import read_asset
+from quorum.results.report.folders import REPORT_TEMPLATES
+
+# A figure's axis reaches this many tolerances to each side of the published number.
+_TOLERANCES_PER_SIDE = 4
+# A caveat's axis is wider than its measurements by this share of their range, on each side.
+_PADDING = 0.05
+# Published shares have up to four decimals.
+_DIGITS: dict[Unit, int] = {"share": 4, "count": 0}
+_KIND_TITLES: dict[FigureKind, str] = {
+    "trained": "Models that we trained",
+    "data": "Counts and scores of public annotations",
+    "rescored": "The authors' own predictions, scored again",
+}
+
+
+class Axis(NamedTuple):
+    """The range of the small chart in a table's row."""
+
+    low: float
+    high: float
+
+    @classmethod
+    def around(cls, figure: Figure) -> Self:
+        """Return an axis centred on a paper's published number, and scaled by its tolerance."""
+        # A count has no tolerance.
+        reach = _TOLERANCES_PER_SIDE * (figure.tolerance or 1.0)
+        return cls(figure.published - reach, figure.published + reach)
+
+    @classmethod
+    def spanning(cls, measurements: Iterable[Measurement]) -> Self:
+        """Return an axis that holds all these values and their intervals."""
+        ends = [end for each in measurements for end in (each.value, each.low, each.high)]
+        finite_ends = [end for end in ends if math.isfinite(end)]
+        span = max(finite_ends) - min(finite_ends)
+        padding = (_PADDING * span) or 1.0  # an axis around a single value needs a width too
+        return cls(min(finite_ends) - padding, max(finite_ends) + padding)
+
+    def position(self, value: float) -> str:
+        """Return a value's position on the axis as an SVG percentage, clipped to 0 to 100 %."""
+        share = (value - self.low) / (self.high - self.low)
+        return f"{min(max(share, 0), 1):.1%}"
+
+    def tolerated_band(self, figure: Figure) -> tuple[str, str]:
+        """Return the positions between which a value counts as reproduced."""
+        lowest = figure.published - figure.tolerance
+        highest = figure.published + figure.tolerance
+        return self.position(lowest), self.position(highest)
+
+
+class ContextRow(NamedTuple):
+    """A published result that we don't reproduce."""
+
+    data: str
+    method: str
+    metric: str
+    value: float | None
+    source: str
+    url: str | None
+
+
+def render_page(reproductions: Sequence[Reproduction], context: Sequence[PublishedFile]) -> str:
+    """Return the page as HTML.
+
+    Args:
+        reproductions: All papers, whether they were run or not.
+        context: Files of config/published. Their scores are listed, and called context.
+    """
+    templates = open_templates(
+        REPORT_TEMPLATES / "reproductions", is_html=True, amount=_amount, sentence=capitalize
+    )
+    # Reproductions that were run come first, and among them those with the most published numbers.
+    ordered = sorted(
+        reproductions, key=lambda each: (each.measurements is None, -len(each.paper.figures))
+    )
+    papers = [each for each in ordered if each.paper.kind == "paper"]
+    verdicts = [verdict for each in papers for verdict in each.verdicts()]
+    totals = {
+        title: Counter(verdict.status for verdict in verdicts if verdict.figure.kind == kind)
+        for kind, title in _KIND_TITLES.items()
+    }
+    return templates.get_template("page.html.j2").render(
+        papers=papers,
+        others=[each for each in ordered if each.paper.kind != "paper"],
+        totals=totals,
+        statuses=[status for status in get_args(Status) if status != "compared"],
+        context=[row for file in context for row in _context_rows(file)],
+        Axis=Axis,
+        interval_kinds=_interval_kinds,
+        style=read_style("charts.css") + Markup(read_asset("reproductions/page.css")),
+        version=__version__,
+        advice=advice,
+    )
+
+
+def _amount(value: float, unit: Unit) -> str:
+    return format_number(value, _DIGITS[unit])
+
+
+def _interval_kinds(measurements: Iterable[Measurement | None]) -> list[str]:
+    """Return the distinct descriptions of the measurements' intervals, such as a bootstrap's."""
+    kinds = [each.interval for each in measurements if each and each.interval]
+    return list(dict.fromkeys(kinds))
+
+
+def _context_rows(file: PublishedFile) -> list[ContextRow]:
+    """Return the results in a file of published detections or scores; none for other files."""
+    if isinstance(file, PublishedDetections):
+        data = "detection, LUNA16"
+        return [
+            ContextRow(data, row.method, "CPM", row.cpm, row.source, row.url) for row in file.rows
+        ]
+    data = f"{file.topic}, {', '.join(file.data_sets) or 'LIDC-IDRI'}"
+    return [
+        ContextRow(data, row.method, row.metric, row.value, row.source, row.url)
+        for row in file.rows
+    ]

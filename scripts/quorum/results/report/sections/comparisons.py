@@ -1,0 +1,45 @@
+"""Experiments compared: paired tests, ranks, and the spread over folds and seeds."""
+
+from quorum.pages import charts
+from quorum.pages.formatting import python_rows
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
+from quorum.results.report.summary import estimate_in
+
+
+@SECTIONS.register
+class Comparisons(Section):
+    """The results of the rule compare_experiments."""
+
+    title = "Models compared with each other"
+    pages = {"models": 60}
+    required_tables = ("pairs", "ranks", "spread")
+
+    def build(self) -> Content | None:
+        """Return the tests of all pairs with their figure, the ranks, and the spread."""
+        pairs = python_rows(self.tables["pairs"])
+        if not pairs:
+            return None
+        for row in pairs:
+            row["pair"] = f"{row['experiment_a']} − {row['experiment_b']}"
+        differences = [
+            charts.Interval(row["pair"], estimate_in(row, ("difference", "low", "high")))
+            for row in pairs
+            if row["measure"] == "dice" and row["reference"] == "consensus"
+        ]
+        figure = charts.intervals(
+            "pairs",
+            "Difference in Dice with the consensus",
+            differences,
+            x_label="a − b",
+        )
+        return Content(
+            gist=f"{len(differences)} pairs, tested and ranked",
+            tables=[
+                self.table("pairs", pairs),
+                self.table("ranks", self.inputs.ordered("ranks")),
+                self.table("spread", self.inputs.ordered("spread")),
+            ],
+            figures=[figure],
+            values={key: pairs[0][key] for key in ("correction", "num_tests", "no_claim_reason")},
+        )

@@ -1,0 +1,71 @@
+"""Some images with their masks, for the front page."""
+
+from typing import NamedTuple
+
+import numpy as np
+from markupsafe import Markup
+
+from quorum.data.splits.split import TEST_PART
+from quorum.results.report import SECTIONS
+from quorum.results.report.sample_pictures import draw_sample
+from quorum.results.report.section import Content, Section
+
+_QUANTILES = {"a good result": 0.9, "a typical result": 0.5, "a poor result": 0.1}
+
+
+class Example(NamedTuple):
+    """A sample's picture."""
+
+    sample_id: str
+    picture: Markup
+    caption: str
+
+
+@SECTIONS.register
+class Examples(Section):
+    """Three samples that nobody picked by hand."""
+
+    title = "Images with their masks"
+    pages = {"index": 12}
+    is_folded = False
+
+    def build(self) -> Content | None:
+        """Return samples at fixed quantiles of the Dice, or else evenly spaced ones."""
+        samples = self.inputs.samples
+        if not samples:
+            return None
+        captions_by_dice = self._by_dice()
+        # Without a Dice, as many evenly spaced samples are shown, with empty captions.
+        evenly_spaced = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
+        captions = captions_by_dice or dict.fromkeys(map(str, samples.sample_id[evenly_spaced]), "")
+        examples = [
+            Example(sample_id, draw_sample(self.inputs, samples.index_of[sample_id]).inline(), text)
+            for sample_id, text in captions.items()
+        ]
+        title = self.title if samples.num_readers.any() else f"Some of the {self.terms.samples}"
+        return Content(
+            title=title, values={"examples": examples, "is_scored": bool(captions_by_dice)}
+        )
+
+    def _by_dice(self) -> dict[str, str]:
+        """Return a caption by sample id, for the samples at the `_QUANTILES` of the Dice.
+
+        The result is empty if the shown experiment has no Dice.
+        """
+        results = self.tables.get("sample_results")
+        if results is None:
+            return {}
+        results = results[results["experiment"] == self.inputs.shown_experiment]
+        # The report has no masks of the test set.
+        results = results[results["part"] != TEST_PART]
+        # The same Dice as in the main result: with the other readers, if there are any.
+        column = "model_dice" if results["model_dice"].notna().any() else "consensus_dice"
+        dice = results.groupby("sample_id")[column].mean().dropna()
+        dice = dice.sort_values(kind="stable")
+        if dice.empty:
+            return {}
+        captions = {}
+        for label, quantile in _QUANTILES.items():
+            position = round(quantile * (len(dice) - 1))
+            captions[dice.index[position]] = f"{label}, Dice {dice.iloc[position]:.2f}"
+        return captions

@@ -1,0 +1,156 @@
+"""Heat maps: which voxels the networks relied on, with a sanity check on random weights."""
+
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+from markupsafe import Markup
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.bootstrap import Bootstrap, significant_signs
+from quorum.pages import charts, pictures
+from quorum.pages.figures import Figure
+from quorum.pages.formatting import Record, python_value
+from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
+from quorum.results.report import SECTIONS
+from quorum.results.report.labels import IS_BETTER
+from quorum.results.report.section import Content, File, Section
+
+# From transparent to bright: share of the maximum, red, green, blue, opacity.
+_COLOR_RAMP = np.array(
+    [
+        [0.0, 60, 10, 110, 0.0],
+        [0.15, 60, 10, 110, 0.0],
+        [0.4, 190, 55, 85, 0.45],
+        [0.7, 250, 140, 10, 0.6],
+        [1.0, 255, 255, 120, 0.7],
+    ]
+)
+
+
+class _HeatMap(NamedTuple):
+    label: str
+    path: str
+    picture: Markup
+
+
+class _ExplainedSample(NamedTuple):
+    sample_id: str
+    run: str
+    heat_maps: list[_HeatMap]
+
+
+@SECTIONS.register
+class HeatMaps(Section):
+    """The results of the rule explain_predictions."""
+
+    title = "Heat maps"
+    pages = {"explanations": 10}
+    required_tables = ("explanation_sanity",)
+    optional_tables = ("explanation_tests",)
+
+    def build(self) -> Content | None:
+        """Return some samples' heat maps, and their similarity to those of randomised weights."""
+        sanity = self.tables["explanation_sanity"]
+        if sanity.empty:
+            return None
+        groups = sanity.groupby(["experiment", "method", "randomised_share"], as_index=False)
+        similarity = groups["spearman"].agg(num_nodules="size", spearman="mean", spearman_max="max")
+        similarity["method"] = similarity["method"].map(METHOD_LABELS)
+        tables = [self.table("explanation-sanity", similarity)]
+        is_tested = len(self.tables.get("explanation_tests", ())) > 0
+        if is_tested:
+            verdicts = judge_heat_maps(self.tables["explanation_tests"])
+            tables.append(self.table("explanation-tests", verdicts))
+
+        samples = [
+            self._draw_sample(explanations, sample_id)
+            for explanations in self.inputs.explanations
+            for sample_id in explanations.sample_id
+        ]
+        # A heat map that depends on what was learned should change once all weights are random.
+        fully_randomised = similarity[similarity["randomised_share"] == 1]
+        return Content(
+            tables=tables,
+            figures=[_draw_similarity(similarity)],
+            values={
+                "samples": samples,
+                "largest_correlation": python_value(fully_randomised["spearman"].max()),
+                "is_tested": is_tested,
+            },
+            files=[
+                File(heat_map.path, pictures.standalone(heat_map.picture))
+                for sample in samples
+                for heat_map in sample.heat_maps
+            ],
+        )
+
+    def _draw_sample(self, run: Explanations, sample_id: str) -> _ExplainedSample:
+        """Return a picture of each of a sample's heat maps, over its image and its consensus."""
+        samples = self.inputs.require_samples()
+        index = samples.index_of[sample_id]
+        consensus = self.inputs.consensus_masks(index).mask(0).to_array()
+        view = pictures.choose_view(samples.label_map(index).mask(0).to_array(), consensus)
+        contour = pictures.Contour("consensus", "consensus", pictures.contour_path(consensus, view))
+        levels = pictures.display_levels(samples.image(index), is_hu=samples.is_hu)
+        stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
+        heat_maps = []
+        for number, (label, shares) in enumerate(run.of_nodule(sample_id, consensus.shape)):
+            pixels = pictures.join_planes(_overlay(levels, shares), samples.coverage(index), view)
+            title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
+            picture = pictures.Picture(title, pixels, [contour], view)
+            heat_maps.append(_HeatMap(label, f"{stem}_{number}.svg", picture.inline()))
+        run_label = f"{run.experiment}, fold {run.fold}, seed {run.seed}"
+        return _ExplainedSample(sample_id, run_label, heat_maps)
+
+
+def judge_heat_maps(tests: pd.DataFrame) -> list[Record]:
+    """Return whether the heat maps score significantly better than their control.
+
+    `tests` is the table `explanation_tests`. The result has one row per experiment, method and
+    test, with the mean gain over the control, its interval, and the verdict in `is_better`.
+    """
+    rows = []
+    gains = []
+    for (experiment, method, test), group in tests.groupby(["experiment", "method", "test"]):
+        # The sign makes a positive difference mean better, also where lower values are better.
+        differences = TEST_SIGNS[test] * (group["value"] - group["control"])
+        gains.append(Bootstrap().mean_difference(differences, group["patient_id"]))
+        row = {
+            "experiment": experiment,
+            "method": METHOD_LABELS[method],
+            "test": test.replace("_", " "),
+            "mean": float(group["value"].mean()),
+            "control": float(group["control"].mean()),
+            "num_patients": group["patient_id"].nunique(),
+        }
+        rows.append(row | gains[-1].as_row())
+    for row, sign in zip(rows, significant_signs(gains), strict=True):
+        row["is_better"] = "no: it explains nothing" if sign in (0, -1) else IS_BETTER[sign]
+    return rows
+
+
+def _draw_similarity(similarity: pd.DataFrame) -> Figure:
+    """Return a chart of how heat maps lose their likeness as more layers are randomised."""
+    # Each line starts with the trained network itself: nothing randomised, correlation 1.
+    lines = [
+        charts.Line(f"{method}, {name}", [0, *group["randomised_share"]], [1, *group["spearman"]])
+        for (name, method), group in similarity.groupby(["experiment", "method"], sort=False)
+    ]
+    return charts.lines(
+        "explanation-sanity",
+        "Heat maps change when weights are randomised",
+        lines,
+        x_label="fraction of layers randomised, from the output on",
+        y_label="Spearman’s ρ",
+    )
+
+
+def _overlay(levels: Array, shares: FloatArray) -> Array:
+    """Return a heat map in [0, 1], (z, y, x), drawn over `display_levels`: uint8 (z, y, x, 3)."""
+    # Each voxel's red, green, blue and opacity are interpolated between the rows of the ramp.
+    stops, *channels = _COLOR_RAMP.T
+    colors = np.stack([np.interp(shares, stops, channel) for channel in channels], axis=-1)
+    opacity = colors[..., 3:]
+    mixed: Array = levels * (1 - opacity) + colors[..., :3] * opacity
+    return mixed.round().astype(np.uint8)

@@ -1,0 +1,170 @@
+"""Networks that started from pretrained weights, compared with the same ones from scratch."""
+
+import json
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import pandas as pd
+
+from quorum.core.bootstrap import Difference, significant_signs
+from quorum.pages.formatting import Record
+from quorum.results.report import SECTIONS
+from quorum.results.report.labels import IS_BETTER
+from quorum.results.report.section import Content, Section
+from quorum.results.report.task_measures import TASK_MEASURES
+
+_ALL_PATIENTS = "all"
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """A measure with and without pretraining, on the same samples, and the paired difference."""
+
+    measure: str
+    pretrained: float
+    from_scratch: float
+    gain: Difference
+
+
+class _Pair(NamedTuple):
+    pretrained: str
+    from_scratch: str
+    weights: str
+    training_patients: float | None
+
+
+class _Verdict(NamedTuple):
+    measure: str
+    condition: str
+    better_experiments: list[str]
+
+
+@SECTIONS.register
+class Pretraining(Section):
+    """What pretrained weights are worth."""
+
+    title = "Pretrained or from scratch"
+    pages = {"index": 27, "models": 28}
+    required_tables = ("runs",)
+    optional_tables = tuple(measure.table for measure in TASK_MEASURES)
+
+    def build(self) -> Content | None:
+        """Return the paired difference of each experiment that has a counterpart from scratch."""
+        comparisons = {}
+        for pair in _find_pairs(self.tables["runs"]):
+            if comparison := compare(self.tables, pair.from_scratch, pair.pretrained):
+                comparisons[pair] = comparison
+        if not comparisons:
+            return None
+        rows = [self._row(pair, comparison) for pair, comparison in comparisons.items()]
+        signs = significant_signs([comparison.gain for comparison in comparisons.values()])
+        for row, sign in zip(rows, signs, strict=True):
+            row["is_better"] = IS_BETTER[sign]
+        measures = dict.fromkeys(row["measure"] for row in rows)
+        verdicts = [self._verdict(measure, rows) for measure in measures]
+        return Content(tables=[self.table("pretraining", rows)], values={"verdicts": verdicts})
+
+    def _row(self, pair: _Pair, comparison: Comparison) -> Record:
+        # `minutes_before` is the time of the pretraining, known if an experiment made the weights.
+        return {
+            "experiment": pair.pretrained,
+            "scratch": pair.from_scratch,
+            "training_patients": pair.training_patients or _ALL_PATIENTS,
+            "measure": comparison.measure,
+            "with": comparison.pretrained,
+            "without": comparison.from_scratch,
+            "minutes": self.inputs.training_minutes(pair.pretrained),
+            "minutes_before": self.inputs.training_minutes(
+                pair.weights.removeprefix("experiment:")
+            ),
+            **comparison.gain.as_row(),
+        }
+
+    def _verdict(self, measure: str, all_rows: list[Record]) -> _Verdict:
+        """Return the experiments that pretraining significantly improves in this measure.
+
+        Only those with the fewest training patients count, because pretraining is meant to help
+        where labels are scarce. The verdict's `condition` is a phrase that names this amount.
+        """
+        rows = [row for row in all_rows if row["measure"] == measure]
+        fewest = min(rows, key=self._num_training_patients)["training_patients"]
+        better = [
+            row["experiment"]
+            for row in rows
+            if row["training_patients"] == fewest and row["is_better"] == "yes"
+        ]
+        # Up to 1, the setting is a share of the patients; above that, their number.
+        if fewest == _ALL_PATIENTS:
+            condition = ""
+        elif fewest <= 1:
+            condition = f" with {100 * fewest:g} % of the training {self.terms.patients}"
+        else:
+            condition = f" with {fewest:g} training {self.terms.patients}"
+        return _Verdict(measure, condition, better)
+
+    def _num_training_patients(self, row: Record) -> float:
+        """Return on how many patients a row's runs trained on average; infinity for all."""
+        if row["training_patients"] == _ALL_PATIENTS:
+            return math.inf
+        runs = self.tables["runs"]
+        return float(runs.loc[runs["experiment"] == row["experiment"], "num_patients"].mean())
+
+
+def compare(
+    tables: Mapping[str, pd.DataFrame], from_scratch: str, pretrained: str
+) -> Comparison | None:
+    """Compare two experiments by the measure of their task; None if they weren't scored.
+
+    That is the first of `TASK_MEASURES` for which both have scores on the same samples.
+    """
+    for measure in TASK_MEASURES:
+        if measure.table not in tables:
+            continue
+        scores = measure.select(tables[measure.table])
+        scores = _common_samples(scores[scores["experiment"].isin([from_scratch, pretrained])])
+        if scores["experiment"].nunique() < 2:
+            continue
+        # On the same samples, both get the same resamples of patients.
+        scratch_values = measure.resample(scores[scores["experiment"] == from_scratch])
+        pretrained_values = measure.resample(scores[scores["experiment"] == pretrained])
+        gain = Difference.from_resamples(pretrained_values - scratch_values)
+        # Entry 0 is the measure on the data as they are; the others are the resamples.
+        return Comparison(
+            measure.label, float(pretrained_values[0]), float(scratch_values[0]), gain
+        )
+    return None
+
+
+def _find_pairs(runs: pd.DataFrame) -> list[_Pair]:
+    """Pair each pretrained experiment with one that has the same settings but starts from scratch.
+
+    Pretrained experiments without such a twin are left out.
+    """
+    diffs = runs.groupby("experiment", sort=False)["diff"].first()
+    changes = {name: json.loads(diff) for name, diff in diffs.items()}
+    # `changes` has each experiment's changes to the block `train_model`, and `weights` gets the
+    # weights that it starts from: "" if from scratch.
+    weights = {}
+    for name, block in changes.items():
+        # This removes the setting from `changes`, so that twins are equal in what remains.
+        start_from = block.pop("start_from", None) or {}
+        weights[name] = start_from.get("weights") or ""
+    pairs = []
+    for name, block in changes.items():
+        twins = [twin for twin in changes if changes[twin] == block and not weights[twin]]
+        if weights[name] and twins:
+            pairs.append(_Pair(name, twins[0], weights[name], block.get("training_patients")))
+    return pairs
+
+
+def _common_samples(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the rows of the samples that have the most runs; normally, that means all runs.
+
+    Samples can lack runs: an image without a lesion has a Dice (of 0) only in the runs that segment
+    something in it.
+    """
+    keys = [column for column in ("sample_id", "structure", "class") if column in scores]
+    num_runs = scores.groupby(keys)["experiment"].transform("size")
+    return scores[num_runs == num_runs.max()]

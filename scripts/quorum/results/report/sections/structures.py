@@ -1,0 +1,50 @@
+"""The segmented structures, and the agreement between their readers."""
+
+import pandas as pd
+
+from quorum.core.bootstrap import Bootstrap
+from quorum.pages.formatting import Record
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
+
+_BOOTSTRAP = Bootstrap(resamples=1000, seed=0)
+_MAX_NAMES_IN_GIST = 5
+
+
+@SECTIONS.register
+class Structures(Section):
+    """The readers' masks of a data set of whole images."""
+
+    title = "Segmented structures"
+    pages = {"readers": 20}
+    required_tables = ("structure_agreement",)
+
+    def build(self) -> Content | None:
+        """Return the readers' agreement by structure."""
+        masks = self.tables["structure_agreement"]
+        if masks.empty:
+            return None
+        groups = masks.groupby("structure", sort=False)
+        rows = [_describe(self.inputs.structure_label(name), group) for name, group in groups]
+        gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
+        return Content(gist, [self.table("structures", rows)])
+
+
+def _describe(structure: str, masks: pd.DataFrame) -> Record:
+    """Return how many samples have a structure, and how well its readers agree."""
+    union_mm3 = masks["volume_any_mm3"]
+    row: Record = {
+        "structure": structure,
+        "num_samples": len(masks),
+        "num_empty": int((union_mm3 == 0).sum()),
+    }
+    # The Dice between two readers, and that between one reader and the others.
+    for comparison in ("pairs", "others"):
+        dice = _BOOTSTRAP.mean(masks[f"{comparison}_dice"].astype(float), masks["patient_id"])
+        row[comparison] = dice.value
+        row[f"{comparison}_low"] = dice.low
+        row[f"{comparison}_high"] = dice.high
+    if (masks["num_readers"] > 1).any():
+        # The volume that all readers segmented, as a share of that which any of them did.
+        row["share_all"] = float((masks["volume_all_mm3"] / union_mm3.where(union_mm3 > 0)).mean())
+    return row

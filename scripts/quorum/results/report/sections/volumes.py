@@ -1,0 +1,69 @@
+"""Agreement of volumes: bias and limits of agreement (Bland and Altman 1986)."""
+
+from quorum.pages import charts
+from quorum.pages.figures import Figure
+from quorum.pages.formatting import Record, format_number, python_rows
+from quorum.results.evaluation.comparison import central_clicks, model_against, untruncated
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
+
+_LEVELS = {"bias": "bias", "limit_low": "lower limit", "limit_high": "upper limit"}
+
+
+@SECTIONS.register
+class Volumes(Section):
+    """Whether a model's masks are too large or too small."""
+
+    title = "Volumes"
+    pages = {"models": 70}
+    required_tables = ("bland_altman", "scores")
+
+    def build(self) -> Content | None:
+        """Return the table of all models, and one dot per sample for the shown experiment."""
+        rows = python_rows(self.inputs.ordered("bland_altman"))
+        # The shown experiment's masks against the consensus have one row per scale: mm3, percent.
+        shown = (self.inputs.shown_experiment, "model", "consensus")
+        by_scale = {
+            row["scale"]: row
+            for row in rows
+            if (row["experiment"], row["subject"], row["reference"]) == shown
+        }
+        if "percent" not in by_scale or by_scale["percent"]["bias"] is None:
+            return None
+        bias = format_number(by_scale["percent"]["bias"], 1)
+        return Content(
+            gist=f"{self.inputs.shown_experiment}: {bias} % bias",
+            tables=[self.table("bland-altman", rows)],
+            figures=[self._draw(by_scale["mm3"]), self._draw(by_scale["percent"])],
+            values={"is_cut_out": not self.inputs.require_samples().is_whole},
+        )
+
+    def _draw(self, row: Record) -> Figure:
+        """Return the Bland-Altman plot of a row of `bland_altman`."""
+        scores = untruncated(model_against(central_clicks(self.tables["scores"])))
+        scores = scores[scores["experiment"] == row["experiment"]]
+        volumes = scores.groupby("sample_id")[["volume_mm3", "volume_error_mm3"]].mean()
+        errors = volumes["volume_error_mm3"]
+        # An error is the model's volume minus that of the consensus, so this is the mean of both.
+        means = volumes["volume_mm3"] - errors / 2
+        unit = self.terms.volume
+        if row["scale"] == "percent":
+            errors = (100 * errors / means).where(means > 0, 0.0)
+            unit = "%"
+        points = [
+            charts.Point(means[sample_id], error, f"{sample_id}: {format_number(error, 1)}")
+            for sample_id, error in errors.items()
+        ]
+        levels = {
+            f"{label} {format_number(row[column], 1)}": row[column]
+            for column, label in _LEVELS.items()
+            if row[column] is not None
+        }
+        return charts.scatter(
+            f"bland-altman-{row['scale']}",
+            f"{row['experiment']}: volume compared with the consensus, {unit}",
+            points,
+            x_label=f"mean of both volumes, {self.terms.volume}",
+            y_label=f"model − consensus, {unit}",
+            levels=levels,
+        )

@@ -1,0 +1,77 @@
+"""Suspicion of malignancy: what a network adds to the nodule's size."""
+
+import pandas as pd
+
+from quorum.learning.tasks.rating.measures import SUSPICION
+from quorum.pages.formatting import capitalize, format_percent
+from quorum.results.report import SUMMARIES
+from quorum.results.report.summary import (
+    MainResult,
+    ResultRow,
+    Summary,
+    estimate_in,
+    other_experiments,
+)
+
+_SIZES = {"diameter": "the diameter alone", "volume": "the volume alone"}
+_BASELINES = _SIZES | {"reader": "a radiologist’s rating"}
+
+
+@SUMMARIES.register
+class RatingSummary(Summary):
+    """The gain in AUROC over the diameter or the volume, whichever is harder to beat."""
+
+    table = "rating_summary"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult | None:
+        """Return how much the main network's AUROC of suspicion exceeds that of the nodule's size.
+
+        Only predictions from the readers' masks count. If none has an AUROC, return None.
+        """
+        is_shown = (results["rating"] == SUSPICION) & (results["mask_source"] == "readers")
+        results = results[is_shown].dropna(subset="value")
+        # Prefer `auroc_others`, which leaves out each reader in turn and scores against the others'
+        # ratings. There, diameter and volume are those that the left-out reader drew.
+        measure = "auroc_others" if "auroc_others" in set(results["measure"]) else "auroc"
+        aurocs = results[results["measure"] == measure]
+        if aurocs.empty:
+            return None
+        experiment = self.inputs.main_experiment(aurocs["experiment"])
+        by_subject = aurocs[aurocs["experiment"] == experiment].set_index("subject")
+        scores = {subject: estimate_in(row) for subject, row in by_subject.iterrows()}
+        # Besides the predictors, the subjects include differences such as `model - diameter`.
+        gains = {
+            subject: scores[f"model - {subject}"] for subject in _BASELINES if subject in scores
+        }
+        # The stronger of diameter and volume is the one over which the model gains less.
+        best_size = min(_SIZES.keys() & gains.keys(), key=lambda size: (gains[size].value, size))
+        return MainResult(
+            experiment=experiment,
+            question="What does an image say about suspicion, beyond the nodule’s size?",
+            answer=f"{capitalize(_SIZES[best_size])} predicts suspicion with an AUROC of "
+            f"**{scores[best_size].value:.3f}**; {self.inputs.display_name(experiment)} adds "
+            f"**{gains[best_size].value:.3f}**",
+            measure="AUROC of suspicion",
+            rows=[
+                ResultRow(experiment, scores["model"]),
+                *(ResultRow(_BASELINES[name], scores[name], gain) for name, gain in gains.items()),
+                *other_experiments(aurocs[aurocs["subject"] == "model"], experiment),
+            ],
+            note=_note(results[results["experiment"] == experiment], experiment),
+            num_samples=by_subject["num_nodules"].max(),
+            num_patients=by_subject["num_patients"].max(),
+        )
+
+
+def _note(results: pd.DataFrame, experiment: str) -> str:
+    """Return what suspicion means and, if measured, the result on pairs of similar volume."""
+    note = "Suspicion is the median of radiologists’ ratings, not a diagnosis."
+    # An AUROC is the share of pairs that are put in the right order.
+    shares = results[results["measure"] == "auroc_like_volume"].set_index("subject")["value"]
+    if shares.empty:
+        return note
+    return (
+        f"{note} Of two nodules of similar volume, {experiment} finds the more suspicious one in "
+        f"{format_percent(shares['model'])} of pairs, the diameter in "
+        f"{format_percent(shares['diameter'])}."
+    )

@@ -1,0 +1,155 @@
+"""Masks: the Dice of a model beside that of a reader, both against the other readers."""
+
+from dataclasses import replace
+
+import pandas as pd
+
+from quorum.agreement.fifth_reader.wording import summarize_verdicts
+from quorum.data.splits.split import TEST_PART
+from quorum.pages import charts
+from quorum.pages.figures import Figure
+from quorum.pages.formatting import format_count, format_percent, python_rows
+from quorum.results.evaluation.comparison import FALSE_POSITIVE_RATE
+from quorum.results.report import SUMMARIES
+from quorum.results.report.summary import (
+    MainResult,
+    ResultRow,
+    Summary,
+    estimate_in,
+    other_experiments,
+)
+
+# The experiments that segment a nodule by a simple rule.
+_RULES = ("threshold", "ball")
+
+
+@SUMMARIES.register
+class SegmentationSummary(Summary):
+    """The mean Dice."""
+
+    table = "summary"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult | None:
+        """Return the main model's Dice, beside a reader's if there were enough to leave one out."""
+        # The subset `whole` has all samples except nodules that extend beyond their cube.
+        results = results[results["subset"] == "whole"]
+        against_others = results[results["reference"] == "others"]
+        against_consensus = results[results["reference"] == "consensus"]
+        dice = against_consensus[against_consensus["measure"] == "dice"]
+        if "reader_dice" in set(against_others["measure"]):
+            result = self._beside_reader(against_others)
+        elif len(dice):
+            result = self._alone(dice)
+        else:
+            return None
+
+        own_rows = against_consensus[against_consensus["experiment"] == result.experiment]
+        by_measure = own_rows.drop_duplicates("measure").set_index("measure")
+        baseline = _average_mask(by_measure)
+        # Beside a reader, the rows have another reference than the baseline's Dice.
+        if baseline and "reader_dice" not in set(against_others["measure"]):
+            result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
+        return replace(
+            result,
+            answer=result.answer + self._false_positives(by_measure),
+            baseline=baseline or _best_rule(result),
+        )
+
+    def _false_positives(self, by_measure: pd.DataFrame) -> str:
+        """Return a clause on the samples in which a structure is absent, if there are any."""
+        if FALSE_POSITIVE_RATE not in by_measure.index:
+            return ""
+        row = by_measure.loc[FALSE_POSITIVE_RATE]
+        share = f"**{format_percent(row['value'])}**"
+        samples = format_count(row["num_nodules"], self.terms.sample)
+        if len(self.inputs.structure_labels) > 1:
+            return f"; of the structures that are absent from {samples}, it marks {share}"
+        return f"; of {samples} with nothing to segment, it wrongly marks {share}"
+
+    def _beside_reader(self, results: pd.DataFrame) -> MainResult:
+        """Return the main model's Dice and a reader's, from rows against the other readers."""
+        dice = results[results["measure"] == "dice"]
+        experiment = self.inputs.main_experiment(dice["experiment"])
+        by_measure = results[results["experiment"] == experiment].drop_duplicates("measure")
+        by_measure = by_measure.set_index("measure")
+        model = by_measure.loc["dice"]
+        human = estimate_in(by_measure.loc["reader_dice"])
+        reader = self.terms.reader
+        return MainResult(
+            experiment=experiment,
+            question="How close does a model come to a human reader?",
+            answer=f"{self.subject(experiment)} reaches a Dice of **{model['value']:.2f}**, "
+            f"a {reader} **{human.value:.2f}**",
+            measure="Dice with the other readers",
+            rows=[
+                ResultRow(experiment, estimate_in(model)),
+                ResultRow(f"a {reader}", human, estimate_in(by_measure.loc["dice_difference"])),
+                *other_experiments(dice, experiment),
+            ],
+            note=f"One {reader} at a time is left out. That {reader} and the model are both "
+            f"compared with the majority of the others. {self._verdict(experiment)}".strip(),
+            num_samples=model["num_nodules"],
+            num_patients=model["num_patients"],
+        )
+
+    def _alone(self, dice: pd.DataFrame) -> MainResult:
+        """Return the main model's Dice with the consensus, where no reader can be left out."""
+        experiment = self.inputs.main_experiment(dice["experiment"])
+        model = dice[dice["experiment"] == experiment].iloc[0]
+        others = other_experiments(dice, experiment)
+        structures = " and ".join(self.inputs.structure_labels) or "the images"
+        return MainResult(
+            experiment=experiment,
+            question=f"How well does a model segment {structures}?",
+            answer=f"{self.subject(experiment)} reaches a Dice of **{model['value']:.2f}**",
+            measure="Dice with the reference",
+            rows=[ResultRow(experiment, estimate_in(model)), *others],
+            note=f"The reference is {self._reference()}.",
+            num_samples=model["num_nodules"],
+            num_patients=model["num_patients"],
+            figure=None if others else self._draw_distribution(experiment),
+        )
+
+    def _reference(self) -> str:
+        """Return a phrase for the mask that the model's is compared with."""
+        samples = self.inputs.samples
+        consensus = str(self.inputs.study.consensus)
+        if samples is None or samples.num_readers.max() < 2 or consensus.startswith("reader"):
+            return "the mask of one reader"
+        return f"the consensus of the readers ({consensus})"
+
+    def _draw_distribution(self, experiment: str) -> Figure | None:
+        """Return a histogram of the samples' Dice; None without the table `sample_results`."""
+        results = self.inputs.tables.get("sample_results")
+        if results is None:
+            return None
+        dice = results.loc[results["experiment"] == experiment, "consensus_dice"]
+        title = f"Dice of each {self.terms.sample}"
+        return charts.histogram("dice-distribution", title, dice, x_label="Dice with the reference")
+
+    def _verdict(self, experiment: str) -> str:
+        """Return the result of the fifth-reader test, on the test set if that was used."""
+        tests = self.inputs.tables.get("fifth_reader")
+        if tests is None or experiment not in set(tests["experiment"]):
+            return ""
+        tests = tests[tests["experiment"] == experiment]
+        on_test_set = tests[tests["part"] == TEST_PART]
+        if on_test_set.empty:
+            return summarize_verdicts(experiment, python_rows(tests))
+        return f"Test set: {summarize_verdicts(experiment, python_rows(on_test_set))}"
+
+
+def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
+    """Return the baseline of whole images, from an experiment's rows against the consensus."""
+    if "baseline_dice" not in by_measure.index:
+        return None
+    dice = estimate_in(by_measure.loc["baseline_dice"])
+    gain = estimate_in(by_measure.loc["baseline_gain"])
+    return ResultRow("the average training mask", dice, gain)
+
+
+def _best_rule(result: MainResult) -> ResultRow | None:
+    """Return the baseline of a network for nodules: the best simple rule that the study ran."""
+    if result.experiment in _RULES:
+        return None
+    return next((row for row in result.rows if row.name in _RULES), None)

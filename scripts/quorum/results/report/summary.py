@@ -1,0 +1,133 @@
+"""The interface of a summary: what the report says first of one kind of results.
+
+A summary is a class in a module of `report/summaries`, of Quorum or of an extension, decorated with
+`@SUMMARIES.register`. Only the report imports it, so a new sentence trains no network again.
+"""
+
+import math
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from dataclasses import astuple, dataclass, field
+from typing import ClassVar
+
+import pandas as pd
+
+from quorum.core.bootstrap import Estimate
+from quorum.pages.figures import Figure
+from quorum.pages.formatting import Record, capitalize, python_value
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.tables import Heading
+
+
+@dataclass(frozen=True)
+class ResultRow:
+    """A model, or something that it has to beat.
+
+    Attributes:
+        name: What the table calls it.
+        estimate: Its score.
+        gain: What the experiment of the main result gains over it.
+        extras: Its values in the `MainResult.extra_headings`.
+    """
+
+    name: str
+    estimate: Estimate
+    gain: Estimate | None = None
+    extras: Mapping[str, float] = field(default_factory=dict)
+
+    @property
+    def value(self) -> float:
+        """The score without its interval."""
+        return self.estimate.value
+
+
+@dataclass(frozen=True)
+class MainResult:
+    """A question with its answer in one sentence, one figure and one short table.
+
+    Attributes:
+        experiment: The one that the answer is about.
+        question: The heading.
+        answer: A sentence without its full stop. `**This**` is bold.
+        measure: What the rows' values are.
+        rows: The experiment, then what it has to beat, then the other experiments.
+        note: What to keep in mind.
+        num_samples: Number of samples behind the answer.
+        num_patients: Number of their patients.
+        figure: Replaces the chart of the rows' intervals.
+        extra_headings: Further columns of the table.
+        is_share: Whether the values are shares, to be shown in percent.
+        baseline: What is reached without learning from the images; higher values are better.
+    """
+
+    experiment: str
+    question: str
+    answer: str
+    measure: str
+    rows: Sequence[ResultRow]
+    note: str = ""
+    num_samples: int | None = None
+    num_patients: int | None = None
+    figure: Figure | None = None
+    extra_headings: Sequence[Heading] = ()
+    is_share: bool = False
+    baseline: ResultRow | None = None
+
+    @property
+    def shortfall(self) -> str:
+        """A phrase such as `no better than chance`; empty if the model beats its baseline."""
+        if self.baseline is None:
+            return ""
+        gain = self.baseline.gain
+        if gain is None:
+            gain = Estimate(*(end - self.baseline.value for end in astuple(self.rows[0].estimate)))
+        if gain.value <= 0:
+            return f"no better than {self.baseline.name}"
+        return f"not clearly better than {self.baseline.name}" if gain.low <= 0 else ""
+
+
+class Summary(ABC):
+    """The main result of one kind of task.
+
+    Attributes:
+        table: The schema of the results. Without a value in that table, there is no summary.
+        inputs: Everything that the report reads.
+        terms: What to call samples, patients and readers.
+    """
+
+    table: ClassVar[str]
+
+    def __init__(self, inputs: ReportInputs) -> None:
+        self.inputs = inputs
+        self.terms = inputs.terms
+
+    @abstractmethod
+    def summarize(self, results: pd.DataFrame) -> MainResult | None:
+        """Return the main result of the table `table`, or None if there is nothing to say."""
+
+    def subject(self, experiment: str) -> str:
+        """Return an experiment's `display_name` for the start of a sentence."""
+        name = self.inputs.display_name(experiment)
+        return name if name == experiment else capitalize(name)
+
+
+def estimate_in(row: pd.Series | Record, columns: Sequence[str] = ()) -> Estimate:
+    """Return a row's `value`, `low` and `high`, or three other columns. Missing ones are nan."""
+    values = [python_value(row[column]) for column in columns or ("value", "low", "high")]
+    return Estimate(*(math.nan if value is None else float(value) for value in values))
+
+
+def without_interval(value: float) -> Estimate:
+    """Return a plain number as an estimate."""
+    return Estimate(value, math.nan, math.nan)
+
+
+def other_experiments(
+    results: pd.DataFrame, experiment: str, extras: Sequence[str] = ()
+) -> list[ResultRow]:
+    """Return a row for each other experiment of a table with `value`, `low`, `high`; best first."""
+    others = results[results["experiment"] != experiment].sort_values("value", ascending=False)
+    return [
+        ResultRow(row["experiment"], estimate_in(row), extras={key: row[key] for key in extras})
+        for row in others.to_dict("records")
+    ]

@@ -1,0 +1,283 @@
+"""The tables that a report shows."""
+
+import functools
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import pandas as pd
+
+from quorum.agreement.measures import MEASURES
+from quorum.core.settings import Settings
+from quorum.core.table_schemas import load_schema, schema_paths
+from quorum.core.tables import csv_text
+from quorum.core.yaml_files import load_yaml
+from quorum.pages.formatting import (
+    MISSING,
+    NO_BREAK_SPACE,
+    Record,
+    format_interval,
+    python_rows,
+)
+from quorum.results.report.folders import report_template_folders
+from quorum.results.report.labels import LABELS, LIDC_TERMS, Terms
+
+_MIN_ROWS_TO_SORT = 5
+_MIN_ROWS_TO_SEARCH = 9
+_WIDE_HEADING_LETTERS = 23
+# The CSS classes of a text that is wrapped, by its least number of letters.
+_WRAPPED_CLASSES = {161: "longer longest", 81: "longer", 27: "long"}
+
+
+@dataclass(frozen=True)
+class Heading:
+    """A column to show.
+
+    Attributes:
+        key: Its name in the rows and in the CSV file.
+        label: Its heading, with the unit.
+        digits: Decimals to show; None for as many as suit the value. The CSV file keeps all.
+        interval: The keys of an interval's two ends, which are shown after the value.
+    """
+
+    key: str
+    label: str
+    digits: int | None = None
+    interval: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Column(Heading):
+    """A heading with what is known of its values.
+
+    Attributes:
+        is_number: Whether they are aligned right, and sorted by value.
+        meaning: The tooltip.
+    """
+
+    is_number: bool = False
+    meaning: str = ""
+
+    @property
+    def is_wide(self) -> bool:
+        """Whether the heading needs more room than the values."""
+        return len(self.label) >= _WIDE_HEADING_LETTERS
+
+
+@dataclass(frozen=True)
+class Cell:
+    """A value as the page shows it.
+
+    Attributes:
+        text: The formatted value.
+        raw_value: What to sort and search by; None if that is the text.
+        css_class: How it is aligned and wrapped.
+        url: What it links to, if anything.
+        is_sample: Whether it names a sample, whose picture opens on a click.
+    """
+
+    text: str
+    raw_value: object = None
+    css_class: str = ""
+    url: str | None = None
+    is_sample: bool = False
+
+
+@dataclass(frozen=True)
+class Table:
+    """A table of the report.
+
+    Attributes:
+        name: That of its CSV file and its anchor; unique in the report.
+        caption: One line.
+        columns: What is shown of the rows.
+        rows: The values.
+        terms: The nouns and the unit in its cells.
+        opens_samples: Whether the first column names samples.
+        num_pictures: Number of rows whose samples are shown above the table.
+    """
+
+    name: str
+    caption: str
+    columns: Sequence[Column]
+    rows: Sequence[Record]
+    terms: Terms = LIDC_TERMS
+    opens_samples: bool = False
+    num_pictures: int = 0
+
+    @functools.cached_property
+    def shown_columns(self) -> list[Column]:
+        """The columns on the page. Those about patients are omitted if they are redundant.
+
+        They are if each sample is its own patient; the data set then has one noun for both.
+        """
+        if self.terms.patient != self.terms.sample:
+            return list(self.columns)
+        repeated = ("patient_id", "num_patients")
+        return [column for column in self.columns if column.key not in repeated]
+
+    @property
+    def is_sortable(self) -> bool:
+        """Whether the headings are buttons."""
+        return len(self.rows) >= _MIN_ROWS_TO_SORT
+
+    @property
+    def is_searchable(self) -> bool:
+        """Whether there is a search field."""
+        return len(self.rows) >= _MIN_ROWS_TO_SEARCH
+
+    @property
+    def pictured_samples(self) -> list[str]:
+        """The ids of the samples that are shown above the table."""
+        return [row["sample_id"] for row in self.rows[: self.num_pictures]]
+
+    def text(self, row: Record, column: Column) -> str:
+        """Return a cell for display: a code as its label, a number with its interval, if any."""
+        value = row.get(column.key)
+        if value is None:
+            return MISSING
+        if not column.is_number:
+            return self.terms.code_label(column.key, value)
+        low, high = [row.get(key) for key in column.interval] or (None, None)
+        return format_interval(value, low, high, column.digits)
+
+    def cells(self, row: Record) -> list[Cell]:
+        """Return a row as the page shows it."""
+        return [self._cell(row, column) for column in self.shown_columns]
+
+    def csv_text(self, data_kind: str) -> str:
+        """Return the table as CSV: all digits, codes instead of labels, and the kind of images."""
+        keys = [key for column in self.columns for key in (column.key, *column.interval)]
+        frame = pd.DataFrame(self.rows, columns=keys, dtype=object)
+        return csv_text(frame.assign(data_kind=data_kind))
+
+    def _cell(self, row: Record, column: Column) -> Cell:
+        """Return a value with how it is shown: as a number, a sample, a link, or text."""
+        value = row.get(column.key)
+        text = self.text(row, column)
+        if column.is_number:
+            return Cell(text, raw_value="" if value is None else value, css_class="n")
+        if self.opens_samples and column is self.columns[0]:
+            return Cell(text, css_class="id", is_sample=True)
+        if column.key == "source" and row.get("url"):
+            return Cell(text, css_class="long", url=row["url"])
+        # A text that is shown under another name is sorted and searched by the stored one.
+        is_relabelled = isinstance(value, str) and value != text
+        return Cell(text, value if is_relabelled else None, _wrapping_class(text))
+
+
+class TableLabels(Settings):
+    """An entry of a `tables.yaml`. Its texts can use the placeholders of `Terms.fill`."""
+
+    caption: str
+    """One line."""
+    meanings_from: str | None = None
+    """The schema whose meanings are the tooltips; by default that of the table's own name."""
+    columns: dict[str, str | tuple[str, int] | None]
+    """Each column's heading, or its heading and decimals; empty to call it by its name.
+
+    A key of three names, such as `value low high`, is a value with its interval.
+    """
+
+
+def make_table(
+    name: str,
+    caption: str,
+    rows: pd.DataFrame | Sequence[Record],
+    headings: Sequence[Heading],
+    *,
+    terms: Terms = LIDC_TERMS,
+    schema: str | None = None,
+) -> Table:
+    """Return a table with a column for each heading, except those without a value in any row.
+
+    A table without rows keeps all its columns. The tooltips are the columns' meanings in `schema`.
+    """
+    records = python_rows(rows) if isinstance(rows, pd.DataFrame) else rows
+    described_columns = load_schema(schema).columns if schema else ()
+    meanings = {column.name: column.meaning for column in described_columns}
+    columns = []
+    for heading in headings:
+        values = [row[heading.key] for row in records if row.get(heading.key) is not None]
+        if records and not values:
+            continue
+        label = heading.label
+        if not any(row.get(key) is not None for row in records for key in heading.interval):
+            label = label.removesuffix(" (95 % CI)")
+        column = Column(
+            key=heading.key,
+            label=label.replace(" % ", f"{NO_BREAK_SPACE}%{NO_BREAK_SPACE}"),
+            digits=heading.digits,
+            interval=heading.interval,
+            is_number=bool(values) and all(type(value) in (int, float) for value in values),
+            meaning=meanings.get(heading.key, ""),
+        )
+        columns.append(column)
+    return Table(name, caption, columns, records, terms)
+
+
+def labelled_table(
+    name: str, rows: pd.DataFrame | Sequence[Record], terms: Terms, **placeholders: object
+) -> Table:
+    """Return a report's table, with the caption and headings of its entry in a `tables.yaml`.
+
+    Args:
+        name: The entry, which is described by `TableLabels`.
+        rows: The values. Only the columns that the entry lists are shown.
+        terms: The data set's own words, which fill the gaps in caption and headings.
+        **placeholders: The values for their other gaps.
+    """
+    labels = _table_labels()[name]
+    headings = [
+        _heading(keys, entry, terms, placeholders) for keys, entry in labels.columns.items()
+    ]
+    # If there is a schema of this name, its columns' meanings become the tooltips.
+    schema = labels.meanings_from or name.replace("-", "_")
+    return make_table(
+        name,
+        terms.fill(labels.caption, **placeholders),
+        rows,
+        headings,
+        terms=terms,
+        schema=schema if schema in schema_paths() else None,
+    )
+
+
+def _heading(
+    keys: str, entry: str | tuple[str, int] | None, terms: Terms, placeholders: Mapping[str, object]
+) -> Heading:
+    """Return the heading that one item of `TableLabels.columns` describes.
+
+    Args:
+        keys: The column's name, optionally followed by those of its interval: "value low high".
+        entry: The heading's text, or its text and decimals. None to call it by its name.
+        terms: As for `labelled_table`.
+        placeholders: As for `labelled_table`.
+    """
+    key, *interval_keys = keys.split()
+    text, digits = entry if isinstance(entry, tuple) else (entry, None)
+    label = terms.fill(text, **placeholders) if text else _default_label(key, terms)
+    return Heading(key, label, digits, tuple(interval_keys))
+
+
+@functools.cache
+def _table_labels() -> dict[str, TableLabels]:
+    labels = {}
+    for folder in report_template_folders():
+        for path in folder.glob("tables.yaml"):
+            for name, entry in load_yaml(path).items():
+                labels[name] = TableLabels.parse(entry, f"the entry {name} of {path}")
+    return labels
+
+
+def _default_label(key: str, terms: Terms) -> str:
+    is_measure = key in MEASURES or key in LABELS.codes["measure"]
+    return terms.measure_label(key) if is_measure else terms.column_label(key)
+
+
+def _wrapping_class(text: str) -> str:
+    """Return the CSS classes that let a long text wrap; none for a short one or a single word."""
+    if " " in text:
+        for min_letters, css_class in _WRAPPED_CLASSES.items():
+            if len(text) >= min_letters:
+                return css_class
+    return ""

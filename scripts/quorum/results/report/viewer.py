@@ -1,0 +1,153 @@
+"""The files of the report's 3D viewer: NiiVue, and one data file per sample.
+
+A data file is a script, because a page that is opened from a disk can load nothing else on demand.
+It calls `quorumCube(id, cube)`; workflow/report/viewer.js is its reader.
+"""
+
+import base64
+import json
+import math
+import zlib
+from collections.abc import Iterator, Sequence
+from typing import NotRequired, TypedDict
+
+import numpy as np
+
+from quorum.agreement.consensus import reader_indices
+from quorum.core import advice
+from quorum.core.arrays import Array
+from quorum.core.data_kinds import label_of
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file
+from quorum.results.report import NIIVUE_SHA256, NIIVUE_VERSION
+from quorum.results.report.environment import read_asset
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sample_pictures import TRUE_SURFACE, reader_color_class
+from quorum.results.report.section import File
+
+LEVELS = 250
+"""Probabilities and heat maps are stored in steps of 1 / LEVELS."""
+
+# ASSUME: the data files hold at most 1,000 nodules' worth of voxels, or a few whole scans (choice).
+MAX_VOXELS = 1 << 28
+
+
+class _Layer(TypedDict):
+    kind: str
+    label: str
+    dtype: str
+    data: str
+    """Voxels (z, y, x): little-endian, bytes shuffled as in HDF5, deflated (zlib), in base64."""
+    tone: NotRequired[str]
+    is_shown: NotRequired[bool]
+
+
+def has_viewer(inputs: ReportInputs) -> bool:
+    """Return whether NiiVue is at hand, and the samples are CT volumes with one channel."""
+    samples = inputs.samples
+    if samples is None or inputs.niivue is None:
+        return False
+    # `arrays` maps names to shapes, and the image's shape starts with its channels.
+    return samples.shape_vox[0] > 1 and samples.arrays["image"][0] == 1 and samples.is_hu
+
+
+def viewable_samples(inputs: ReportInputs, sample_ids: Sequence[str]) -> Sequence[str]:
+    """Return the first of these samples, as many as the 3D viewer gets data files for.
+
+    `MAX_VOXELS` limits their number, and so does `inputs.max_viewer_samples` unless it is 0.
+    """
+    if not has_viewer(inputs):
+        return []
+    num_fitting = max(MAX_VOXELS // math.prod(inputs.require_samples().shape_vox), 1)
+    return sample_ids[: min(inputs.max_viewer_samples or num_fitting, num_fitting)]
+
+
+def viewer_files(inputs: ReportInputs, sample_ids: Sequence[str]) -> Iterator[File]:
+    """Yield the viewer's files for the report's assets.
+
+    Raises:
+        InputError: If the script of NiiVue isn't the tested release.
+    """
+    if inputs.niivue is None or not sample_ids:
+        return
+    if sha256_file(inputs.niivue) != NIIVUE_SHA256:
+        raise InputError(
+            f"{inputs.niivue} is not the tested release of NiiVue",
+            f"NiiVue {NIIVUE_VERSION}",
+            f"remove it and run: {advice.command('fetch')}",
+        )
+    yield File("viewer/niivue.umd.js", inputs.niivue.read_bytes())
+    for name in ("viewer.js", "viewer.css", "LICENSE.niivue.txt"):
+        yield File(f"viewer/{name}", read_asset(name))
+    for sample_id in sample_ids:
+        script = f"quorumCube({json.dumps(sample_id)},{_cube_json(inputs, sample_id)});\n"
+        yield File(f"viewer/{sample_id}.js", script)
+
+
+def _cube_json(inputs: ReportInputs, sample_id: str) -> str:
+    """Return what viewer.js needs of a sample, as JSON: its geometry and all its volumes."""
+    samples = inputs.require_samples()
+    index = samples.index_of[sample_id]
+    cube = {
+        "shape": samples.size_vox[index].tolist(),
+        "spacing_mm": samples.spacing_zyx_mm,
+        "origin_lps_mm": samples.origin_lps_mm[index].tolist(),
+        "direction": samples.direction[index].ravel().tolist(),
+        "tag": label_of(samples.data_kind).tag,
+        "levels": LEVELS,
+        "layers": [*_sample_layers(inputs, index), *_model_layers(inputs, sample_id)],
+    }
+    return json.dumps(cube)
+
+
+def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
+    """Yield the viewer's volumes (z, y, x) of a sample, with the masks of all structures joined."""
+    samples = inputs.require_samples()
+    yield _layer("image", "image", samples.image(index)[0])
+    readers = samples.label_map(index).union()
+    yield _layer("union", "any reader", readers > 0)
+    for reader in reader_indices(samples.reader_bits[index]):
+        mask = _layer("reader", samples.legend.reader_name(reader), (readers >> reader & 1) > 0)
+        mask["tone"] = reader_color_class(reader)
+        yield mask
+    yield _layer("consensus", "consensus", inputs.consensus_masks(index).union() > 0)
+    # Only simulated samples have `latent`: their true mask.
+    if "latent" in samples.arrays:
+        yield _layer("latent", TRUE_SURFACE, samples.array("latent", index))
+
+
+def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
+    """Yield a sample's mask and probability from each experiment, then its heat maps."""
+    for experiment, color in inputs.contour_colors.items():
+        run = inputs.drawn_run(experiment, sample_id)
+        if run is None:
+            continue
+        mask = _layer("model", experiment, run.label_map(sample_id).union() > 0)
+        mask["tone"] = f"tone{color}"
+        mask["is_shown"] = experiment == inputs.shown_experiment
+        yield mask
+        # From a network's probability, the page computes its uncertainty.
+        if run.method == "network" and run.shows_probability:
+            (probability,) = run.probability(sample_id, run.central)
+            yield _layer("probability", f"probability, {experiment}", _quantize(probability))
+    samples = inputs.require_samples()
+    size_vox = samples.size_vox[samples.index_of[sample_id]]
+    for explanations in inputs.explanations:
+        for label, heat_map in explanations.of_nodule(sample_id, size_vox):
+            yield _layer("map", label, _quantize(heat_map))
+
+
+def _quantize(shares: Array) -> Array:
+    """Return values from 0 to 1 as bytes from 0 to `LEVELS`, in the same shape."""
+    levels: Array = np.rint(np.clip(shares, 0, 1) * LEVELS).astype(np.uint8)
+    return levels
+
+
+def _layer(kind: str, label: str, voxels: Array) -> _Layer:
+    """Return a volume (z, y, x) compressed as text, with what the viewer needs to unpack it."""
+    dtype = np.dtype(np.uint8 if voxels.dtype == bool else voxels.dtype).newbyteorder("<")
+    bytes_by_voxel = np.ascontiguousarray(voxels, dtype).view(np.uint8).reshape(-1, dtype.itemsize)
+    # All first bytes, then all second ones: that compresses better.
+    shuffled = bytes_by_voxel.T
+    data = base64.b64encode(zlib.compress(shuffled.tobytes(), level=1)).decode()
+    return {"kind": kind, "label": label, "dtype": dtype.name, "data": data}

@@ -1,0 +1,143 @@
+"""A folder's samples keep what its files hold, learn only what was drawn, and don't leak."""
+
+import numpy as np
+import pytest
+import torch
+from labelled_folders import (
+    CORE,
+    LABELS,
+    LESION,
+    ORGAN,
+    SHAPE,
+    SLICE,
+    box,
+    ct,
+    declare,
+    photo,
+    save,
+    save_pairs,
+)
+from model_factory import tiny_run_spec
+from PIL import Image
+from sample_steps import make_data_set, split
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.data.samples.checks import check_copies, summarize_content
+from quorum.learning.tasks.segmentation.loss import total_loss
+from quorum.learning.tasks.segmentation.whole_images import validation_dice
+from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.store import load_store
+from quorum.learning.training.task import create_task
+from quorum.steps.require_samples import require_samples
+
+SPECK = box(*np.s_[6:7, 30:31, 5:6])
+
+
+@pytest.fixture
+def data(tmp_path):
+    return tmp_path / "data"
+
+
+def make(data, **settings):
+    """Make a folder's samples as the target `samples` does; return them and their masks' table."""
+    samples, out = make_data_set(data.parent / "out", kind="folder", root=data, **settings)
+    require_samples(
+        description=out / "description.json",
+        samples=[out / "samples.csv"],
+        structure_agreement=[out / "structure_agreement.csv"],
+        dropped=[out / "dropped.csv"],
+        out_dropped=out / "all_dropped.csv",
+    )
+    return samples, read_table(out / "structure_agreement.csv", "structure_agreement")
+
+
+def test_a_single_lost_speck_is_listed_and_the_cost_is_measured(data):
+    even = box(*np.s_[2:6, 4:20, 4:16])
+    save_pairs(data, [even, even | SPECK, ORGAN])
+    _, masks = make(data, spacing_mm=(1, 1, 2))
+    assert masks["num_lost_parts"].tolist() == [0, 1, 0]
+    dice = masks["round_trip_dice"]
+    assert dice[0] == 1
+    assert dice[1] == pytest.approx(2 * 768 / (768 + 769))
+    # The organ's 14 columns start and end in the middle of a new voxel, so they become 16.
+    assert masks["round_trip_volume_ratio"][2] == pytest.approx(16 / 14, abs=1e-5)
+
+
+def test_the_round_trip_notices_masks_that_are_stored_mirrored(data, monkeypatch):
+    save_pairs(data, [LESION] * 2)
+    monkeypatch.setattr(
+        "quorum.data.samples.shard_writer.flip_array", lambda array, _: array[..., ::-1]
+    )
+    with pytest.raises(InputError, match="vanishes"):
+        make(data)
+
+
+@pytest.mark.parametrize(
+    ("regions", "message"),
+    [
+        ({"organ": 1, "speck": 2}, "speck vanishes in 2 of 2 cases"),
+        ({"all": [1, 2], "organ": 1}, "all merges with organ in 2 of 2 cases"),
+    ],
+)
+def test_a_structure_that_is_lost_in_many_cases_stops_the_run(data, regions, message):
+    declare(data, regions)
+    save_pairs(data, [np.uint8(ORGAN + 2 * SPECK)] * 2)
+    with pytest.raises(InputError, match=message):
+        make(data, spacing_mm=(2, 2, 2))
+    make(data, spacing_mm=(2, 2, 2), allows_losses=True)
+
+
+@pytest.mark.parametrize(("unit", "peak"), [("HU", 2.4), ("relative", 80)])
+def test_a_channel_that_is_rounded_or_clipped_away_stops_the_run(data, unit, peak):
+    suv = np.where(CORE, peak, 0.8)
+    save_pairs(data, [CORE] * 2, lambda seed: np.random.default_rng(seed).normal(suv, 0.1))
+    with pytest.raises(InputError, match="channel PET loses its values"):
+        make(data, channels={"PET": unit})
+    make(data, channels={"PET": "SUV"})
+
+
+def test_what_is_not_drawn_or_ignored_is_neither_learned_nor_validated(data):
+    one_slice = np.full(SHAPE, 9, np.uint8)
+    one_slice[SLICE] = LABELS[SLICE]
+    save_pairs(data, [ORGAN, 0 * LABELS, one_slice])
+    samples, _ = make(data, ignore=9, missing="not_drawn")
+    run = tiny_run_spec(crop_vox=SHAPE, training_crop_vox=None, target="soft")
+    run = run.replace(structures=samples.structures)
+    store = load_store(samples, range(3), columns=["places"])
+    batch = create_task(run).make_batch(store, plain_draw([0, 1, 2], [[0, 0, 0]] * 3))
+    logits = torch.zeros_like(batch.target, requires_grad=True)
+    total_loss({"dice": 1, "cross_entropy": 1}, logits, batch.target, batch.counted).backward()
+
+    learned_slices = (logits.grad != 0).any(-1).any(-1).sum(-1)
+    assert learned_slices.tolist() == [[8, 0], [8, 8], [1, 1]]
+    assert not torch.equal(batch.inputs[2, 0, 0], batch.inputs[2, 0, SLICE]), "it sees all slices"
+    dice = validation_dice(lambda inputs: inputs.repeat(1, 2, 1, 1, 1) + 9, store, run, [0.5])
+    assert dice[0, 1].isnan(), "not drawn"
+    assert dice[1, 1] == 0, "drawn as empty"
+
+
+def test_copies_share_a_part_although_resized(data):
+    save_pairs(data, [ORGAN[SLICE]] * 6, photo, ".png")
+    for number in range(6):
+        save(
+            data / f"images/d{number}.png",
+            np.array(Image.fromarray(photo(number)).resize((80, 72))),
+        )
+        save(data / f"masks/d{number}.png", np.kron(ORGAN[SLICE], np.ones((2, 2), bool)))
+    make(data)
+    parts = split(data.parent / "out")
+    assert parts.nunique() == 3
+    assert all(parts[f"c{number}"] == parts[f"d{number}"] for number in range(6))
+
+
+def test_a_published_split_stays_and_its_copies_are_reported(data):
+    save_pairs(data / "train", [ORGAN] * 3)
+    save(data / "test/images/t.nii", ct(1))
+    save(data / "test/masks/t.nii", ORGAN)
+    samples, _ = make(data)
+    parts = split(data.parent / "out")
+    assert list(parts[parts == "test"].index) == ["t"]
+    contents = [summarize_content(samples, index) for index in range(4)]
+    check = check_copies({one.sample_id: one.fingerprint for one in contents}, parts.to_dict())
+    assert check.detail == f"c1 ({parts['c1']}) = t (test)"

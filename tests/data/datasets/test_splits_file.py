@@ -1,0 +1,93 @@
+"""A folder's runs train on all other folds, and keep those of a splits_final.json."""
+
+import json
+
+import pytest
+from labelled_folders import ORGAN, save_pairs
+from sample_steps import make_data_set
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.data.splits.split import run_samples
+from quorum.jobs.study import Study
+from quorum.steps.split_patients import split_patients
+
+NAMES = [f"c{number}" for number in range(6)]
+
+
+@pytest.fixture
+def data(tmp_path):
+    root = tmp_path / "nnUNet_raw" / "Dataset001"
+    save_pairs(root, [ORGAN] * len(NAMES))
+    return root
+
+
+def write_splits(path, *held_out, names=NAMES):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    folds = [{"train": sorted(set(names) - set(val)), "val": val} for val in held_out]
+    path.write_text(json.dumps(folds))
+
+
+def cases_of_run(data, out, fold, **source) -> tuple[set[str], set[str]]:
+    """Return the cases that a run learns from or chooses anything on, and those it is scored on."""
+    source |= {"kind": "folder", "root": str(data)}
+    study = Study.from_config({"source": source})
+    samples, _ = make_data_set(out, **source)
+    config = study.config.split_patients
+    split_patients(samples=out / "listed.parquet", out_splits=out / "splits.csv", config=config)
+    run = run_samples(
+        samples,
+        read_table(out / "splits.csv", "splits"),
+        study.experiment("unet").settings,
+        fold=fold,
+        num_folds=config.num_folds,
+        seed=0,
+        select=lambda samples, indices, parts: indices,
+    )
+    return set(samples.sample_id[run.train + run.validate]), set(samples.sample_id[run.score])
+
+
+def test_a_run_learns_from_every_case_outside_its_fold(data, tmp_path):
+    seen, scored = cases_of_run(data, tmp_path / "out", fold=2)
+    assert seen == set(NAMES) - scored
+    assert len(scored) in (1, 2)
+
+
+@pytest.mark.parametrize("folder", ["nnUNet_raw", "nnUNet_preprocessed"])
+def test_nnunets_folds_are_found_and_kept(data, tmp_path, folder):
+    path = tmp_path / folder / data.name / "splits_final.json"
+    write_splits(path, ["c0", "c5"], ["c1", "c2"], ["c3", "c4"])
+    seen, scored = cases_of_run(data, tmp_path / "out", fold=2)
+    assert (seen, scored) == ({"c0", "c1", "c2", "c5"}, {"c3", "c4"})
+
+
+def test_a_single_fold_is_kept_and_a_case_outside_the_file_is_counted(data, tmp_path):
+    write_splits(tmp_path / "mine.json", ["c1"], names=NAMES[:5])
+    out = tmp_path / "out"
+    seen, scored = cases_of_run(data, out, fold=0, splits=str(tmp_path / "mine.json"))
+    assert (seen, scored) == ({"c0", "c2", "c3", "c4"}, {"c1"})
+    dropped = read_table(out / "dropped.csv", "dropped_samples")
+    assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [["c5", "not in the split"]]
+
+
+@pytest.mark.parametrize(
+    ("folds", "message"),
+    [
+        ({"train": NAMES}, "can't be read"),
+        ([{"train": NAMES, "val": ["c0"]}], "c0 is in both train and val"),
+        ([{"train": NAMES[1:], "val": ["c0"]}] * 2, "c0 in the val of several folds"),
+        ([{"train": NAMES, "val": ["other"]}], "no case of the part fold0"),
+    ],
+)
+def test_a_file_that_is_no_split_of_this_folder_is_refused(data, tmp_path, folds, message):
+    (data / "splits_final.json").write_text(json.dumps(folds))
+    with pytest.raises(InputError, match=message):
+        cases_of_run(data, tmp_path / "out", fold=0)
+
+
+def test_a_file_that_divides_a_patient_is_refused(data, tmp_path):
+    rows = [f"images/{name}.nii.gz,masks/{name}.nii.gz,p{k // 2}" for k, name in enumerate(NAMES)]
+    (data / "images.csv").write_text("\n".join(["image,mask,patient", *rows]))
+    write_splits(data / "splits_final.json", ["c0"])
+    with pytest.raises(InputError, match="share a patient"):
+        cases_of_run(data, tmp_path / "out", fold=0)

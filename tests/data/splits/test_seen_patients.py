@@ -1,0 +1,18 @@
+"""A check for seen patients finds them, or says that it can't know."""
+
+from quorum.core.pseudonyms import Pseudonyms
+from quorum.data.splits.seen_patients import find_seen, patient_digest
+
+
+def test_seen_patients_are_found_by_their_ids_and_by_pseudonyms_of_one_key(tmp_path):
+    for name in (str, Pseudonyms(tmp_path / "key").of):
+        assert find_seen([name("a"), name("b")], [patient_digest(name("a"))]) == ({name("a")}, None)
+
+
+def test_a_check_that_cannot_know_says_so(tmp_path):
+    here = Pseudonyms(tmp_path / "here").of("a")
+    there = Pseudonyms(tmp_path / "there").of("a")
+    assert "key" in find_seen([here], [patient_digest(there)]).doubt
+    assert "key" in find_seen([here], [patient_digest("a")]).doubt
+    assert "key" in find_seen(["a"], [patient_digest(there)]).doubt
+    assert "doesn't list" in find_seen(["a"], []).doubt

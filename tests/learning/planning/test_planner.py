@@ -1,0 +1,196 @@
+"""The planner: which recipe follows from which data, and what wins over it."""
+
+import json
+import math
+from pathlib import Path
+
+import pytest
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import PLANNED_KEYS, TrainingConfig
+from quorum.core.errors import InputError
+from quorum.learning.networks.blocks.settings import DINOV2_WEIGHTS
+from quorum.learning.planning.costs import WORK_PER_BUDGET
+from quorum.learning.planning.fingerprint import Fingerprint, StructureFingerprint
+from quorum.learning.training.experiments import complete_experiment
+
+CLASSES = {"task": {"name": "classification", "label": "class"}}
+NNUNET_PLANS = json.loads(Path(__file__).with_name("nnunet_plans.json").read_text())
+
+
+def structure(name="roi", thickness=20.0, extent=40.0, offset=(0, 0, 0), spread=0.15):
+    return StructureFingerprint(
+        name=name,
+        num_cases=40,
+        extent_mm=(extent,) * 3,
+        thickness_mm=(thickness,) * 3,
+        share_in_one_piece=1,
+        offset=offset,
+        offset_spread=(spread,) * 3,
+    )
+
+
+def data(shape_vox, spacing_mm=(1, 1, 1), structures=None, **changes):
+    structures = [structure()] if structures is None else structures
+    sizes = dict.fromkeys(("median_vox", "large_vox", "largest_vox"), shape_vox)
+    content = {"num_cases": 200, "window": (0, 255), "num_structures": max(len(structures), 1)}
+    return Fingerprint(spacing_mm=spacing_mm, structures=structures, **sizes, **content | changes)
+
+
+def plan(fingerprint, **changes):
+    settings = TrainingConfig.parse({"budget": 1}, "a study").with_changes(changes, "a test")
+    experiment = Experiment(name="unet", consensus="majority", settings=settings)
+    return complete_experiment(experiment, fingerprint)
+
+
+PICTURES = data((1, 154, 182), num_channels=3)
+VESSELS = data((1, 584, 565), structures=[structure(thickness=5, extent=530, spread=0.02)])
+THICK_SLICES = data((9, 237, 208), (10, 1.5, 1.5))
+VOLUMES = data((128, 128, 128), (2, 2, 2))
+
+
+@pytest.mark.parametrize(
+    ("fingerprint", "changes", "network", "dimensions", "weights"),
+    [
+        (PICTURES, {}, "dinov2_segmenter", 2, DINOV2_WEIGHTS),
+        (PICTURES, CLASSES, "dinov2_classifier", 2, DINOV2_WEIGHTS),
+        (
+            PICTURES,
+            {"start_from": {"weights": "my.safetensors"}},
+            "dinov2_segmenter",
+            2,
+            "my.safetensors",
+        ),
+        (PICTURES, {"start_from": {"weights": None}}, "compact_unet", 2, None),
+        (PICTURES, CLASSES | {"start_from": {"weights": None}}, "class_map", 2, None),
+        (PICTURES.replace(num_channels=5), {}, "compact_unet", 2, None),
+        (data((1, 28, 28)), CLASSES, "class_map", 2, None),
+        (VESSELS, {}, "compact_unet", 2, None),
+        (THICK_SLICES, {}, "compact_unet", 2, None),
+        (THICK_SLICES, {"network": {"name": "segresnet"}}, "segresnet", 3, None),
+        (VOLUMES, {}, "compact_unet", 3, None),
+        (VOLUMES, CLASSES, "class_map", 3, None),
+        (VOLUMES, {"budget": 20000}, "dynunet", 3, None),
+        (data((4, 6, 6)), {"budget": 20000}, "compact_unet", 3, None),
+    ],
+)
+def test_the_network_follows_from_the_data(fingerprint, changes, network, dimensions, weights):
+    settings = plan(fingerprint, **changes).settings
+    assert (settings.network.name, settings.network.dimensions) == (network, dimensions)
+    assert settings.start_from.weights == weights
+    unplanned = TrainingConfig.parse({"budget": 1}, "a study").with_changes(changes, "a test")
+    watched = unplanned.plugin_modules()
+    assert set(settings.plugin_modules()) <= set(watched), "editing these must repeat the training"
+
+
+def test_every_setting_is_chosen_once_with_a_reason_and_the_file_reads_back():
+    experiment = plan(VOLUMES)
+    chosen = [key for choice in experiment.plan.choices for key in choice.values]
+    assert sorted(chosen) == sorted(PLANNED_KEYS)
+    assert all(choice.reason for choice in experiment.plan.choices)
+    # The training job reads the file, and has no fingerprint.
+    again = complete_experiment(Experiment.parse(experiment.to_dict(), "the file"))
+    assert again.to_dict() == experiment.to_dict()
+
+
+@pytest.mark.parametrize("fingerprint", [PICTURES, VESSELS, THICK_SLICES, VOLUMES])
+@pytest.mark.parametrize("budget", [1, 6])
+def test_a_plan_spends_its_budget(fingerprint, budget):
+    work = plan(fingerprint, budget=budget).plan.work_tflop * 1e12
+    assert work == pytest.approx(budget * WORK_PER_BUDGET, rel=0.06)
+
+
+def test_a_pretrained_classifier_fits_the_gpu_and_isnt_trained_for_ever():
+    experiment = plan(data((1, 518, 518), structures=[]), budget=50000, **CLASSES)
+    assert experiment.plan.memory_gb <= 8
+    num_seen = experiment.settings.max_steps * experiment.settings.batch_size
+    assert num_seen == pytest.approx(100 * 200, rel=0.05)
+
+
+def test_a_few_small_images_get_fewer_steps_than_the_budget_affords():
+    settings = plan(data((16, 32, 32), num_cases=40)).settings
+    assert settings.max_steps * settings.batch_size == pytest.approx(100 * 40, rel=0.05)
+
+
+def test_given_settings_win_and_the_others_follow_them():
+    given = {"crop_vox": [12, 32, 32], "max_steps": 80, "optimizer": {"name": "sgd"}}
+    settings = plan(VOLUMES, **given).settings
+    assert (settings.train_crop_vox, settings.max_steps) == ((12, 32, 32), 80)
+    assert (settings.optimizer.name, settings.optimizer.learning_rate) == ("sgd", 0.01)
+    assert settings.network.crop_divisors() == (2, 8, 8)
+    assert settings.max_shift_vox == (58, 48, 48)
+    assert settings.schedule.warmup_steps == 6
+
+
+def test_without_a_budget_only_what_is_auto_is_planned():
+    settings = TrainingConfig().with_changes({"hu_window": "auto"}, "a study")
+    experiment = Experiment(name="unet", consensus="majority", settings=settings)
+    chosen = complete_experiment(experiment, VOLUMES).settings
+    assert chosen.to_dict() == settings.with_changes({"hu_window": [0, 255]}, "a test").to_dict()
+    with pytest.raises(InputError, match="auto for hu_window"):
+        complete_experiment(experiment)
+
+
+@pytest.mark.parametrize(
+    ("structures", "flip_axes", "angle_deg"),
+    [
+        ([structure()], ("y", "x"), 180),
+        # Two kidneys, in a field of view that varies too much for either to keep to a side.
+        (
+            [structure("left", offset=(0, 0, 0.1)), structure("right", offset=(0, 0, -0.1))],
+            ("y",),
+            15,
+        ),
+        # Only the left kidney is labelled, but both are in the image.
+        ([structure("left", offset=(0, 0, 0.25), spread=0.05)], ("y",), 15),
+    ],
+)
+def test_no_flip_or_rotation_swaps_a_mirrored_pair(structures, flip_axes, angle_deg):
+    settings = plan(data((1, 64, 64), structures=structures)).settings
+    assert settings.flip_axes == flip_axes
+    assert settings.rotation.max_angle_deg[0] == angle_deg
+
+
+@pytest.mark.parametrize(("is_exclusive", "activation"), [(True, "softmax"), (False, "sigmoid")])
+def test_only_exclusive_structures_compete(is_exclusive, activation):
+    structures = [structure("a"), structure("b")]
+    fingerprint = data((1, 64, 64), structures=structures, has_exclusive_labels=is_exclusive)
+    assert plan(fingerprint).settings.activation == activation
+
+
+def test_small_pieces_are_removed_from_organs_but_not_from_lesions_or_vessels():
+    structures = [
+        structure("liver", spread=0.03),
+        structure("lesion"),
+        structure("vessels", thickness=2, spread=0.03),
+    ]
+    assert plan(data((1, 64, 64), structures=structures)).settings.largest_component == ("liver",)
+
+
+def test_a_classifier_sees_a_large_image_whole_but_downsampled():
+    settings = plan(data((32, 256, 256), (5, 1, 1), structures=[]), **CLASSES).settings
+    assert settings.task.downsampling == (1, 3, 3)
+    assert min(settings.crop_vox[1:]) > 230
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", NNUNET_PLANS)
+def test_a_gpus_plan_is_comparable_to_nnunets(name):
+    """tests/bench/bench_nnunet_plans.py wrote the file, with nnU-Net's own planner."""
+    theirs = NNUNET_PLANS[name]
+    structures = [structure(f"label {k}", thickness=5) for k in range(theirs["num_structures"])]
+    fingerprint = data(
+        theirs["median_vox"],
+        theirs["spacing_mm"],
+        structures,
+        num_cases=theirs["num_cases"],
+        num_channels=theirs["num_channels"],
+    )
+    experiment = plan(fingerprint, budget=50000, gpu_memory_gb=theirs["memory_gb"])
+    ours = experiment.settings
+    assert experiment.plan.memory_gb <= theirs["memory_gb"]
+    assert math.prod(ours.crop_vox) == pytest.approx(math.prod(theirs["crop_vox"]), rel=0.4)
+    assert theirs["batch_size"] / 2 <= ours.batch_size <= 2 * theirs["batch_size"]
+    assert len(ours.network.channels) == pytest.approx(len(theirs["channels"]), abs=1)
+    assert list(ours.network.channels[:4]) == theirs["channels"][:4]
+    assert list(ours.network.kernels[0]) == theirs["first_kernel"]

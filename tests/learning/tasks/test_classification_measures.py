@@ -1,0 +1,157 @@
+"""A classifier's measures, on scores with known results."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.metrics import average_precision_score
+
+from quorum.learning.tasks.classification.measures import (
+    calibration_bins,
+    calibration_error,
+    confusion_matrix,
+    measure_class,
+    summarize,
+)
+
+
+def make_scores(probability, *, labels=(0, 0, 1, 1), diameter=(0.1, 0.2, 0.3, 0.4), fold=0, seed=0):
+    """Return the table classifier_scores for invented nodules, two per patient.
+
+    `probability` is the network's for each nodule, and `diameter` that of the baseline by size.
+    """
+    return pd.DataFrame(
+        {
+            "class": "suspicious",
+            "fold": fold,
+            "seed": seed,
+            "sample_id": [f"n{number}" for number in range(len(labels))],
+            "patient_id": [f"p{number // 2}" for number in range(len(labels))],
+            "is_true": np.array(labels) == 1,
+            "probability": list(probability),
+            "is_called": np.array(probability) >= 0.5,
+            "diameter_probability": list(diameter),
+            "diameter_called": np.array(diameter) >= 0.5,
+        }
+    )
+
+
+def auroc_row(scores, fold=None):
+    """Return the summary's only row for the classifier's AUROC: of all runs, or of one fold."""
+    summary = summarize(scores, resamples=50, seed=0)
+    rows = summary.query("subject == 'classifier' and measure == 'auroc'")
+    rows = rows[rows["fold"].isna()] if fold is None else rows[rows["fold"] == fold]
+    assert len(rows) == 1
+    return rows.iloc[0]
+
+
+def test_measures_of_four_nodules_by_hand():
+    is_true = np.array([False, False, True, True])
+    probability = np.array([0.1, 0.6, 0.4, 0.9])
+    # Each measure has one value per row of weights.
+    measures = measure_class(is_true, probability, probability >= 0.5, np.ones((1, 4), int))
+    # Three of four pairs are in the right order. The positives have the ranks 1 and 3.
+    assert measures["auroc"][0] == pytest.approx(0.75)
+    assert measures["average_precision"][0] == pytest.approx((1 + 2 / 3) / 2)
+    assert measures["accuracy"][0] == pytest.approx(0.5)
+    assert measures["brier"][0] == pytest.approx((0.01 + 0.36 + 0.36 + 0.01) / 4)
+
+
+def test_a_weight_of_two_counts_like_a_repeated_nodule():
+    """The first row of weights is the data as they are; the second counts nodule 1 twice."""
+    is_true = np.array([False, False, True, True])
+    probability = np.array([0.1, 0.6, 0.4, 0.9])
+    is_called = probability >= 0.5
+    weights = np.array([[1, 1, 1, 1], [1, 2, 1, 1]])
+    measures = measure_class(is_true, probability, is_called, weights)
+    assert np.isnan(measures.pop("calibration_error")).all(), "no bin has two nodules"
+
+    rows = [0, 1, 1, 2, 3]
+    repeated = measure_class(is_true[rows], probability[rows], is_called[rows], np.ones((1, 5)))
+    for name, (_, weighted) in measures.items():
+        assert weighted == pytest.approx(repeated[name][0]), name
+
+
+@pytest.mark.parametrize("shift", [0.0, 0.2])
+def test_the_calibration_error_is_not_inflated_by_a_small_sample(shift):
+    """Labels are true more often than predicted, by `shift`, which is thus the true error.
+
+    With only 60 samples, a naive mean gap over the bins would be 0.1 even for a shift of 0.
+    """
+    generator = np.random.default_rng(0)
+    errors = []
+    for _ in range(200):
+        probability = generator.uniform(0.1, 0.8, 60)
+        errors.append(calibration_error(generator.random(60) < probability + shift, probability))
+    assert np.median(errors) == pytest.approx(shift, abs=0.03)
+
+
+def test_the_average_precision_is_that_of_scikit_learn():
+    generator = np.random.default_rng(0)
+    is_true = generator.random(50) < 0.4
+    probability = generator.integers(0, 9, 50) / 9
+    # Three rows of sample weights, as from a bootstrap. The calls (third argument) play no part.
+    weights = generator.integers(0, 3, (3, 50))
+    precisions = measure_class(is_true, probability, is_true, weights)["average_precision"]
+    expected = [average_precision_score(is_true, probability, sample_weight=row) for row in weights]
+    np.testing.assert_allclose(precisions, expected)
+
+
+@pytest.mark.parametrize(("num_patients", "has_interval"), [(10, True), (2, False)])
+def test_the_difference_is_paired_and_its_interval_needs_enough_patients(
+    num_patients, has_interval
+):
+    probability = [0.1, 0.2, 0.3, 0.4] * (num_patients // 2)
+    labels = [0, 0, 1, 1] * (num_patients // 2)
+    scores = make_scores(probability, labels=labels, diameter=probability)
+    summary = summarize(scores, resamples=50, seed=0)
+    differences = summary[(summary["subject"] == "difference") & summary["fold"].isna()]
+    assert (differences["value"] == 0).all(), "both predict the same"
+    # The calibration error never has an interval.
+    resampled = differences[differences["measure"] != "calibration_error"]
+    assert (resampled["low"].notna() == has_interval).all()
+
+
+def test_a_single_run_has_a_row_without_an_interval():
+    scores = make_scores([0.1, 0.2, 0.3, 0.4])
+    assert auroc_row(scores)["value"] == 1.0
+    single = auroc_row(scores, fold=0)
+    assert single["value"] == 1.0
+    assert np.isnan(single["low"])
+    assert single["num_true"] == 2
+
+
+def test_seeds_are_averaged_and_folds_pooled():
+    good = make_scores([0.1, 0.2, 0.8, 0.9])
+    bad = make_scores([0.9, 0.8, 0.2, 0.1], seed=1)
+    row = auroc_row(pd.concat([good, bad]))
+    # The labels are 0, 0, 1, 1, so the two seeds' AUROCs are 1 and 0.
+    assert row["value"] == pytest.approx(0.5)
+    assert row["num_samples"] == 4
+
+
+def test_on_the_test_set_the_models_of_all_folds_are_averaged():
+    """Each fold's model ranks all samples right. Pooling their probabilities would spoil that."""
+    low = make_scores([0.1, 0.2, 0.3, 0.4])
+    high = make_scores([0.6, 0.7, 0.8, 0.9], fold=1)
+    row = auroc_row(pd.concat([low, high]))
+    assert (row["value"], row["num_samples"], row["num_true"]) == (1, 4, 2)
+
+
+def test_a_class_without_samples_has_nan_for_every_measure():
+    summary = summarize(make_scores([0.1, 0.2, 0.3, 0.4], labels=[0] * 4), resamples=50, seed=0)
+    assert set(summary["num_true"]) == {0}
+    assert summary["value"].isna().all()
+
+
+def test_a_calibration_bin_has_the_share_of_true_labels_among_its_scores():
+    scores = make_scores([0.1, 0.1, 0.1, 0.9])
+    # The labels are 0, 0, 1, 1. The classifier's two bins come before those of the diameter.
+    lowest, highest = calibration_bins(scores).iloc[:2].to_dict("records")
+    assert lowest["share_true"] == pytest.approx(1 / 3)
+    assert (lowest["num_scores"], highest["num_scores"]) == (3, 1)
+
+
+def test_the_confusion_matrix_counts_a_missed_nodule():
+    scores = make_scores([0.1, 0.1, 0.1, 0.9], labels=(0, 0, 1, 1))
+    matrix = confusion_matrix(scores, is_exclusive=False).set_index(["class_true", "class_called"])
+    assert matrix.loc[("suspicious", "not suspicious"), "num_scores"] == 1

@@ -1,0 +1,191 @@
+"""Rotation, scaling, blur, low resolution and gamma: known answers, and masks that follow."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+import torch
+from model_factory import EVERY_AUGMENTATION, made_store, tiny_settings, tiny_task
+from scipy import ndimage
+from simulated_gpu import simulated_gpu
+
+from quorum.config.augmentation import GammaConfig, RotationConfig
+from quorum.core.errors import InputError
+from quorum.data.samples.shards import open_shards
+from quorum.learning.training.augmentation import blur, correct_gamma, lower_resolution
+from quorum.learning.training.augmentation_draws import BatchGrid, draw_gammas, draw_rotations
+from quorum.learning.training.batches import BatchKey, Draw, plain_draw, random_draw
+from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.step_sequence import Steps
+from quorum.learning.training.store import Store, StreamedStore, load_store
+from quorum.study_config import StudyConfig
+
+ALWAYS = {name: {"probability": 1.0} for name in EVERY_AUGMENTATION}
+CUBIC_MM = (1.0, 1.0, 1.0)
+NUM_CROPS = 8
+
+
+def random_store(shape_vox: tuple[int, int, int]) -> Store:
+    """Return one sample whose image [HU] and four readers' masks are noise."""
+    rng = np.random.default_rng(0)
+    readers = rng.integers(0, 0b1111, (1, *shape_vox), endpoint=True)
+    return made_store(readers, rng.integers(-1000, 400, (1, *shape_vox)), num_readers=4)
+
+
+def draw_for(store: Store, spacing_mm: tuple[float, float, float], **changes) -> Draw:
+    """Return a random draw of `NUM_CROPS` crops, each of the store's whole first sample."""
+    settings = tiny_settings(crop_vox=list(store.shape_vox), **changes)
+    return random_draw(
+        store, np.zeros(NUM_CROPS, np.int64), settings, BatchKey(seed=0, number=0), spacing_mm
+    )
+
+
+def test_a_quarter_turn_moves_the_image_and_every_readers_mask():
+    store = random_store((4, 10, 10))
+    plain = plain_draw(sample=[0], start=[[0, 2, 2]])
+    quarter_turn = torch.tensor([[[1.0, 0, 0], [0, 0, 1], [0, -1, 0]]])
+    before = crop_batch(store, plain, (4, 6, 6), tiny_settings())
+    after = crop_batch(store, replace(plain, affine=quarter_turn), (4, 6, 6), tiny_settings())
+    torch.testing.assert_close(after.inputs, before.inputs.rot90(1, (-2, -1)))
+    assert torch.equal(after.labels.readers, before.labels.readers.rot90(1, (-2, -1)))
+
+
+def test_a_wider_view_shows_the_surroundings_and_nothing_beyond_the_sample_counts():
+    store = random_store((1, 9, 9))
+    draw = plain_draw(sample=[0], start=[[0, 1, 1]])
+    # Twice the field of view: the 7 x 7 crop spans 13 pixels, so its rim is outside the sample.
+    draw.affine = torch.diag(torch.tensor([1.0, 2, 2]))[None]
+    crops = crop_batch(store, draw, (1, 7, 7), tiny_settings())
+    every_second = store.readers[..., ::2, ::2]
+    assert torch.equal(crops.labels.readers[..., 1:-1, 1:-1], every_second)
+    assert crops.is_valid[..., 1:-1, 1:-1].all()
+    assert crops.is_valid.sum() == every_second.numel()
+
+    coverage = crop_batch(store, draw, (1, 7, 7), tiny_settings(inputs="coverage")).inputs
+    assert torch.equal(coverage[:, 0] > 0, crops.is_valid)
+
+
+def test_soft_targets_stay_shares_of_the_readers_and_follow_the_image():
+    # A bright ball of radius 6. Two readers drew it with a radius of 5, and two with 7.
+    center_vox = (9, 16, 23)
+    # Transposing puts each voxel's index (z, y, x) last. The result is (1, z, y, x).
+    distance_vox = np.linalg.norm(np.indices((20, 40, 40)).T - center_vox, axis=-1).T[None]
+    readers = np.select([distance_vox < 5, distance_vox < 7], [0b1111, 0b0101])
+    store = made_store(readers, distance_vox < 6, num_readers=4)
+    task = tiny_task(target="soft", batch_size=8, **ALWAYS)
+    batch = task.make_batch(store, task.sample_batch(store, BatchKey(seed=0, number=0)))
+    assert batch.target.unique().tolist() == [0, 0.5, 1]
+    assert batch.inputs.abs().max() <= 1
+    # Where all readers drew, the image is still bright; where none did, it is dark.
+    assert (batch.inputs[batch.target == 1] > 0).float().mean() > 0.95
+    assert (batch.inputs[batch.target == 0] < 0).float().mean() > 0.999
+
+
+def test_rotations_are_rigid_in_millimetres():
+    spacing_mm = (2.5, 1.0, 0.9)
+    grid = BatchGrid(batch_size=NUM_CROPS, crop_vox=(16, 32, 32), spacing_mm=spacing_mm)
+    rotations = draw_rotations(RotationConfig(probability=1), grid, np.random.default_rng(0))
+    offset_vox = torch.tensor([3.0, -4, 5])
+    length_mm = (offset_vox * torch.tensor(spacing_mm)).norm()
+    rotated_vox = rotations @ offset_vox
+    lengths_mm = (rotated_vox * torch.tensor(spacing_mm)).norm(dim=1)
+    torch.testing.assert_close(lengths_mm, length_mm.expand(NUM_CROPS))
+    assert (rotated_vox != offset_vox).all()
+
+
+@pytest.mark.parametrize(
+    ("shape_vox", "spacing_mm"),
+    [((1, 16, 16), (1.0, 4.0, 4.0)), ((4, 16, 16), (5.0, 0.7, 0.7))],
+    ids=["2D", "thick slices"],
+)
+def test_slices_only_change_within_their_plane(shape_vox, spacing_mm):
+    store = random_store(shape_vox)
+    draw = draw_for(store, spacing_mm, **ALWAYS)
+    # The first row and column of each matrix leave z alone; y and x are mixed.
+    along_z = torch.tensor([1.0, 0, 0]).expand(NUM_CROPS, 3)
+    torch.testing.assert_close(draw.affine[:, 0], along_z)
+    torch.testing.assert_close(draw.affine[:, :, 0], along_z)
+    assert (draw.affine[:, 1, 2] != 0).all()
+    assert (draw.blur_sigma_vox > 0).tolist() == [[False, True, True]] * NUM_CROPS
+    assert (draw.resolution < 1).tolist() == [[False, True, True]] * NUM_CROPS
+    # The middle pixel of every slice still is in the sample.
+    assert crop_batch(store, draw, shape_vox, tiny_settings()).is_valid[..., 8, 8].all()
+
+
+def test_a_deformed_2d_image_stays_in_its_plane():
+    store = random_store((1, 16, 16))
+    draw = draw_for(store, CUBIC_MM, elastic={"max_displacement_vox": 3.0})
+    # Pixels that are too far from the rim to be moved over it are all still in the sample.
+    assert crop_batch(store, draw, (1, 16, 16), tiny_settings()).is_valid[..., 4:12, 4:12].all()
+
+
+def test_blur_is_scipys_gaussian_filter():
+    image = torch.rand(2, 5, 9, 11, generator=torch.Generator().manual_seed(0))
+    expected = ndimage.gaussian_filter(image, (0, 1, 0, 0.6), mode="nearest", truncate=3)
+    np.testing.assert_allclose(blur(image, (1, 0, 0.6)), expected, atol=1e-6)
+
+
+def test_half_the_resolution_loses_stripes_and_keeps_a_ramp():
+    x = torch.arange(16.0).expand(1, 2, 2, 16)
+    assert lower_resolution(x % 2, (1, 1, 0.5)).std() == 0
+    assert lower_resolution(x, (1, 1, 0.5))[..., 1:-1].diff().unique().tolist() == [1]
+
+
+def test_gamma_bends_the_intensities_and_keeps_their_mean_and_spread():
+    ramp = torch.linspace(-0.5, 0.3, 101)
+    corrected = correct_gamma(ramp, 2.0)
+    torch.testing.assert_close(torch.std_mean(corrected), torch.std_mean(ramp))
+    # The middle of the range, 0.5, is squared.
+    assert (corrected[50] - corrected[0]) / (corrected[100] - corrected[0]) == pytest.approx(0.25)
+
+
+def test_gamma_leaves_a_uniform_image_as_it_is():
+    assert correct_gamma(torch.ones(4), 0.7).tolist() == [1] * 4
+
+
+def test_crops_are_changed_as_often_as_the_settings_say():
+    grid = BatchGrid(batch_size=10_000, crop_vox=(1, 8, 8), spacing_mm=CUBIC_MM)
+    gammas = draw_gammas(GammaConfig(probability=0.4), grid, np.random.default_rng(0))
+    exponents, signs = gammas.numpy().T
+    shares = [np.mean(exponents < 1), np.mean(exponents > 1), np.mean(signs < 0)]
+    # Half of the 40 % lie on either side of 1. By default, a quarter are inverted.
+    assert shares == pytest.approx([0.2, 0.2, 0.25], abs=0.02)
+
+
+def test_an_augmentation_leaves_the_other_choices_as_they_were():
+    store = random_store((4, 8, 8))
+    only_blur = draw_for(store, CUBIC_MM, blur=ALWAYS["blur"])
+    everything = draw_for(store, CUBIC_MM, **ALWAYS)
+    assert not only_blur.is_warped
+    assert torch.equal(only_blur.blur_sigma_vox, everything.blur_sigma_vox)
+    assert torch.equal(only_blur.is_flipped, everything.is_flipped)
+
+
+@pytest.mark.parametrize("crop_vox", [[8, 16, 16], [16, 32, 32]])
+def test_a_step_is_the_same_in_memory_resumed_from_streamed_samples_and_on_a_gpu(cohort, crop_vox):
+    cubes = open_shards(cohort.shards)
+    elastic = {"max_displacement_vox": 2.0, "grid_vox": 8}
+    task = tiny_task(
+        crop_vox=crop_vox, elastic=elastic, max_hidden_end_slices=2, **EVERY_AUGMENTATION
+    )
+    in_memory = Steps(task, load_store(cubes, range(4)), seed=0)
+    for number in range(4):
+        ((whole_store, whole_draw),) = in_memory[number].draws
+        expected = task.make_batch(whole_store, whole_draw)
+        resumed = Steps(task, StreamedStore(cubes, range(4)), seed=0, first=number)
+        ((store, draw),) = resumed[0].draws
+        torch.testing.assert_close(task.make_batch(store, draw), expected, rtol=0, atol=0)
+        with simulated_gpu() as gpu:
+            on_gpu = [tensor.cpu() for tensor in task.make_batch(store.to(gpu), draw)]
+        torch.testing.assert_close(on_gpu, list(expected))
+
+
+def test_detection_refuses_rotations_because_its_boxes_are_not_rotated():
+    detection = StudyConfig().experiment("centre_map").settings
+    with pytest.raises(InputError, match=r"rotation\.probability must be 0"):
+        detection.with_changes({"rotation": {"probability": 0.2}}, "a test")
+
+
+def test_a_range_must_ascend():
+    with pytest.raises(InputError, match="lower bound must come first"):
+        tiny_settings(scaling={"field_of_view": [1.4, 0.7]})

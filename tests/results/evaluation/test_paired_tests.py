@@ -1,0 +1,206 @@
+"""Tests between experiments, ranks and volumes: same results as libraries, and known results."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from scipy import stats
+from score_factory import ANALYSIS_PLAN, make_distributions, make_scores
+
+from quorum.core.bootstrap import Bootstrap
+from quorum.results.evaluation.analysis_plan import AnalysisPlan
+from quorum.results.evaluation.comparison import MeasureKey, sample_values
+from quorum.results.evaluation.paired_tests import (
+    COMPARED,
+    compare_pairs,
+    mean_kendall_tau,
+    rank_rows,
+    sign_flip_test,
+)
+from quorum.results.evaluation.summary import bland_altman_rows, is_quotable, spread_rows
+
+BOOTSTRAP = Bootstrap(resamples=500)
+PLAN = AnalysisPlan.read(ANALYSIS_PLAN)
+DICE = MeasureKey("dice", "others")
+
+
+def sums_of(values, patients):
+    """Return each patient's sum."""
+    return pd.Series(values).groupby(np.asarray(patients)).sum().to_numpy()
+
+
+def test_the_exact_sign_flip_test_matches_scipys_permutation_test():
+    generator = np.random.default_rng(0)
+    patients = np.repeat(np.arange(9), 2)
+    values = generator.normal(0.3, 1, (18, 3))
+    ours, count = sign_flip_test(values, patients, max_flips=1000, seed=0)
+    assert count == 2**9
+    for column in range(3):
+        sums = sums_of(values[:, column], patients)
+        theirs = stats.permutation_test(
+            (sums, np.zeros(9)),
+            lambda a, b, axis: (a - b).sum(axis),
+            permutation_type="samples",
+            n_resamples=np.inf,
+            vectorized=True,
+        )
+        assert ours[column] == pytest.approx(theirs.pvalue)
+
+
+def test_random_flips_are_near_the_exact_ones():
+    generator = np.random.default_rng(1)
+    patients = np.arange(14)
+    values = generator.normal(0.4, 1, (14, 1))
+    exact, _ = sign_flip_test(values, patients, max_flips=2**14, seed=0)
+    drawn, count = sign_flip_test(values, patients, max_flips=8000, seed=0)
+    assert count == 8000
+    assert drawn[0] == pytest.approx(exact[0], abs=0.02)
+    assert drawn[0] != exact[0]
+
+
+def test_copies_of_a_nodule_within_a_patient_do_not_lower_the_p_value():
+    generator = np.random.default_rng(2)
+    values = generator.normal(0.5, 1, 12)
+    alone, _ = sign_flip_test(values[:, None], np.arange(12), max_flips=5000, seed=0)
+    copied, _ = sign_flip_test(
+        np.repeat(values, 5)[:, None], np.repeat(np.arange(12), 5), max_flips=5000, seed=0
+    )
+    assert copied == alone
+    as_separate_patients, _ = sign_flip_test(
+        np.repeat(values, 5)[:, None], np.arange(60), max_flips=5000, seed=0
+    )
+    assert as_separate_patients < alone
+
+
+def test_the_type_one_error_rate_is_near_five_percent():
+    """400 tests without an effect, each on 30 patients with two correlated nodules."""
+    generator = np.random.default_rng(3)
+    patients = np.repeat(np.arange(30), 2)
+    values = generator.normal(size=(30, 400)).repeat(2, axis=0) + generator.normal(size=(60, 400))
+    p, _ = sign_flip_test(values, patients, max_flips=1000, seed=0)
+    assert 0.02 <= (p < 0.05).mean() <= 0.09
+
+
+def values_with_lifts(lifts, data_kind="scan", nodules=40):
+    """Return `sample_values` by experiment, from the invented scores of `make_scores`.
+
+    `lifts` maps each experiment's name to how much its Dice exceeds the readers'.
+    """
+    values = {}
+    for name, lift in lifts.items():
+        scores = make_scores(name, nodules=nodules, lift=lift).assign(data_kind=data_kind)
+        values[name] = sample_values(scores, make_distributions(scores))
+    return values
+
+
+@pytest.mark.slow
+def test_all_pairs_and_measures_are_corrected_together():
+    values = values_with_lifts({"a": 0.1, "b": 0.0, "c": 0.0})
+    table = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
+    others = table[(table["measure"] == "dice") & (table["reference"] == "others")]
+    assert others["difference"].tolist() == pytest.approx([0.1, 0.1, 0])
+    p = table["p_value"].to_numpy()
+    # Three experiments make three pairs.
+    assert len(p) == 3 * len(COMPARED) == table["num_tests"].unique().item()
+    # Holm by hand: smallest times the number of tests, next times one less, never decreasing.
+    by_hand = np.minimum(1, np.maximum.accumulate(np.sort(p) * np.arange(len(p), 0, -1)))
+    assert np.sort(table["p_adjusted"]) == pytest.approx(by_hand)
+    assert others["is_different"].tolist() == [True, True, False]
+    assert others["no_claim_reason"].isna().all()
+
+
+@pytest.mark.parametrize("kind", ["phantom", "cut_out"])
+@pytest.mark.slow
+def test_phantoms_and_cut_outs_get_numbers_and_no_claim(kind):
+    values = values_with_lifts({"a": 0.1, "b": 0.0}, kind)
+    table = compare_pairs(values, data_kind=kind, plan=PLAN, bootstrap=BOOTSTRAP)
+    assert table["p_value"].notna().all()
+    assert table["is_different"].isna().all()
+    assert table["no_claim_reason"].notna().all()
+
+
+def test_which_measures_are_quotable_depends_on_the_data_kind_and_on_truncation():
+    assert not is_quotable("dice", "whole", "phantom")
+    assert is_quotable("dice", "whole", "cut_out")
+    assert not is_quotable("hd95_mm", "whole", "cut_out")
+    assert not is_quotable("hd95_mm_difference", "whole", "cut_out")
+    assert is_quotable("reader_dice", "whole", "cut_out")
+    assert is_quotable("hd95_mm", "whole", "scan")
+    assert not is_quotable("dice", "truncated", "scan")
+
+
+def test_one_experiment_has_no_pair_and_the_first_rank():
+    values = values_with_lifts({"a": 0.1})
+    assert compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP).empty
+    (row,) = rank_rows(values, DICE, BOOTSTRAP)
+    assert (row["rank"], row["share_first"]) == (1, 1)
+    assert np.isnan(row["kendall_tau"])
+
+
+def test_the_highest_dice_ranks_first_and_ties_share_their_rank():
+    values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
+    rows = {row["experiment"]: row for row in rank_rows(values, DICE, BOOTSTRAP)}
+    assert [rows[name]["rank"] for name in ("worse", "better", "equal")] == [3, 1.5, 1.5]
+    assert rows["better"]["share_first"] == pytest.approx(0.5)
+    assert (rows["worse"]["rank_low"], rows["worse"]["rank_high"]) == (3, 3)
+    assert rows["worse"]["kendall_tau"] == pytest.approx(1)
+
+
+def test_the_lowest_brier_score_ranks_first():
+    """The experiment `equal` has the same Dice as `better`; only their Brier scores differ."""
+    values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
+    for name, brier in (("worse", 0.05), ("better", 0.01), ("equal", 0.02)):
+        values[name]["brier_band", "readers"]["value"] = brier
+    rows = rank_rows(values, MeasureKey("brier_band", "readers"), BOOTSTRAP)
+    assert [row["experiment"] for row in rows] == ["better", "equal", "worse"]
+
+
+def test_the_mean_kendall_tau_matches_scipy():
+    generator = np.random.default_rng(4)
+    ranks = stats.rankdata(generator.integers(0, 4, 7))
+    drawn = stats.rankdata(generator.integers(0, 5, (20, 7)), axis=1)
+    theirs = np.mean([stats.kendalltau(ranks, row).statistic for row in drawn])
+    assert mean_kendall_tau(ranks, drawn) == pytest.approx(theirs)
+
+
+def test_spread_over_folds_and_seeds():
+    """The mean lift is 0.05 for seed 0 and 0.15 for seed 1, but 0.1 in both folds."""
+    scores = pd.concat(
+        [
+            make_scores(seed=0, lift=0.0),
+            make_scores(seed=1, lift=0.2),
+            make_scores(fold=1, seed=0, lift=0.1),
+            make_scores(fold=1, seed=1, lift=0.1),
+        ]
+    )
+    rows = spread_rows(sample_values(scores, make_distributions(scores)))
+    table = pd.DataFrame(rows).set_index(["measure", "reference", "over"])
+    seeds = table.loc[("dice", "others", "seeds")]
+    assert seeds["num_values"] == 2
+    assert seeds["largest"] - seeds["smallest"] == pytest.approx(0.1)
+    assert seeds["standard_deviation"] == pytest.approx(0.1 / 2**0.5)
+    folds = table.loc[("dice", "others", "folds")]
+    assert folds["standard_deviation"] == pytest.approx(0, abs=1e-9)
+    assert table.loc[("dice", "others", "runs"), "num_values"] == 4
+
+
+def test_bland_altman_bias_limits_and_slope_of_known_volumes():
+    """The consensus of each of four nodules has 100 mm³, and the model's volumes are off."""
+    scores = make_scores(nodules=4)
+    is_model = (scores["subject"] == "model") & (scores["reference"] == "consensus")
+    errors = np.array([-20.0, 0, 10, 30])
+    central = is_model & (scores["offset_mm"] == 0)
+    scores.loc[central, "volume_mm3"] = 100 + errors
+    scores.loc[central, "volume_error_mm3"] = errors
+    rows = bland_altman_rows(scores, BOOTSTRAP)
+    table = pd.DataFrame(rows).set_index(["subject", "reference", "scale"])
+    row = table.loc[("model", "consensus", "mm3")]
+    # The mean of the errors.
+    assert row["bias"] == pytest.approx(5)
+    assert row["standard_deviation"] == pytest.approx(np.std(errors, ddof=1))
+    half_width = 1.96 * np.std(errors, ddof=1)
+    assert (row["limit_low"], row["limit_high"]) == pytest.approx((5 - half_width, 5 + half_width))
+    # The error is fitted against the mean of both volumes, which is 100 + error / 2.
+    assert row["slope"] == pytest.approx(2)
+    percent_row = table.loc[("model", "consensus", "percent")]
+    assert percent_row["bias"] == pytest.approx(np.mean(100 * errors / (100 + errors / 2)))
+    assert {index[0] for index in table.index} == {"model", "reader"}

@@ -1,0 +1,166 @@
+"""The protocols' parts on known answers, and the protocols on the real files."""
+
+import gzip
+import shutil
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.metrics import roc_auc_score
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.data.datasets.lidc.pylidc_database import read_first_release, read_marks
+from quorum.images.contours import Contour
+from quorum.results.evaluation.reader_overlap import DrawnNodule, mean_over_pairs
+from quorum.results.papers.measuring import Measurement, PaperInputs
+from quorum.results.papers.paper import find_paper
+from quorum.results.papers.protocols.malignancy_from_ratings.experiment import (
+    draw_splits,
+    polygon_area_px,
+    thresholded_auc,
+    upper_bound,
+)
+from quorum.results.papers.protocols.second_reader.scoring import field_of_view, score_pixels
+from quorum.results.papers.verdicts import Reproduction, Verdict
+from quorum.steps.fetch_paper_files import fetch_paper_files
+from quorum.steps.run_paper import run_paper
+
+
+def square(start: int, side: int, *, is_inclusion: bool = True) -> Contour:
+    """Return a contour with every pixel of a square's edge."""
+    rising = np.arange(side)
+    falling = side - rising
+    # Going round the four edges, the columns take the same values as the rows, one edge ahead.
+    rows = np.concatenate([np.zeros(side, int), rising, np.full(side, side), falling])
+    return Contour(0.0, is_inclusion, start + rows, start + np.roll(rows, -side))
+
+
+def test_an_exclusion_is_subtracted_from_the_polygons():
+    assert (
+        polygon_area_px([square(0, side=10), square(2, side=3, is_inclusion=False)]) == 10**2 - 3**2
+    )
+
+
+def test_the_auc_is_exact_for_probabilities_between_the_thresholds():
+    generator = np.random.default_rng(0)
+    # The thresholds are 0, 0.01, ..., 1; each probability lies halfway between two.
+    probabilities = (generator.integers(100, size=300) + 0.5) / 100
+    is_positive = generator.random(300) < probabilities
+    expected = roc_auc_score(is_positive, probabilities)
+    assert thresholded_auc(probabilities, is_positive) == pytest.approx(expected)
+    # The positive ties with one negative (half a point) and beats the other: 1.5 of 2.
+    assert thresholded_auc(np.array([1.0, 1.0, 0.0]), np.array([True, False, False])) == 0.75
+
+
+def test_the_upper_bound_counts_only_errors_that_conflicting_labels_force():
+    # `vectors` numbers the samples' features, which conflict if they occur with both labels.
+    # Vector 0 conflicts and is in training too; 1 doesn't conflict; 2 conflicts, in the test only.
+    # The first two samples are for training, and the other six for the test.
+    vectors = np.array([0, 1, 0, 0, 1, 2, 2, 2])
+    labels = np.array([1, 1, 0, 1, 1, 1, 1, 0], bool)
+    is_wrong = np.array([1, 0, 1, 1, 1, 0], bool)
+    bound = upper_bound(vectors, labels, np.arange(2), np.arange(2, 8), is_wrong)
+    # Two test errors are forced: one on vector 0, and the minority label of vector 2.
+    assert bound == pytest.approx(1 - 2 / 6)
+
+
+def test_no_patient_is_on_both_sides_of_a_split_by_patient():
+    patients = pd.Series(np.repeat(list("abcdefgh"), 3))
+    splits = list(draw_splits(patients, find_paper("hancock2016").protocol.replace(num_splits=5)))
+    assert len({tuple(test) for _, test in splits}) > 1
+    for train, test in splits:
+        # Six and two of the eight patients, with three samples each.
+        assert (len(train), len(test)) == (18, 6)
+        assert set(patients[train]).isdisjoint(patients[test])
+
+
+def test_dropping_the_first_release_gives_hancocks_cohort():
+    marks = read_marks()
+    # The paper also drops the indeterminate malignancy, 3. It has 2817 marks in 530 series.
+    kept = marks[~marks["series_uid"].isin(read_first_release()) & (marks["malignancy"] != 3)]
+    assert (len(kept), kept["series_uid"].nunique()) == (2817, 530)
+
+
+def test_a_nodules_overlap_is_the_mean_over_its_pairs():
+    # The contours enclose 4 x 4, 4 x 4 and 2 x 2 pixels.
+    readers = [[square(10, side=5)], [square(10, side=5)], [square(10, side=3)]]
+    nodule = DrawnNodule("a", readers, np.array([0.0, 1.0]), (1.0, 1.0, 1.0))
+    assert mean_over_pairs(nodule, "iou") == pytest.approx((1 + 0.25 + 0.25) / 3)
+
+
+def test_the_field_of_view_has_neither_holes_nor_specks():
+    red = np.full((9, 9), 10)
+    red[2:7, 2:7] = 200
+    expected = red > 10
+    # A dark hole inside the field, and a bright speck outside.
+    red[4, 4] = 0
+    red[0, 0] = 200
+    assert np.array_equal(field_of_view(red, 10), expected)
+
+
+def test_pixel_scores_of_a_known_confusion_matrix():
+    """1 true and 2 false positives, 1 false and 2 true negatives."""
+    scores = score_pixels(np.array([1, 1, 1, 0, 0, 0], bool), np.array([1, 0, 0, 1, 0, 0], bool))
+    # Sensitivity, specificity, precision and F1.
+    assert scores == pytest.approx((1 / 2, 2 / 4, 1 / 3, 2 / 5))
+
+
+def test_a_submission_with_series_numbers_is_mapped_to_uids_and_scored(tmp_path):
+    header = "seriesuid,coordX,coordY,coordZ,diameter_mm\n"
+    # The two files correspond line by line: series 1.1 has the number 20, and 1.2 has 3.
+    (tmp_path / "seriesuids.csv").write_text("1.1\n1.2\n")
+    (tmp_path / "newseriesuids.csv").write_text("00020\n00003\n")
+    (tmp_path / "annotations.csv").write_text(f"{header}1.1,0,0,0,10\n1.2,50,0,0,10\n")
+    (tmp_path / "annotations_excluded.csv").write_text(f"{header}1.2,90,0,0,-1\n")
+    submission = "seriesuid\tcoordX\tcoordY\tcoordZ\tprobability\n"
+    submission += "3\t90\t0\t0\t0.9\n20\t1\t0\t0\t0.8\n3\t50\t0\t0\t0.7\n"
+    (tmp_path / "dpn26bs32.csv").write_text(submission)
+    protocol = find_paper("zhu2018").protocol
+
+    measurements = protocol.measure(PaperInputs(files=tmp_path))
+    # The strongest candidate lies on an excluded finding, and the other two on the nodules.
+    assert measurements["cpm"].value == 1
+    # Without exclusions, it is a false positive: 1/2 per scan before any nodule is found. The CPM
+    # is the mean sensitivity at seven such rates, and at the lowest two (1/8, 1/4) that is 0.
+    assert measurements["cpm_without_exclusions"].value == pytest.approx(5 / 7)
+
+    (tmp_path / "dpn26bs32.csv").write_text(f"{submission}4\t0\t0\t0\t0.1\n")
+    with pytest.raises(InputError, match="unknown series 4"):
+        protocol.measure(PaperInputs(files=tmp_path))
+
+
+@pytest.mark.parametrize("paper", ["setio2017", "zhu2018"])
+def test_a_protocol_without_its_inputs_says_so(paper, tmp_path):
+    with pytest.raises(InputError, match="the protocol reads"):
+        run_paper(protocol=find_paper(paper).protocol, out_measurements=tmp_path / "a.csv")
+
+
+def test_chase_db1s_second_observer_has_the_published_digits(real_data, tmp_path):
+    paper = find_paper("orlando2017")
+    folder = tmp_path / "files"
+    fetch_paper_files(files=paper.files, copy=real_data / "chase-db1", out_folder=folder)
+    run_paper(protocol=paper.protocol, files=folder, out_measurements=tmp_path / "a.csv")
+    ours = read_table(tmp_path / "a.csv", "paper_measurements").set_index("measurement")["value"]
+    assert ours["photographs"] == 20
+    for figure in paper.figures:
+        assert round(ours[figure.measurement], 4) == figure.published
+    specificity = next(figure for figure in paper.figures if figure.name == "specificity")
+    wrong_method = Measurement(ours["whole_image.specificity"])
+    assert Verdict(specificity, wrong_method).status == "differs"
+
+
+@pytest.mark.slow
+def test_deeplungs_candidates_score_as_in_the_challenges_script(real_data, tmp_path):
+    for name in ("annotations.csv", "annotations_excluded.csv", "seriesuids.csv"):
+        shutil.copy(real_data / "luna16" / name, tmp_path)
+    packed = (real_data / "luna16/submission_deeplung.csv.gz").read_bytes()
+    (tmp_path / "dpn26bs32.csv").write_bytes(gzip.decompress(packed))
+    protocol = find_paper("zhu2018").protocol.replace(separator=",", series_numbers=None)
+    measurements = protocol.measure(PaperInputs(files=tmp_path))
+    reproduction = Reproduction("zhu2018", find_paper("zhu2018"), measurements)
+    assert reproduction.count_statuses() == {"reproduced": 8}
+    cpm = measurements["cpm"]
+    # What LUNA16's evaluation script gives for these candidates.
+    assert cpm.value == pytest.approx(0.841966, abs=1e-6)
+    assert cpm.low < cpm.value < cpm.high

@@ -1,0 +1,23 @@
+"""The report says whether heat maps beat their controls."""
+
+import numpy as np
+import pandas as pd
+
+from quorum.results.report.sections.explanations import judge_heat_maps
+
+
+def test_the_report_says_which_maps_explain_nothing():
+    """In the deletion test, lower is better. Values of 0.50 to 0.61 beat 0.9, but not 0.5."""
+    patients = pd.DataFrame({"patient_id": list("abcdefghijkl"), "value": np.arange(50, 62) / 100})
+    patients = patients.assign(experiment="x", test="deletion")
+    tests = pd.concat(
+        [
+            patients.assign(method="cam", control=0.9),
+            patients.assign(method="occlusion", control=0.5),
+        ]
+    )
+    verdicts = {row["method"]: row["is_better"] for row in judge_heat_maps(tests)}
+    assert verdicts == {"class activation map": "yes", "occlusion": "no: it explains nothing"}
+    # A verdict needs `bootstrap.MIN_PATIENTS`, which is 10.
+    of_seven_patients = judge_heat_maps(tests[tests["patient_id"].isin(list("abcdefg"))])
+    assert {row["is_better"] for row in of_seven_patients} == {"too few patients"}

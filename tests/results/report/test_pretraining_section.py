@@ -1,0 +1,67 @@
+"""Networks with and without pretrained weights: compared on the same images."""
+
+import json
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from quorum.core.bootstrap import Bootstrap, Difference, significant_signs
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.pretraining import Pretraining, compare
+
+
+def test_images_without_a_lesion_count_for_both_networks_or_for_none():
+    """Both segment lesions equally well; one also errs on half of the healthy images."""
+    generator = np.random.default_rng(0)
+    # 40 images with a lesion, and 20 healthy ones, whose Dice is undefined.
+    dice = np.append(generator.uniform(0.5, 0.9, 40), np.full(20, np.nan))
+    rows = pd.DataFrame({"sample_id": range(60), "patient_id": range(60), "structure": "lesion"})
+    rows = rows.assign(part="cross_validation", consensus_dice=dice, experiment="scratch")
+    with_false_masks = dice.copy()
+    with_false_masks[40:50] = 0
+    scores = pd.concat(
+        [rows, rows.assign(experiment="pretrained", consensus_dice=with_false_masks)]
+    )
+    comparison = compare({"sample_results": scores}, "scratch", "pretrained")
+    assert comparison.pretrained == comparison.from_scratch == pytest.approx(dice[:40].mean())
+    assert comparison.gain.low == comparison.gain.high == 0, "both have the same resamples"
+
+
+def test_only_the_real_gain_stays_significant_after_correcting_for_multiple_tests():
+    """Forty differences are pure noise, and one is real.
+
+    Without a correction for multiple tests, some of the forty would seem significant.
+    """
+    generator = np.random.default_rng(1)
+    differences = [
+        Bootstrap(resamples=500).mean_difference(generator.normal(shift, 1, 50), np.arange(50))
+        for shift in [0] * 40 + [1]
+    ]
+    assert any(noise.low > 0 or noise.high < 0 for noise in differences[:-1])
+    assert significant_signs(differences) == [0] * 40 + [1]
+
+
+def test_a_difference_without_an_interval_has_no_sign():
+    assert significant_signs([Difference(1.0, np.nan, np.nan, np.nan)]) == [None]
+
+
+@pytest.mark.parametrize(
+    ("num_in_half", "condition"),
+    [(100, " with 19 training patients"), (10, " with 50 % of the training patients")],
+)
+def test_the_verdict_is_on_the_fewest_patients_be_they_a_share_or_a_number(num_in_half, condition):
+    runs = []
+    for amount, num_patients in ((0.5, num_in_half), (19, 19)):
+        for weights in ("", "a.pt"):
+            diff = json.dumps({"training_patients": amount, "start_from": {"weights": weights}})
+            name = f"{amount}{weights}"
+            runs.append({"experiment": name, "diff": diff, "num_patients": num_patients})
+    rows = pd.DataFrame({"sample_id": range(12), "patient_id": range(12), "structure": "lesion"})
+    rows = rows.assign(part="cross_validation", consensus_dice=np.linspace(0.5, 0.9, 12))
+    tables = {
+        "runs": pd.DataFrame(runs).assign(training_s=60.0),
+        "sample_results": pd.concat(rows.assign(experiment=run["experiment"]) for run in runs),
+    }
+    (verdict,) = Pretraining(ReportInputs(tables=tables)).build().values["verdicts"]
+    assert verdict.condition == condition

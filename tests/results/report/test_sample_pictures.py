@@ -1,0 +1,28 @@
+"""The picture of a whole scan in the report."""
+
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+
+from quorum.images.label_map import LabelMap
+from quorum.results.report.sample_pictures import _choose_view
+
+
+@pytest.mark.parametrize("fault", ["missed", "invented"])
+def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_found(fault):
+    large = np.zeros((40, 40, 40), bool)
+    large[2:14, 2:14, 2:14] = True
+    both = large.copy()
+    both[30:34, 30:34, 30:34] = True
+    drawn, predicted = (both, large) if fault == "missed" else (large, both)
+    run = SimpleNamespace(label_map=lambda _: LabelMap.from_readers(predicted[None]))
+    inputs = SimpleNamespace(
+        require_samples=lambda: SimpleNamespace(sample_id=["scan"], is_whole=True),
+        predictions=[run],
+        shown_experiment="unet",
+        drawn_run=lambda *_: run,
+    )
+    view = _choose_view(inputs, 0, drawn, drawn)
+    assert list(view.slices_zyx) == [30, 30, 30]
+    assert min(view.start_zyx) + view.side_vox >= 34
