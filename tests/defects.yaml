@@ -106,11 +106,11 @@
     - tests/data/splits/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
 
 - name: The locked test set is scored without a frozen analysis plan
-  file: scripts/quorum/steps/score_predictions.py
+  file: scripts/quorum/steps/score_segmentations.py
   old: 'if run.part == TEST_PART:'
   new: 'if run.part == TEST_PART and frozen_plan:'
   tests:
-    - tests/steps/test_score_predictions.py::test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged
+    - tests/steps/test_score_segmentations.py::test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged
 
 # Batches and losses
 - name: Augmentation flips the image and leaves the mask as it is
@@ -186,14 +186,14 @@
   old: return self.probability(sample_id, which) >= self.thresholds
   new: return self.probability(sample_id, which) < self.thresholds
   tests:
-    - tests/steps/test_score_predictions.py::test_there_is_a_row_for_every_nodule_and_pair
+    - tests/steps/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: Predictions are scored against another nodule when shards come in another order
   file: scripts/quorum/results/prediction/prediction_files.py
   old: return [samples.index_of[name] for name in self.sample_id]
   new: return list(range(len(self.sample_id)))
   tests:
-    - tests/steps/test_score_predictions.py::test_there_is_a_row_for_every_nodule_and_pair
+    - tests/steps/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: HD95 is too low, the better of its two directions is reported
   file: scripts/quorum/agreement/measures.py

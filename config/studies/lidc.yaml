@@ -3,7 +3,7 @@
 #   quorum train --study lidc
 # To use your own copy, add: --config 'source={root: /path/to/LIDC-IDRI}'
 # The test set stays locked. For the verdict on it, once the recipe is final, run again with:
-#   --config 'compare_with_readers={opens_test_set: true}'
+#   --config 'judge_fifth_reader={opens_test_set: true}'
 pathvars:
   results: results/studies/lidc
 

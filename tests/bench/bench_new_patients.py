@@ -27,7 +27,7 @@ def main() -> None:
     results = parser.parse_args().results
 
     plan = read_frozen_plan(results / "freeze_plan" / "plan.json").plan
-    paths = sorted(results.glob(f"score_predictions/{plan.network}/*.votes.parquet"))
+    paths = sorted(results.glob(f"score_segmentations/{plan.network}/*.votes.parquet"))
     votes = read_tables(paths, "votes")
     known_patients = read_table(PRETRAINED / "patients.csv", "pretrained_patients")["patient_id"]
     votes = votes[~votes["patient_id"].isin(known_patients)]

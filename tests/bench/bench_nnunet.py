@@ -58,7 +58,7 @@ class Contest:
 
     def run(self, experiment: str, seed: int, changes: Block) -> Result:
         """Train and score an experiment, with changes to the study."""
-        scores = f"results/score_predictions/{experiment}/fold{self.fold}_seed{seed}.csv"
+        scores = f"results/score_segmentations/{experiment}/fold{self.fold}_seed{seed}.csv"
         started_s = children_cpu_s()
         self.build(scores, changes)
         cpu_s = children_cpu_s() - started_s

@@ -486,7 +486,7 @@ def test_saved_scans_fine_tune_the_pretrained_model(page, chest_file, tmp_path):
 
     model = load_model(results / "train_model/from_pretrained/fold0_seed0/model.pt")
     assert "pretrained" in model.settings.start_from.weights
-    scores = read_table(results / "score_predictions/from_pretrained/fold0_seed0.csv", "scores")
+    scores = read_table(results / "score_segmentations/from_pretrained/fold0_seed0.csv", "scores")
     assert {"reader1", "reader2"} <= set(scores["subject"])
     assert scores.query("subject == 'model'")["dice"].min() > 0.5
 

@@ -68,7 +68,7 @@ def test_each_bundled_experiment_is_valid():
         ({"experiments": ["zzzzz"]}, ["'zzzzz'", "a name such as"]),
         ({"run_folds": [5]}, ["[5]", "folds from 0 to 4"]),
         (
-            {"experiments": ["ball"], "compare_with_readers": {"opens_test_set": True}},
+            {"experiments": ["ball"], "judge_fifth_reader": {"opens_test_set": True}},
             ["verdict on the test set to unet, which isn't run", "experiments ball"],
         ),
         ({"select_nodules": {"min_annotations": 5}}, ["min_annotations is 5"]),

@@ -145,7 +145,7 @@ def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
     run_page(DOCS / "guides/extension.md", project, train="steps with report")
 
     results = tmp_path / "my_work" / "results"
-    scores = pd.read_csv(results / "score_experiment/brightness/brightness_scores.csv")
+    scores = pd.read_csv(results / "score_other_tasks/brightness/brightness_scores.csv")
     assert len(scores) == 4  # one of three folds: two of the six patients, with two boxes each
     page = (results / "write_report/models.html").read_text(encoding="utf-8")
     assert "4 boxes were judged." in page

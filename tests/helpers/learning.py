@@ -39,7 +39,7 @@ def assert_segmenter_learned(results: Path, experiment: str) -> None:
 
 def held_out_auroc(results: Path, experiment: str) -> float:
     """Return the area under the ROC curve of a classifier of two classes, on held-out patients."""
-    path = results / "score_experiment" / experiment / "classifier_summary.csv"
+    path = results / "score_other_tasks" / experiment / "classifier_summary.csv"
     rows = read_table(path, "classifier_summary")
     pooled = rows[rows["fold"].isna()].query("measure == 'auroc' and subject == 'classifier'")
     (auroc,) = pooled["value"]

@@ -29,7 +29,7 @@ from quorum.learning.tasks.classification.measures import (
     summarize,
 )
 from quorum.steps.compare_experiments import compare_experiments
-from quorum.steps.score_predictions import score_predictions
+from quorum.steps.score_segmentations import score_segmentations
 from quorum.study_config import StudyConfig
 
 EXPERIMENTS = ("threshold", "unet")
@@ -97,7 +97,7 @@ def _write_score_tables(folder: Path, shards: list[Path], predictions: list[Path
     distributions = [path.with_suffix(".distributions.csv") for path in predictions]
     calibrations = [path.with_suffix(".calibration.csv") for path in predictions]
     for run, path in enumerate(predictions):
-        score_predictions(
+        score_segmentations(
             predictions=path,
             shards=shards,
             splits=folder / "splits.csv",

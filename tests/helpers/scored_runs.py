@@ -1,4 +1,4 @@
-"""Tiny trained runs of the tasks that score_experiment scores.
+"""Tiny trained runs of the tasks that score_other_tasks scores.
 
 Example:
     runs = train_classifier(tmp_path)
@@ -19,7 +19,7 @@ from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
 from quorum.learning.tasks.detection.froc import Luna16Tables
 from quorum.learning.training.model_files import load_model
-from quorum.steps.score_experiment import score_experiment
+from quorum.steps.score_other_tasks import score_other_tasks
 
 CROP = (16, 24, 24)
 CLASS_MAP = {"name": "class_map", "channels": [4, 8], "strides": [2, 2], "dropout": 0.0}
@@ -49,7 +49,7 @@ class TrainedRuns:
     models: list[Path]
 
     def score(self, out: Path, **arguments) -> dict[str, pd.DataFrame]:
-        """Run the step score_experiment, with some arguments replaced; return its tables."""
+        """Run the step score_other_tasks, with some arguments replaced; return its tables."""
         defaults = {
             "experiment": self.experiment,
             "models": self.models,
@@ -57,7 +57,7 @@ class TrainedRuns:
             "shards": self.cohort.shards,
             "config": BootstrapConfig(bootstrap_resamples=100),
         }
-        score_experiment(**defaults | arguments, out_tables=out)
+        score_other_tasks(**defaults | arguments, out_tables=out)
         return {path.stem: read_table(path, path.stem) for path in out.glob("*.csv")}
 
 

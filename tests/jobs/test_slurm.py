@@ -36,7 +36,7 @@ def workflow_of(executor: str, shared=SHARED):
 
 
 def test_the_test_set_is_not_opened_where_the_access_would_not_be_logged():
-    opening = Study.from_config({"compare_with_readers": {"opens_test_set": True}})
+    opening = Study.from_config({"judge_fifth_reader": {"opens_test_set": True}})
     without_shared_disk = workflow_of("kubernetes", shared=frozenset())
     with pytest.raises(InputError, match="this access to the test set would not be logged"):
         check_test_set_is_logged(without_shared_disk, opening)

@@ -25,14 +25,14 @@ CROSS_VALIDATION_ROW = {
 @pytest.fixture
 def last_line(tmp_path):
     """A function that returns the last line after a run with these rows of `fifth_reader`."""
-    for rule in ("freeze_plan", "compare_with_readers", "write_report"):
+    for rule in ("freeze_plan", "judge_fifth_reader", "write_report"):
         (tmp_path / rule).mkdir()
     (tmp_path / "write_report" / "index.html").touch()
     plan = load_yaml(find_config_file(ANALYSIS_PLAN))
     (tmp_path / "freeze_plan" / "plan.json").write_text(json.dumps({"plan": plan}))
 
     def line(*rows: dict) -> str:
-        write_filled(tmp_path / "compare_with_readers" / "fifth_reader.csv", "fifth_reader", rows)
+        write_filled(tmp_path / "judge_fifth_reader" / "fifth_reader.csv", "fifth_reader", rows)
         # A verdict's evidence is indented.
         return [line for line in outcome_lines(tmp_path) if not line.startswith(" ")][-1]
 
@@ -42,7 +42,7 @@ def last_line(tmp_path):
 def test_the_advice_opens_the_test_set_of_the_full_study(last_line):
     flags = shlex.split(last_line(CROSS_VALIDATION_ROW).partition("run again with: ")[2])
     study = SnakemakeCall.build(flags, study="lidc").load_study()
-    assert study.config.compare_with_readers.opens_test_set
+    assert study.config.judge_fifth_reader.opens_test_set
 
 
 def test_a_test_set_is_not_opened_with_too_few_seeds_unless_the_user_decides_so():
@@ -50,9 +50,9 @@ def test_a_test_set_is_not_opened_with_too_few_seeds_unless_the_user_decides_so(
         return SnakemakeCall.build(["--config", *settings], study="nodules").load_study()
 
     with pytest.raises(InputError, match=r"requires 3 seeds.*without_verdict"):
-        load("compare_with_readers={opens_test_set: true}")
-    load("compare_with_readers={opens_test_set: true}", "seeds=[0, 1, 2]")
-    load("compare_with_readers={opens_test_set: true, without_verdict: true}")
+        load("judge_fifth_reader={opens_test_set: true}")
+    load("judge_fifth_reader={opens_test_set: true}", "seeds=[0, 1, 2]")
+    load("judge_fifth_reader={opens_test_set: true, without_verdict: true}")
 
 
 @pytest.mark.parametrize(

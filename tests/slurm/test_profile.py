@@ -144,7 +144,7 @@ def test_the_sites_gpus_also_serve_the_papers_studies(tmp_path):
     result = snakemake(ROOT, "--directory", tmp_path, *flags)
     assert result.returncode == 0, result.stdout
     assert "gpu=0" not in result.stdout
-    for rule in ("recipe2021_train_model", "luna16_score_experiment", "train_paper_network"):
+    for rule in ("recipe2021_train_model", "luna16_score_other_tasks", "train_paper_network"):
         job = re.search(rf"^rule {rule}:.*?resources: .*?$", result.stdout, re.M | re.S)
         assert " gpu=1" in job[0]
         assert "slurm_partition=gpu" in job[0]

@@ -7,7 +7,7 @@ from annotation_factory import make_tables, real_tables
 from quorum.config.cohort import CohortConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.steps.compare_readers import compare_readers
+from quorum.steps.measure_agreement import measure_agreement
 from quorum.steps.select_nodules import select_nodules
 from quorum.steps.summarize_agreement import summarize_agreement
 
@@ -20,7 +20,7 @@ def run_summarize_agreement(tables, folder, cohort=None):
         "contours": tables["contours"],
     }
     agreement = folder / "agreement.csv"
-    compare_readers(**shared, slices=tables["slices"], out_agreement=agreement, threads=2)
+    measure_agreement(**shared, slices=tables["slices"], out_agreement=agreement, threads=2)
     summarize_agreement(
         **shared,
         all_nodules=tables["nodules"],

@@ -20,7 +20,7 @@ from quorum.results.prediction.prediction_files import (
     open_predictions,
 )
 from quorum.steps.compare_experiments import compare_experiments
-from quorum.steps.score_predictions import score_predictions
+from quorum.steps.score_segmentations import score_segmentations
 
 TABLES = ("scores", "distributions", "calibration")
 
@@ -69,7 +69,7 @@ def score_first_reader(images, folder, finds_tumour=True, has_probabilities=True
         write_first_reader(
             folder / "predictions.h5", samples, fold, finds_tumour, has_probabilities
         )
-        score_predictions(
+        score_segmentations(
             predictions=folder / "predictions.h5",
             shards=images.shards,
             splits=images.splits,

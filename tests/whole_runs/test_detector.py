@@ -25,7 +25,7 @@ def test_a_detector_learns_to_find_the_nodules_of_held_out_scans(project):
 
     results = project / "results/studies/detection"
     assert_loss_fell(results, "centre_map")
-    froc = read_table(results / "score_experiment/centre_map/detection_froc.csv", "detection_froc")
+    froc = read_table(results / "score_other_tasks/centre_map/detection_froc.csv", "detection_froc")
     sensitivity = froc.set_index(["subject", "false_positives_per_scan"])["sensitivity"]
     # Half of the ten nodules are too small or too large for so short a training. By chance, eight
     # candidates in a whole lung would hit none.

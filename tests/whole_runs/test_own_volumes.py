@@ -32,7 +32,7 @@ def test_a_network_learns_from_a_folder_and_is_compared_with_its_readers(project
     assert f"{RESULTS}/write_report/index.html" in run.stdout
     assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
 
-    scores = read_table(results / "score_predictions/unet/fold0_seed0.csv", "scores")
+    scores = read_table(results / "score_segmentations/unet/fold0_seed0.csv", "scores")
     between_readers = scores.query("subject == 'reader1' and reference == 'reader2'")["dice"]
     assert len(between_readers) > 0
     np.testing.assert_allclose(between_readers, 2 * BOB_WIDTH_VOX / (ANN_WIDTH_VOX + BOB_WIDTH_VOX))

@@ -11,7 +11,7 @@ RULES_OF_EVERY_SOURCE = {
     "make_samples",
     "check_images",
     "train_model",
-    "score_predictions",
+    "score_segmentations",
     "write_report",
 }
 
@@ -21,7 +21,7 @@ def test_the_default_plans_the_phantom_source(project):
     rules = {job.split(":")[0] for job in planned_jobs(result)}
     assert RULES_OF_EVERY_SOURCE | {"simulate_images"} <= rules
     assert "find_images" not in rules
-    assert "score_experiment" not in rules
+    assert "score_other_tasks" not in rules
     assert not (project / "results").exists()
 
 
@@ -42,7 +42,7 @@ def test_a_classifier_is_scored_and_explained_and_segments_nothing(project):
     flags = ("-n", "write_report", "--config", "experiments=[unet, suspicion]")
     jobs = planned_jobs(snakemake(project, *flags))
     rules = {job.split(":")[0] for job in jobs if "suspicion" in job}
-    assert rules == {"plan_experiment", "train_model", "score_experiment", "explain_predictions"}
+    assert rules == {"plan_experiment", "train_model", "score_other_tasks", "explain_predictions"}
 
 
 def test_weights_from_the_hub_are_downloaded_before_the_training(project):
@@ -55,8 +55,8 @@ def test_weights_from_the_hub_are_downloaded_before_the_training(project):
 
 def test_the_planned_network_is_scored_on_the_test_set_before_a_baseline(project):
     """Only the baseline `ball` is requested. Ensembles are what is scored on the test set."""
-    result = snakemake(project, "-n", "results/score_predictions/ball/ensemble.csv")
-    scored = re.findall(r"output: results/score_predictions/(.*?)\.csv", result.stdout)
+    result = snakemake(project, "-n", "results/score_segmentations/ball/ensemble.csv")
+    scored = re.findall(r"output: results/score_segmentations/(.*?)\.csv", result.stdout)
     assert scored == ["unet/ensemble", "ball/ensemble"]
 
 

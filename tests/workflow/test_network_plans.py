@@ -16,7 +16,7 @@ def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     fitted = [job for job in jobs if job.startswith(("train_model:", "fit_baseline:"))]
     assert len(fitted) == len(names)
     # The two runs of nnU-Net are scored too.
-    assert len([job for job in jobs if job.startswith("score_predictions:")]) == len(names) + 2
+    assert len([job for job in jobs if job.startswith("score_segmentations:")]) == len(names) + 2
     nnunet_jobs = [job for job in jobs if job.startswith("train_nnunet:")]
     assert sorted(job.split(":")[1] for job in nnunet_jobs) == [
         "nnunet_native_small",
@@ -24,5 +24,5 @@ def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     ]
     report_inputs = result.stdout.split("rule write_report:")[1].split("output:")[0]
     for name in ("nnunet_small", "nnunet_native_small"):
-        for path in ("train_nnunet/{}/fold0_seed0.h5", "score_predictions/{}/fold0_seed0.csv"):
+        for path in ("train_nnunet/{}/fold0_seed0.h5", "score_segmentations/{}/fold0_seed0.csv"):
             assert path.format(name) in report_inputs

@@ -139,7 +139,7 @@ def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other
         "split_patients": {"test_fraction": 0.25},
         "run_folds": [0, 1],
         "experiments": ["unet"],
-        "compare_with_readers": {"opens_test_set": True},
+        "judge_fifth_reader": {"opens_test_set": True},
     }
     change(config, QUICK | changes)
     results = project / "results"
@@ -148,7 +148,7 @@ def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other
 
     splits = read_table(results / "split_patients/splits.csv", "splits")
     locked = set(splits.loc[splits["part"] == "test", "patient_id"])
-    scores = read_table(results / "score_predictions/unet/ensemble.csv", "scores")
+    scores = read_table(results / "score_segmentations/unet/ensemble.csv", "scores")
     ranked = read_table(results / "score_ranking/unet/cases.csv", "ranked_cases")
     assert locked
     assert set(scores["patient_id"]) == set(ranked["patient_id"]) == locked
@@ -166,7 +166,7 @@ def test_digits_are_classified_about_as_well_as_by_scikit_learn_and_reported(pro
 
     results = project / "results/studies/digits"
     for name, expected in known.items():
-        path = results / "score_experiment" / name / "classifier_summary.csv"
+        path = results / "score_other_tasks" / name / "classifier_summary.csv"
         rows = read_table(path, "classifier_summary")
         pooled = rows[rows["fold"].isna() & (rows["class"] == "all")]
         (accuracy,) = pooled.loc[pooled["measure"] == "accuracy", "value"]

@@ -18,13 +18,13 @@ from quorum.learning.training.model_files import load_model
 UNREADABLE_FILE = Path("/proc/self/mem")
 SHARDS = ("shard00", "shard01")
 TRAININGS = {"fit_baseline:ball", "train_model:unet"}
-SCORES = {"score_predictions:ball", "score_predictions:unet"}
+SCORES = {"score_segmentations:ball", "score_segmentations:unet"}
 MODELS = TRAININGS | {"predict_baseline:ball", "predict_samples:unet"} | SCORES
 EXPERIMENTS = {"plan_experiment:ball", "plan_experiment:unet"}
 CHECKS = {"check_samples", "accept_samples"}
 PAGES = {"write_cards", "write_report"}
 AFTER_COMPARISON = {"compare_experiments", "describe_splits"} | PAGES
-AFTER_SCORES = AFTER_COMPARISON | {"compare_with_readers"}
+AFTER_SCORES = AFTER_COMPARISON | {"judge_fifth_reader"}
 AFTER_PREDICTIONS = AFTER_SCORES | {"explain_predictions:unet"}
 AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}
 
@@ -89,7 +89,7 @@ def test_the_results_folder_records_its_source(tiny_run):
 
 
 def test_all_scores_are_marked_as_the_phantoms(tiny_run):
-    paths = sorted((tiny_run / "results" / "score_predictions").rglob("*.csv"))
+    paths = sorted((tiny_run / "results" / "score_segmentations").rglob("*.csv"))
     assert {path.parent.name for path in paths} == {"ball", "unet"}
     for path in paths:
         assert set(pd.read_csv(path)["data_kind"]) == {"phantom"}
@@ -149,7 +149,7 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     [
         ("compare_experiments", {"compare_experiments"} | PAGES),
         ("split_patients", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),
-        ("compare_readers", {"compare_readers", "summarize_agreement"} | SCORES | AFTER_SCORES),
+        ("measure_agreement", {"measure_agreement", "summarize_agreement"} | SCORES | AFTER_SCORES),
     ],
 )
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):

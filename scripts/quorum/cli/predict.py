@@ -154,7 +154,7 @@ def _ranking_verdict(ensemble: Ensemble) -> str:
                 return describe_ranking(rankings)
     verdict = "How well that works wasn't measured for these runs."
     if ensemble.kind != "masses":
-        verdict += " A study measures it with the setting compare_with_readers.opens_test_set."
+        verdict += " A study measures it with the setting judge_fifth_reader.opens_test_set."
     return verdict
 
 

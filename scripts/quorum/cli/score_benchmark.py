@@ -37,7 +37,7 @@ def score_benchmark(
 ) -> None:
     """Score anybody's masks of the benchmark's test nodules like one more reader.
 
-    The scores are those of score_predictions, and the endpoints those of compare_with_readers. The
+    The scores are those of score_segmentations, and the endpoints those of judge_fifth_reader. The
     verdict is about these masks: it doesn't know how many seeds or attempts are behind them. There
     is none if the model saw a test patient, if the shards lack a test nodule, or if their images
     aren't whole, real scans.

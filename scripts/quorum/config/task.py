@@ -24,7 +24,7 @@ class TaskConfig(Settings):
     source: ClassVar[str]
     """The publication of its method."""
     predicts_masks: ClassVar[bool] = False
-    """Whether predict_samples and score_predictions score it, instead of score_experiment."""
+    """Whether predict_samples and score_segmentations score it, instead of score_other_tasks."""
     is_planned: ClassVar[bool] = False
     """Whether a budget chooses its steps, optimizer and augmentation, and not only its crops."""
     is_explainable: ClassVar[bool] = False

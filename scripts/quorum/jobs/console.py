@@ -295,7 +295,7 @@ def _result_lines(results: Path) -> list[str]:
 
 def _next_study_lines(results: Path) -> list[str]:
     """Return a line that leads from a study of simulated nodules to real ones."""
-    table = results / "compare_with_readers" / "fifth_reader.csv"
+    table = results / "judge_fifth_reader" / "fifth_reader.csv"
     rows = _read_rows(table) if table.is_file() else []
     if not any(label_of(row["data_kind"]).is_simulated for row in rows):
         return []
@@ -309,7 +309,7 @@ def _verdict_lines(results: Path) -> list[str]:
     Only the network that the analysis plan names can get a verdict, and only on real, whole scans.
     For a study that can't get one, the list is empty.
     """
-    table = results / "compare_with_readers" / "fifth_reader.csv"
+    table = results / "judge_fifth_reader" / "fifth_reader.csv"
     frozen_plan = results / "freeze_plan" / "plan.json"
     if not (table.is_file() and frozen_plan.is_file()):
         return []
@@ -331,7 +331,7 @@ def _verdict_lines(results: Path) -> list[str]:
     return [
         "there is no verdict yet, because the test set is locked. Only its first use gets a "
         f"verdict, so wait until the experiment {network} is final, and then run again with: "
-        + advice.flags("--config 'compare_with_readers={opens_test_set: true}'")
+        + advice.flags("--config 'judge_fifth_reader={opens_test_set: true}'")
     ]
 
 

@@ -107,9 +107,9 @@ def check_test_set_is_logged(workflow: "WorkflowExecutorInterface", study: Study
         InputError: If the study opens the test set, and its jobs share no disk.
     """
     shared = {usage.name for usage in workflow.storage_settings.shared_fs_usage}
-    if study.config.compare_with_readers.opens_test_set and "INPUT_OUTPUT" not in shared:
+    if study.config.judge_fifth_reader.opens_test_set and "INPUT_OUTPUT" not in shared:
         raise InputError(
-            "compare_with_readers.opens_test_set is true but the jobs share no disk, so this "
+            "judge_fifth_reader.opens_test_set is true but the jobs share no disk, so this "
             "access to the test set would not be logged in results/freeze_plan/test_set_accesses",
             "a shared disk for runs that use the test set",
             "train the models here, then open the test set in a run without the profile",

@@ -219,7 +219,7 @@ class Study:
     def _check_planned_network(self) -> None:
         """Check that a study which opens the nodules' test set can get the plan's verdict."""
         if not (
-            self.config.compare_with_readers.opens_test_set and self.config.source.is_lidc_nodules
+            self.config.judge_fifth_reader.opens_test_set and self.config.source.is_lidc_nodules
         ):
             return
         names = [each.name for each in self.experiments() if each.settings.task.predicts_masks]
@@ -231,7 +231,7 @@ class Study:
                 f"name it as `network` in {ANALYSIS_PLAN}, before the test set is used",
             )
         is_simulated = self.config.source.series_rule == "simulate_images"
-        if names and not is_simulated and not self.config.compare_with_readers.without_verdict:
+        if names and not is_simulated and not self.config.judge_fifth_reader.without_verdict:
             # This imports pandas, which most runs of the Snakefile don't need.
             from quorum.results.evaluation.analysis_plan import AnalysisPlan
 

@@ -125,7 +125,7 @@ def _refuse_test_set(scores: pd.DataFrame) -> None:
     if (scores["part"] == TEST_PART).any():
         raise InputError(
             "--scores contains scores of the test set",
-            "scores of cross-validation only; compare_with_readers handles the test set",
+            "scores of cross-validation only; judge_fifth_reader handles the test set",
             "correct --scores",
         )
 

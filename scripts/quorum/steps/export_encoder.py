@@ -30,7 +30,7 @@ def export_encoder(
     Source: Mitchell et al. 2019, doi 10.1145/3287560.3287596 (model cards).
 
     Args:
-        summaries: Each encoder's folder of score_experiment, with the table `probe_summary`.
+        summaries: Each encoder's folder of score_other_tasks, with the table `probe_summary`.
         models: The model.pt of all their runs.
         splits: Table `splits`.
         out_weights: The model to write, for `train_model.start_from`. It lists digests of the

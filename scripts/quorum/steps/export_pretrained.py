@@ -88,9 +88,9 @@ class _Results:
         self.task = self.model.settings.task.name
 
     def table(self, name: str) -> pd.DataFrame:
-        """Return one of the experiment's tables from score_experiment."""
+        """Return one of the experiment's tables from score_other_tasks."""
         experiment = self.model.run.experiment.name
-        return read_table(self.folder / "score_experiment" / experiment / f"{name}.csv", name)
+        return read_table(self.folder / "score_other_tasks" / experiment / f"{name}.csv", name)
 
     def patients(self) -> pd.DataFrame:
         """Return the model's rows of the table `pretrained_patients`."""

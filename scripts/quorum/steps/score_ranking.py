@@ -45,7 +45,7 @@ def score_ranking(
 
     Args:
         models: The `model.pt` of each run of the ensemble.
-        scores: On the test set: for masks, table `scores`; otherwise score_experiment's folder.
+        scores: On the test set: for masks, table `scores`; otherwise score_other_tasks's folder.
         predictions: For masks, the ensemble's file of predict_samples.
         out_cases: Table `ranked_cases` to write.
         out_rankings: Table `rankings` to write.
@@ -160,5 +160,5 @@ def _no_ensemble() -> InputError:
     return InputError(
         "the results aren't an ensemble's",
         "those of several runs on the test set",
-        "train several folds, and set compare_with_readers.opens_test_set",
+        "train several folds, and set judge_fifth_reader.opens_test_set",
     )

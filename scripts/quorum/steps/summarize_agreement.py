@@ -40,7 +40,7 @@ def summarize_agreement(
     Args:
         nodules: Table `nodules` of the cohort.
         all_nodules: Table `nodules` of all that any reader marked, for the agreement on detection.
-        agreement: Table `agreement` of compare_readers.
+        agreement: Table `agreement` of measure_agreement.
         annotations: Table `annotations`.
         contours: Table `contours`.
         series: Table `series`.

@@ -28,11 +28,11 @@ def write_comparison(
 
     Args:
         cases: The file of list_masks.
-        shards: The folders of compare_masks, in order.
+        shards: The folders of compare_mask_folder, in order.
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
         subgroups: A CSV file with the column `case`, whose other columns define subgroups.
         out_folder: The folder to write.
-        config: The settings of compare_masks, and the margins.
+        config: The settings of compare_mask_folder, and the margins.
     """
     tables = {
         name: read_tables([shard / f"{name}.parquet" for shard in shards], f"compared_{name}")

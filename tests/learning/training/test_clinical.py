@@ -18,7 +18,7 @@ from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import CategoricalColumn, NumericColumn
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.left_out import InputAblation
-from quorum.steps.score_experiment import score_experiment
+from quorum.steps.score_other_tasks import score_other_tasks
 
 
 @pytest.fixture(scope="module")
@@ -111,7 +111,7 @@ def test_leaving_out_the_image_or_the_age_raises_the_loss(cohort, tmp_path):
     )
     model = cohort.train(experiment, tmp_path)
     assert set(load_model(model, "classification").run.clinical) == {"age", "sex"}
-    score_experiment(
+    score_other_tasks(
         experiment=experiment,
         models=[model],
         splits=cohort.splits,

@@ -53,7 +53,7 @@ rule list_masks:
         script=script("list_masks"),
         code=step_code("list_masks"),
         files=MASKS.files_digest,
-        flags=as_flags(listing=CONFIG.list_masks, reader_names=CONFIG.compare_masks.reader_names),
+        flags=as_flags(listing=CONFIG.list_masks, reader_names=CONFIG.compare_mask_folder.reader_names),
     shell:
         "python {params.script:q}"
         " --folder {input.folder:q}"
@@ -62,16 +62,16 @@ rule list_masks:
         " > {log:q} 2>&1"
 
 
-rule compare_masks:
+rule compare_mask_folder:
     """Compare the masks in one shard of cases, and write their consensus."""
     input:
         cases="<results>/list_masks/cases.json",
     output:
-        folder=directory("<results>/compare_masks/shard{number}"),
+        folder=directory("<results>/compare_mask_folder/shard{number}"),
     log:
-        "<logs>/compare_masks/shard{number}.log",
+        "<logs>/compare_mask_folder/shard{number}.log",
     benchmark:
-        "<benchmarks>/compare_masks/shard{number}.tsv"
+        "<benchmarks>/compare_mask_folder/shard{number}.tsv"
     wildcard_constraints:
         number=r"\d+",
     conda:
@@ -80,14 +80,14 @@ rule compare_masks:
         mem_mb=per_attempt(4000),
         runtime=SITE.runtime(240),
     params:
-        script=script("compare_masks"),
-        code=step_code("compare_masks"),
+        script=script("compare_mask_folder"),
+        code=step_code("compare_mask_folder"),
         # A corrected mask leaves the list of cases as it is.
         files=MASKS.files_digest,
         flags=as_flags(
             num_shards=CONFIG.list_masks.num_shards,
-            ties=CONFIG.compare_masks.ties,
-            tolerance_mm=CONFIG.compare_masks.tolerance_mm,
+            ties=CONFIG.compare_mask_folder.ties,
+            tolerance_mm=CONFIG.compare_mask_folder.tolerance_mm,
         ),
     shell:
         "python {params.script:q}"
@@ -121,7 +121,7 @@ rule write_comparison:
         code=step_code("write_comparison"),
         templates=files_digest(THEME, COMPARISON_TEMPLATES),
         optional=optional_inputs("ratings", "subgroups"),
-        flags=as_flags(CONFIG.compare_masks),
+        flags=as_flags(CONFIG.compare_mask_folder),
     shell:
         "python {params.script:q}"
         " --cases {input.cases:q}"

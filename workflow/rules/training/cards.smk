@@ -12,7 +12,7 @@ rule describe_splits:
         headers=branch(
             SERIES_RULE, DATA.all_shards("<results>/check_images/{shard}.headers.parquet")
         ),
-        scores=RUNS.all_runs("<results>/score_predictions/{run}.csv"),
+        scores=RUNS.all_runs("<results>/score_segmentations/{run}.csv"),
     output:
         table1="<results>/describe_splits/table1.csv",
         performance="<results>/describe_splits/performance.csv",
@@ -46,7 +46,7 @@ rule describe_splits:
 rule export_encoder:
     """Export the best of several encoders, with a card."""
     input:
-        summaries=expand("<results>/score_experiment/{experiment}", experiment=ENCODERS),
+        summaries=expand("<results>/score_other_tasks/{experiment}", experiment=ENCODERS),
         models=RUNS.all_runs("<results>/train_model/{run}/model.pt", ENCODERS),
         splits=rules.split_patients.output.splits,
     output:

@@ -26,7 +26,7 @@ rule freeze_plan:
         " > {log:q} 2>&1"
 
 
-rule score_predictions:
+rule score_segmentations:
     """Score model and readers on each sample, on the same grid and region."""
     input:
         RUNS.scores_of_planned_network,
@@ -36,14 +36,14 @@ rule score_predictions:
         agreement=COHORT_TABLES.get("agreement", []),
         frozen_plan=RUNS.frozen_plan,
     output:
-        scores="<results>/score_predictions/{experiment}/{run}.csv",
-        distributions="<results>/score_predictions/{experiment}/{run}.distributions.csv",
-        calibration="<results>/score_predictions/{experiment}/{run}.calibration.csv",
-        votes="<results>/score_predictions/{experiment}/{run}.votes.parquet",
+        scores="<results>/score_segmentations/{experiment}/{run}.csv",
+        distributions="<results>/score_segmentations/{experiment}/{run}.distributions.csv",
+        calibration="<results>/score_segmentations/{experiment}/{run}.calibration.csv",
+        votes="<results>/score_segmentations/{experiment}/{run}.votes.parquet",
     log:
-        "<logs>/score_predictions/{experiment}/{run}.log",
+        "<logs>/score_segmentations/{experiment}/{run}.log",
     benchmark:
-        "<benchmarks>/score_predictions/{experiment}/{run}.tsv"
+        "<benchmarks>/score_segmentations/{experiment}/{run}.tsv"
     wildcard_constraints:
         run=r"fold\d+_seed\d+|ensemble",
     conda:
@@ -53,8 +53,8 @@ rule score_predictions:
         mem_mb=RESOURCES.for_samples(2000, bytes_per_vox=25),
         runtime=SITE.runtime(30),
     params:
-        script=script("score_predictions"),
-        code=step_code("score_predictions"),
+        script=script("score_segmentations"),
+        code=step_code("score_segmentations"),
         optional=optional_inputs("agreement", "frozen_plan"),
         flags=as_flags(consensus=CONFIG.consensus, access_log=ACCESS_LOG),
         decision=RUNS.test_set_decision,
@@ -76,9 +76,9 @@ rule score_predictions:
 rule compare_experiments:
     """Compare all experiments with the readers, with bootstrap confidence intervals."""
     input:
-        scores=RUNS.scored_runs("<results>/score_predictions/{run}.csv"),
-        distributions=RUNS.scored_runs("<results>/score_predictions/{run}.distributions.csv"),
-        calibrations=RUNS.scored_runs("<results>/score_predictions/{run}.calibration.csv"),
+        scores=RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
+        distributions=RUNS.scored_runs("<results>/score_segmentations/{run}.distributions.csv"),
+        calibrations=RUNS.scored_runs("<results>/score_segmentations/{run}.calibration.csv"),
         analysis_plan=config_file("config/analysis_plan.yaml"),
     output:
         summary=report(
@@ -122,21 +122,21 @@ rule compare_experiments:
         " > {log:q} 2>&1"
 
 
-rule compare_with_readers:
+rule judge_fifth_reader:
     """List the worst results and subgroups, and run the fifth-reader test by the frozen plan."""
     input:
-        scores=RUNS.scored_runs("<results>/score_predictions/{run}.csv"),
+        scores=RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
         test_scores=branch(
-            CONFIG.compare_with_readers.opens_test_set,
+            CONFIG.judge_fifth_reader.opens_test_set,
             expand(
-                "<results>/score_predictions/{experiment}/ensemble.csv", experiment=SEGMENTATIONS
+                "<results>/score_segmentations/{experiment}/ensemble.csv", experiment=SEGMENTATIONS
             ),
         ),
-        votes=RUNS.scored_runs("<results>/score_predictions/{run}.votes.parquet"),
+        votes=RUNS.scored_runs("<results>/score_segmentations/{run}.votes.parquet"),
         test_votes=branch(
-            CONFIG.compare_with_readers.opens_test_set,
+            CONFIG.judge_fifth_reader.opens_test_set,
             expand(
-                "<results>/score_predictions/{experiment}/ensemble.votes.parquet",
+                "<results>/score_segmentations/{experiment}/ensemble.votes.parquet",
                 experiment=SEGMENTATIONS,
             ),
         ),
@@ -145,25 +145,25 @@ rule compare_with_readers:
         frozen_plan=rules.freeze_plan.output.plan,
     output:
         fifth_reader=report(
-            "<results>/compare_with_readers/fifth_reader.csv",
+            "<results>/judge_fifth_reader/fifth_reader.csv",
             caption="../../report/captions/fifth_reader.rst",
             category="Models",
         ),
-        sensitivity="<results>/compare_with_readers/sensitivity.csv",
-        power="<results>/compare_with_readers/power.csv",
-        by_group="<results>/compare_with_readers/by_group.csv",
-        results="<results>/compare_with_readers/results.csv",
-        accesses="<results>/compare_with_readers/test_set_accesses.csv",
+        sensitivity="<results>/judge_fifth_reader/sensitivity.csv",
+        power="<results>/judge_fifth_reader/power.csv",
+        by_group="<results>/judge_fifth_reader/by_group.csv",
+        results="<results>/judge_fifth_reader/results.csv",
+        accesses="<results>/judge_fifth_reader/test_set_accesses.csv",
     log:
-        "<logs>/compare_with_readers/compare_with_readers.log",
+        "<logs>/judge_fifth_reader/judge_fifth_reader.log",
     benchmark:
-        "<benchmarks>/compare_with_readers/compare_with_readers.tsv"
+        "<benchmarks>/judge_fifth_reader/judge_fifth_reader.tsv"
     localrule: True
     conda:
         "../../../envs/quorum.yaml"
     params:
-        script=script("compare_with_readers"),
-        code=step_code("compare_with_readers"),
+        script=script("judge_fifth_reader"),
+        code=step_code("judge_fifth_reader"),
         flags=as_flags(access_log=ACCESS_LOG),
     shell:
         "python {params.script:q}"

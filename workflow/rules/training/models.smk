@@ -164,7 +164,7 @@ rule predict_samples:
         " > {log:q} 2>&1"
 
 
-rule score_experiment:
+rule score_other_tasks:
     """Score an experiment whose task isn't segmentation."""
     input:
         RUNS.scores_of_planned_network,
@@ -178,11 +178,11 @@ rule score_experiment:
         frozen_plan=RUNS.frozen_plan_if_opened,
         shards=SHARD_FILES,
     output:
-        tables=directory("<results>/score_experiment/{experiment}"),
+        tables=directory("<results>/score_other_tasks/{experiment}"),
     log:
-        "<logs>/score_experiment/{experiment}.log",
+        "<logs>/score_other_tasks/{experiment}.log",
     benchmark:
-        "<benchmarks>/score_experiment/{experiment}.tsv"
+        "<benchmarks>/score_other_tasks/{experiment}.tsv"
     conda:
         "../../../envs/quorum.yaml"
     threads: RESOURCES.threads
@@ -192,8 +192,8 @@ rule score_experiment:
         mem_mb=RESOURCES.for_samples(4000, bytes_per_vox=15),
         runtime=SITE.runtime(240),
     params:
-        script=script("score_experiment"),
-        code=step_code("score_experiment"),
+        script=script("score_other_tasks"),
+        code=step_code("score_other_tasks"),
         optional=optional_inputs("slices", "rater", "frozen_plan"),
         plugins=RUNS.plugins_code,
         python=python,

@@ -43,7 +43,7 @@ rule summarize_agreement:
     input:
         nodules=rules.select_nodules.output.nodules,
         all_nodules=rules.group_annotations.output.nodules,
-        agreement=rules.compare_readers.output.agreement,
+        agreement=rules.measure_agreement.output.agreement,
         annotations=rules.read_annotations.output.annotations,
         contours=rules.read_annotations.output.contours,
         series=rules.list_series.output.series,

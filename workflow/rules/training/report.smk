@@ -13,7 +13,7 @@ if EXPERIMENTS:
         rules.split_patients.output.splits,
         *rules.list_runs.output,
         *RUNS.all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
-        *expand("<results>/score_experiment/{experiment}", experiment=OTHER_TASKS),
+        *expand("<results>/score_other_tasks/{experiment}", experiment=OTHER_TASKS),
         *expand(rules.score_ranking.output, experiment=RUNS.ranked_experiments()),
         *RUNS.explanations("sanity.csv"),
         *RUNS.explanations("tests.csv"),
@@ -22,11 +22,11 @@ if EXPERIMENTS:
 
 if SEGMENTATIONS:
     REPORT_TABLES += [
-        *RUNS.scored_runs("<results>/score_predictions/{run}.csv"),
-        *RUNS.scored_runs("<results>/score_predictions/{run}.distributions.csv"),
+        *RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
+        *RUNS.scored_runs("<results>/score_segmentations/{run}.distributions.csv"),
         *RUNS.all_runs("<results>/predict_samples/{run}.left_out.csv"),
         *rules.compare_experiments.output,
-        *rules.compare_with_readers.output,
+        *rules.judge_fifth_reader.output,
     ]
 
 if SEGMENTATIONS and COHORT_TABLES:

@@ -41,7 +41,7 @@ rule select_nodules:
         " > {log:q} 2>&1"
 
 
-rule compare_readers:
+rule measure_agreement:
     """Measure how well the readers of each nodule agree, on the native grid."""
     input:
         nodules=rules.select_nodules.output.nodules,
@@ -49,18 +49,18 @@ rule compare_readers:
         slices=rules.list_series.output.slices,
         contours=rules.read_annotations.output.contours,
     output:
-        agreement="<results>/compare_readers/agreement.csv",
+        agreement="<results>/measure_agreement/agreement.csv",
     log:
-        "<logs>/compare_readers/compare_readers.log",
+        "<logs>/measure_agreement/measure_agreement.log",
     benchmark:
-        "<benchmarks>/compare_readers/compare_readers.tsv"
+        "<benchmarks>/measure_agreement/measure_agreement.tsv"
     localrule: True
     conda:
         "../../../envs/quorum.yaml"
     threads: 1
     params:
-        script=script("compare_readers"),
-        code=step_code("compare_readers"),
+        script=script("measure_agreement"),
+        code=step_code("measure_agreement"),
     shell:
         "python {params.script:q}"
         " --nodules {input.nodules:q}"

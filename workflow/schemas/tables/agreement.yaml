@@ -1,5 +1,5 @@
 table: agreement
-made_by: compare_readers
+made_by: measure_agreement
 meaning: one row per comparison of readers of one nodule, on the native grid
 columns:
   - sample_id

@@ -1,5 +1,5 @@
 table: by_group
-made_by: compare_with_readers
+made_by: judge_fifth_reader
 meaning: one row per experiment, part and group of samples; exploratory, without a verdict
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: calibration
-made_by: score_predictions or compare_experiments
+made_by: score_segmentations or compare_experiments
 meaning: one row per bin of probability, over the voxels in a band around the nodules, without truncated ones
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: classifier_calibration
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per class, subject and bin of probability, over all runs: predicted probability against observed fraction"
 columns:
   - experiment

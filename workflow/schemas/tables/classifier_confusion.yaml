@@ -1,5 +1,5 @@
 table: classifier_confusion
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "confusion matrix: one row per true and predicted class, over all runs"
 columns:
   - experiment

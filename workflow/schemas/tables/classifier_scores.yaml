@@ -1,5 +1,5 @@
 table: classifier_scores
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per class and sample of a run's held-out fold: label and predicted probability"
 columns:
   - run

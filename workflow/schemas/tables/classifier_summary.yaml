@@ -1,5 +1,5 @@
 table: classifier_summary
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per run, class, subject and measure; without fold and seed: folds pooled, seeds averaged"
 columns:
   - experiment

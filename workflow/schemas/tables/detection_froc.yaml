@@ -1,5 +1,5 @@
 table: detection_froc
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per detector and false positive rate, by LUNA16's rules; the mean sensitivity over a detector's rows is its CPM"
 columns:
   - experiment

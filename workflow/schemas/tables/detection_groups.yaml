@@ -1,5 +1,5 @@
 table: detection_groups
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per detector and group of nodules, at one false positive per scan; each nodule is in a group by diameter, and in one by texture if that is known"
 columns:
   - experiment

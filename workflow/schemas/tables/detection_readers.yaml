@@ -1,5 +1,5 @@
 table: detection_readers
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "as detection_froc, but against the other readers: each reader is left out in turn, and nodules that at least two of the others marked are to be found; one row for the average reader"
 columns:
   - experiment

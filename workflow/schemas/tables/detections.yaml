@@ -1,5 +1,5 @@
 table: detections
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per nodule, and per candidate of each detector, in the scans of a run's held-out fold"
 columns:
   - run

@@ -1,5 +1,5 @@
 table: distributions
-made_by: score_predictions
+made_by: score_segmentations
 meaning: one row per sample and structure of a run, with values that don't depend on a reference mask
 columns:
   - run

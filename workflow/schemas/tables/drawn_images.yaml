@@ -1,5 +1,5 @@
 table: drawn_images
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per image that an experiment's first run drew: generated, not a real sample"
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: fifth_reader
-made_by: compare_with_readers
+made_by: judge_fifth_reader
 meaning: "one row per experiment, part, structure and endpoint: tests whether the model agrees with the readers as well as they agree with each other. It shows agreement with readers who saw each other's marks, not that the model is better than they are"
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: fifth_reader_power
-made_by: compare_with_readers
+made_by: judge_fifth_reader
 meaning: one row per structure and number of patients, predicted from the readers' masks in cross-validation
 columns:
   - data_kind

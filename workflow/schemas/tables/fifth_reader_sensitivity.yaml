@@ -1,5 +1,5 @@
 table: fifth_reader_sensitivity
-made_by: compare_with_readers
+made_by: judge_fifth_reader
 meaning: one row per experiment, part, structure, sensitivity analysis or subgroup, and endpoint
 columns:
   - {columns_of: fifth_reader, only: [experiment, part, data_kind, structure]}

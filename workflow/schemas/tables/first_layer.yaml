@@ -1,5 +1,5 @@
 table: first_layer
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per unit of the first layer of an experiment's first run, up to 64: its weights, averaged over channels; of kernels in 3D, the middle slice"
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: left_out
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per run, input and measure: the result on the held-out fold without that input; for experiments with clinical data"
 columns:
   - run

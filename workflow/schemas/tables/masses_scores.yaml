@@ -1,5 +1,5 @@
 table: masses_scores
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: one row per run of a network for masses and held-out scan without a known large lesion
 columns:
   - sample_id

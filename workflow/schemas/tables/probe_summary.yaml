@@ -1,5 +1,5 @@
 table: probe_summary
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per experiment and probe: how well a linear model on features does with few labels, over all runs"
 columns:
   - experiment

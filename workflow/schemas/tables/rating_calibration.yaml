@@ -1,5 +1,5 @@
 table: rating_calibration
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per source of the mask and bin: expected against observed fraction of radiologists who suspect malignancy (not a diagnosis)"
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: rating_scores
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per nodule of a run's held-out fold, source of the mask and rating: the radiologists' ratings and the network's"
 columns:
   - run

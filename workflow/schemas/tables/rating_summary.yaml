@@ -1,5 +1,5 @@
 table: rating_summary
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per source of the mask, rating, measure and subject; folds are pooled, seeds averaged"
 columns:
   - experiment

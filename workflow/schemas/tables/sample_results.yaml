@@ -1,5 +1,5 @@
 table: sample_results
-made_by: compare_with_readers
+made_by: judge_fifth_reader
 meaning: one row per experiment, part, sample and structure, failures first, then the samples with the worst agreement
 columns:
   - experiment

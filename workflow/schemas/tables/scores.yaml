@@ -1,5 +1,5 @@
 table: scores
-made_by: score_predictions
+made_by: score_segmentations
 meaning: "one row per sample, structure, click offset, subject and reference; readers are scored like the model, on the same grid and covered region. Definitions: docs/explanations/evaluation.md"
 columns:
   - run

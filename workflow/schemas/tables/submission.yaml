@@ -1,5 +1,5 @@
 table: submission
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per candidate of the network in the held-out scans, as score_detections and the LUNA16 challenge expect them; of the first seed"
 columns:
   - {name: seriesuid, dtype: string, unit: null, nullable: false, meaning: "id of the scan: its SeriesInstanceUID if the scan's folder or volume is named after it"}

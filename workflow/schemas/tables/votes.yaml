@@ -1,5 +1,5 @@
 table: votes
-made_by: score_predictions
+made_by: score_segmentations
 meaning: one row per sample and structure, with all that the fifth-reader test needs of its masks; no rows if no sample has two readers
 columns:
   - run

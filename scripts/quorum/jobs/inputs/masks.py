@@ -21,7 +21,8 @@ class MaskInputs:
         self.ratings = optional_path(listing.ratings, "list_masks.ratings")
         self.subgroups = optional_path(listing.subgroups, "list_masks.subgroups")
         self.shards = [
-            f"<results>/compare_masks/shard{number:02d}" for number in range(listing.num_shards)
+            f"<results>/compare_mask_folder/shard{number:02d}"
+            for number in range(listing.num_shards)
         ]
 
     def folder(self, wildcards: Wildcards) -> str:

@@ -84,7 +84,7 @@ class RunInputs:
 
     def ranked_experiments(self) -> list[str]:
         """Return the networks that score_ranking can judge: several runs predict the test set."""
-        if not self._config.compare_with_readers.opens_test_set:
+        if not self._config.judge_fifth_reader.opens_test_set:
             return []
         return [
             name
@@ -97,8 +97,8 @@ class RunInputs:
     def test_scores(self, wildcards: Wildcards) -> str:
         """Return an experiment's scores on the opened test set."""
         if wildcards.experiment in self.segmentations:
-            return f"<results>/score_predictions/{wildcards.experiment}/ensemble.csv"
-        return f"<results>/score_experiment/{wildcards.experiment}"
+            return f"<results>/score_segmentations/{wildcards.experiment}/ensemble.csv"
+        return f"<results>/score_other_tasks/{wildcards.experiment}"
 
     def test_masks(self, wildcards: Wildcards) -> Paths:
         """Return an ensemble's masks of the test set, or no input if its task predicts none."""
@@ -185,7 +185,7 @@ class RunInputs:
     def masks_for_scoring(self, wildcards: Wildcards) -> Paths:
         """Return the masks of another experiment that a task is also scored on, if any."""
         experiment = self.settings_of(wildcards.experiment).task.mask_experiment()
-        if experiment and self._config.compare_with_readers.opens_test_set:
+        if experiment and self._config.judge_fifth_reader.opens_test_set:
             return f"<results>/predict_samples/{experiment}/ensemble.h5"
         return (
             self.all_runs("<results>/predict_samples/{run}.h5", [experiment]) if experiment else []
@@ -236,11 +236,11 @@ class RunInputs:
         """Return the flag that lets an ensemble be scored without a verdict; none for a fold."""
         if wildcards.run != "ensemble":
             return ""
-        return format_flags(without_verdict=self._config.compare_with_readers.without_verdict)
+        return format_flags(without_verdict=self._config.judge_fifth_reader.without_verdict)
 
     def frozen_plan_if_opened(self, wildcards: Wildcards) -> Paths:
         """Return the frozen plan if a task other than segmentation is scored on the test set."""
-        if self._config.compare_with_readers.opens_test_set:
+        if self._config.judge_fifth_reader.opens_test_set:
             return "<results>/freeze_plan/plan.json"
         return []
 
@@ -259,7 +259,7 @@ class RunInputs:
         planned = planned_network()
         if planned not in self.segmentations or planned == wildcards.experiment:
             return []
-        return f"<results>/score_predictions/{planned}/ensemble.csv"
+        return f"<results>/score_segmentations/{planned}/ensemble.csv"
 
     def weights_of_needed_study(self, wildcards: Wildcards) -> list[str]:
         """Return an experiment's starting weights if the needed study makes them."""

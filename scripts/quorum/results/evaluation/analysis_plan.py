@@ -169,7 +169,7 @@ class AnalysisPlan(Settings):
         raise InputError(
             f"the test set stays locked, because it would give no verdict: {problem}",
             "a verdict from its first use, which is the only one that counts",
-            f"{fix}; or, to open it all the same, set compare_with_readers.without_verdict to true",
+            f"{fix}; or, to open it all the same, set judge_fifth_reader.without_verdict to true",
         )
 
 
@@ -260,7 +260,7 @@ def log_test_set_access(
         predictions_sha256=sha256_text(" ".join(map(content_digest, predictions))),
         plan_sha256=frozen.plan_sha256,
         frozen_utc=frozen.frozen_utc,
-        code_digest=code_digest("quorum.steps.score_predictions"),
+        code_digest=code_digest("quorum.steps.score_segmentations"),
     )
     path = folder / f"{now:%Y%m%dT%H%M%S%f}_{experiment}.json"
     write_text(path, access.model_dump_json(indent=1) + "\n")
@@ -321,7 +321,7 @@ class _Access(Settings):
 
 
 def _read_access(path: Path) -> _Access:
-    expected = "a log entry for the test set, by score_predictions"
+    expected = "a log entry for the test set, by score_segmentations"
     fix = "restore it: the log is part of the result"
     with reading(path, expected, fix, (OSError, ValueError)):
         return _Access.model_validate_json(path.read_bytes())

@@ -105,8 +105,8 @@ def require_same_cohort(scores: pd.DataFrame, distributions: pd.DataFrame | None
     if distributions is not None and _scored_samples(distributions) != _scored_samples(scores):
         raise InputError(
             "scores and distributions are from different runs or samples",
-            "both tables of every run, made together by score_predictions",
-            "run score_predictions again for all of them",
+            "both tables of every run, made together by score_segmentations",
+            "run score_segmentations again for all of them",
         )
 
 

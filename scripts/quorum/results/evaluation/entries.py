@@ -1,7 +1,7 @@
 """Score an entry like one more reader: the masks of a model that was trained elsewhere.
 
-The benchmark and the external test share this. The scores are those of score_predictions, and the
-endpoints those of compare_with_readers.
+The benchmark and the external test share this. The scores are those of score_segmentations, and the
+endpoints those of judge_fifth_reader.
 """
 
 from collections.abc import Callable, Sequence

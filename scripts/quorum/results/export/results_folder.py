@@ -28,7 +28,7 @@ class ResultsFolder:
 
     def ensemble_predictions(self, experiment: str) -> Path:
         """Return the file of an ensemble's predictions on the test set."""
-        fix = "open the test set: compare_with_readers.opens_test_set"
+        fix = "open the test set: judge_fifth_reader.opens_test_set"
         return self._find("predict_samples", experiment, "ensemble.h5", fix)
 
     def shards(self, rule: str, suffix: str) -> list[Path]:

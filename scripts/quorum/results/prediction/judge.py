@@ -19,7 +19,7 @@ from quorum.results.prediction.loading import load_predictor
 
 @runtime_checkable
 class UsesJudges(Protocol):
-    """A task whose `score` needs other models. score_experiment hands them over beforehand."""
+    """A task whose `score` needs other models. score_other_tasks hands them over beforehand."""
 
     def load_judges(self, samples: SampleSet, judges: Sequence[Path], rater: Path | None) -> None:
         """Load the models that `score` uses.

@@ -324,7 +324,7 @@ class StudyFacts:
     @property
     def is_test_set_open(self) -> bool:
         """Whether the test set was predicted."""
-        return self.study.compare_with_readers.opens_test_set
+        return self.study.judge_fifth_reader.opens_test_set
 
     @property
     def fifth_reader_result(self) -> str:

@@ -1,5 +1,5 @@
 table: brightness_scores
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: one row per box of a run's held-out fold
 columns:
   - run

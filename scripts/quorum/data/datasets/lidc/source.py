@@ -45,7 +45,7 @@ class LidcNodulesConfig(SourceConfig):
         "series": "list_series/series.csv",
         "nodules": "select_nodules/nodules.csv",
         "attrition": "select_nodules/attrition.csv",
-        "agreement": "compare_readers/agreement.csv",
+        "agreement": "measure_agreement/agreement.csv",
         "scanners": "summarize_series/series.csv",
         "decisions": "group_annotations/decisions.csv",
         "readers": "summarize_agreement/summary.csv",

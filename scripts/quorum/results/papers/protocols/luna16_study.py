@@ -27,7 +27,7 @@ class Luna16Study(StudyProtocol):
 
     @override
     def study_outputs(self) -> list[str]:
-        return [f"score_experiment/{self.experiment}", _DESCRIPTION]
+        return [f"score_other_tasks/{self.experiment}", _DESCRIPTION]
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
@@ -38,7 +38,7 @@ class Luna16Study(StudyProtocol):
         from quorum.results.papers.protocols.luna16_submission.scoring import score_candidates
 
         results = inputs.require_study()
-        tables = results / "score_experiment" / self.experiment
+        tables = results / "score_other_tasks" / self.experiment
         reference = read_reference(read_description(results / _DESCRIPTION).source.require_root())
         candidates = read_table(tables / "submission.csv", "submission")
         detections = read_table(tables / "detections.csv", "detections")

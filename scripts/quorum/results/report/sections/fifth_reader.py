@@ -16,7 +16,7 @@ _SHOWN_DIGEST_LETTERS = 12
 
 @SECTIONS.register
 class FifthReader(Section):
-    """The results of the rule compare_with_readers."""
+    """The results of the rule judge_fifth_reader."""
 
     title = "Fifth-reader test"
     pages = {"models": 40}

@@ -18,7 +18,7 @@ _COMPARISONS = {
 
 @SECTIONS.register
 class ReaderAgreement(Section):
-    """The results of the rule compare_readers."""
+    """The results of the rule measure_agreement."""
 
     title = "Agreement between readers"
     pages = {"readers": 10}

@@ -30,6 +30,6 @@ class Splits(Section):
             tables=tables,
             values={
                 "has_test_set": TEST_PART in set(splits["part"]),
-                "is_test_set_open": self.inputs.study.compare_with_readers.opens_test_set,
+                "is_test_set_open": self.inputs.study.judge_fifth_reader.opens_test_set,
             },
         )

@@ -1,5 +1,5 @@
 table: generated_nodules
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per held-out nodule as it is, and one that a network generated in its place: not a patient's nodule"
 columns:
   - run

@@ -1,5 +1,5 @@
 table: generated_summary
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per experiment, subject and word of the description: how well it is read back"
 columns:
   - experiment

@@ -1,5 +1,5 @@
 table: dose_summary
-made_by: score_experiment
+made_by: score_other_tasks
 meaning: "one row per version of the held-out scans: what a detector found at full dose, at low dose and after restoration; and the share of the lost nodules that restoration gave back"
 columns:
   - experiment

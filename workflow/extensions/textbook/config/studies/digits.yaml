@@ -3,7 +3,7 @@
 # For MNIST's 70,000, name the folder of its four files, and train for longer:
 #   --config 'source={root: my_folder}' 'pathvars={results: results/studies/mnist}'
 #     'split_patients={num_folds: 6}' 'train_model={max_steps: 10000}'
-# Finally, score its 10,000 test digits: 'compare_with_readers={opens_test_set: true}'
+# Finally, score its 10,000 test digits: 'judge_fifth_reader={opens_test_set: true}'
 pathvars:
   results: results/studies/digits
 

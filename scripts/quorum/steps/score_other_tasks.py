@@ -1,4 +1,4 @@
-"""The step of the rule score_experiment."""
+"""The step of the rule score_other_tasks."""
 
 import math
 from collections.abc import Sequence
@@ -36,7 +36,7 @@ from quorum.results.prediction.prediction_files import ENSEMBLE, read_fold_masks
 
 
 @step
-def score_experiment(
+def score_other_tasks(
     *,
     experiment: Path,
     models: list[Path],
@@ -54,7 +54,7 @@ def score_experiment(
 ) -> None:
     """Score an experiment's runs on their held-out folds or the test set, as its task defines it.
 
-    This is for all tasks except segmentation, which has predict_samples and score_predictions. If
+    This is for all tasks except segmentation, which has predict_samples and score_segmentations. If
     clinical data are inputs, the table `left_out` has the task's measures without each of them.
 
     Source: the intervals are by bootstrap over patients (Efron and Tibshirani 1993); the task's

@@ -1,4 +1,4 @@
-"""The step of the rule compare_masks."""
+"""The step of the rule compare_mask_folder."""
 
 from pathlib import Path
 
@@ -10,7 +10,7 @@ from quorum.core.tables import write_table
 
 
 @step
-def compare_masks(
+def compare_mask_folder(
     *, cases: Path, shard: int, num_shards: int, out_folder: Path, config: MeasuringConfig
 ) -> None:
     """Compare the masks in one shard of cases, and write their consensus.

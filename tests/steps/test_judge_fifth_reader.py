@@ -1,4 +1,4 @@
-"""compare_with_readers: same reference for model and reader, and a verdict only if justified."""
+"""judge_fifth_reader: same reference for model and reader, and a verdict only if justified."""
 
 import dataclasses
 
@@ -27,7 +27,7 @@ from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.verdict import Verdict
-from quorum.steps.compare_with_readers import compare_with_readers
+from quorum.steps.judge_fifth_reader import judge_fifth_reader
 
 pytestmark = pytest.mark.integration
 
@@ -105,7 +105,7 @@ def study(tmp_path):
         all_votes = pd.concat([votes_of(scores, votes) for scores in (*runs, *ensembles)])
         write_table(all_votes, tmp_path / "votes.parquet", "votes")
         outputs = {name: tmp_path / f"{name}.csv" for name in TABLES}
-        compare_with_readers(
+        judge_fifth_reader(
             scores=write_runs(tmp_path, "scores", runs),
             test_scores=write_runs(tmp_path, "scores", ensembles, name="ensemble"),
             votes=[tmp_path / "votes.parquet"],

@@ -1,4 +1,4 @@
-"""The step of the rule score_predictions."""
+"""The step of the rule score_segmentations."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -37,7 +37,7 @@ _MIN_FOLDS_OF_A_RUN = 3
 
 
 @step
-def score_predictions(
+def score_segmentations(
     *,
     predictions: Path,
     shards: list[Path],

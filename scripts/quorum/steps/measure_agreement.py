@@ -1,4 +1,4 @@
-"""The step of the rule compare_readers."""
+"""The step of the rule measure_agreement."""
 
 import multiprocessing
 from pathlib import Path
@@ -21,7 +21,7 @@ _DECIMALS = 6
 
 
 @step
-def compare_readers(
+def measure_agreement(
     *,
     nodules: Path,
     series: Path,

@@ -1,4 +1,4 @@
-"""The step of the rule compare_with_readers."""
+"""The step of the rule judge_fifth_reader."""
 
 from pathlib import Path
 
@@ -27,7 +27,7 @@ from quorum.results.evaluation.subgroups import group_rows, sample_groups, sampl
 
 
 @step
-def compare_with_readers(
+def judge_fifth_reader(
     *,
     scores: list[Path],
     test_scores: list[Path] | None = None,
@@ -153,7 +153,7 @@ def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFra
         raise InputError(
             f"the scores contain {len(foreign)} samples outside the cohort, such as {foreign[0]}",
             "scores of this cohort",
-            "run score_predictions again",
+            "run score_segmentations again",
         )
     require_same_cohort(scores)
     return scores

@@ -1,4 +1,4 @@
-"""score_predictions: a row for every nodule and pair, and no unlogged access to the test set."""
+"""score_segmentations: a row for every nodule and pair, and no unlogged access to the test set."""
 
 import shutil
 
@@ -15,7 +15,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import read_test_set_accesses
-from quorum.steps.score_predictions import score_predictions
+from quorum.steps.score_segmentations import score_segmentations
 
 # 2 mm in the median over folds 2 to 4, and 3 mm over all folds.
 READERS_DISTANCE_MM = {"fold0": 9, "fold1": 9, "fold2": 1, "fold3": 2, "fold4": 3, "test": 50}
@@ -69,7 +69,7 @@ def score(cohort, tmp_path):
     """A function that runs the step on predictions, and returns the table `scores`."""
 
     def run(predictions, consensus="majority", **options):
-        score_predictions(
+        score_segmentations(
             predictions=predictions,
             shards=cohort.shards,
             splits=cohort.splits,
@@ -180,7 +180,7 @@ def test_a_test_set_that_would_give_no_verdict_stays_locked_until_the_user_decid
     score, of_test_set, tmp_path, monkeypatch
 ):
     # As if these phantoms were real, and could get a verdict.
-    monkeypatch.setattr("quorum.steps.score_predictions.NO_CLAIM", {})
+    monkeypatch.setattr("quorum.steps.score_segmentations.NO_CLAIM", {})
     real = shutil.copy(of_test_set, tmp_path / "real.h5")
     with h5py.File(real, "r+") as file:
         file.attrs.update(experiment="unet", seeds=[0, 1, 2])

@@ -7,7 +7,7 @@ from annotation_factory import cube_contours, make_tables, real_tables, ring
 from quorum.core.tables import read_table, write_table
 from quorum.images.contours import Contour
 from quorum.results.evaluation.reader_overlap import DrawnNodule, majority_of_others, overlap_rows
-from quorum.steps.compare_readers import compare_readers
+from quorum.steps.measure_agreement import measure_agreement
 
 Z_MM = np.arange(-100.0, -20.0, 2.0)
 
@@ -23,9 +23,9 @@ def nodule(*readers, slice_z_mm=Z_MM):
     return DrawnNodule("n", list(readers), slice_z_mm, spacing_mm=(2.0, 0.5, 0.5))
 
 
-def run_compare_readers(tables, nodules, out, threads=1):
+def run_measure_agreement(tables, nodules, out, threads=1):
     geometry = {name: tables[name] for name in ("series", "slices", "contours")}
-    compare_readers(**geometry, nodules=nodules, out_agreement=out, threads=threads)
+    measure_agreement(**geometry, nodules=nodules, out_agreement=out, threads=threads)
     return read_table(out, "agreement")
 
 
@@ -75,7 +75,7 @@ def test_dice_is_zero_with_one_empty_mask_and_undefined_with_two():
 
 def test_a_nodule_has_a_row_per_pair_and_per_reader_unless_it_has_a_single_reader(tmp_path):
     tables = make_tables(tmp_path)
-    agreement = run_compare_readers(tables, tables["nodules"], tmp_path / "agreement.csv")
+    agreement = run_measure_agreement(tables, tables["nodules"], tmp_path / "agreement.csv")
     nodules = read_table(tables["nodules"], "nodules")
     counts = agreement.groupby("sample_id").size().reindex(nodules["sample_id"]).fillna(0)
     readers = nodules["num_annotations"].to_numpy(int)
@@ -98,7 +98,7 @@ def test_uneven_slices_use_their_own_z():
 def test_the_output_does_not_depend_on_the_number_of_processes(tmp_path):
     tables = make_tables(tmp_path)
     for threads in (1, 2):
-        run_compare_readers(tables, tables["nodules"], tmp_path / f"{threads}.csv", threads)
+        run_measure_agreement(tables, tables["nodules"], tmp_path / f"{threads}.csv", threads)
     assert (tmp_path / "1.csv").read_bytes() == (tmp_path / "2.csv").read_bytes()
 
 
@@ -106,7 +106,9 @@ def test_an_empty_cohort_gives_an_empty_table(tmp_path):
     tables = make_tables(tmp_path)
     nodules = read_table(tables["nodules"], "nodules").iloc[:0]
     write_table(nodules, tmp_path / "none.csv", "nodules")
-    assert len(run_compare_readers(tables, tmp_path / "none.csv", tmp_path / "agreement.csv")) == 0
+    assert (
+        len(run_measure_agreement(tables, tmp_path / "none.csv", tmp_path / "agreement.csv")) == 0
+    )
 
 
 @pytest.mark.slow
@@ -116,7 +118,7 @@ def test_agreement_on_lidcs_four_reader_nodules_has_the_published_means(tmp_path
     nodules = read_table(tables["nodules"], "nodules")
     four = nodules[nodules["num_annotations"] == 4]
     write_table(four, tmp_path / "nodules.csv", "nodules")
-    agreement = run_compare_readers(
+    agreement = run_measure_agreement(
         tables, tmp_path / "nodules.csv", tmp_path / "agreement.csv", threads=2
     )
     pairs = agreement[agreement["kind"] == "pair"]
