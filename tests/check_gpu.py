@@ -35,7 +35,7 @@ NUM_COMPARED = 3
 NUM_TIMED = 20
 # These draw numbers in every step, which differ between devices; so do the means of their losses.
 RANDOM_TASKS = ("generation", "adversarial", "features", "rating_features")
-PLAIN = {"batch_size": 2, "intensity": {"noise_hu": 0.0}, "speed": {"precision": "fp32"}}
+PLAIN = {"batch_size": 2, "intensity": {"noise_std": 0.0}, "speed": {"precision": "fp32"}}
 FAST = {"batch_size": 16, "speed": {"precision": "bf16"}}
 MATRIX_SIDE = 8192
 # NVIDIA's GPUs round the inputs of convolutions to three digits (TF32).

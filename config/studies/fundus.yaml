@@ -27,8 +27,8 @@ consensus: reader1
 train_model:
   target: reader1
   chosen_against: consensus
-  hu_window: [0.0, 255.0]
-  intensity: {max_shift_hu: 15.0, max_scale: 0.2, noise_hu: 5.0}
+  intensity_window: [0.0, 255.0]
+  intensity: {max_shift: 15.0, max_scale: 0.2, noise_std: 5.0}
   postprocess: []
   batch_size: 4
   max_steps: 600

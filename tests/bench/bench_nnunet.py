@@ -151,7 +151,7 @@ def main() -> None:
         print(
             f"nnU-Net's Dice is {'reached' if lead.value >= 0 else 'not reached'} in {ratio:.2f} "
             f"of its CPU time: {lead.value:+.3f} ({lead.low:+.3f} to {lead.high:+.3f}) "
-            f"on {lead.num_nodules} nodules"
+            f"on {lead.num_samples} nodules"
         )
         if lead.value >= 0 or ratio >= 1:
             return

@@ -1,7 +1,8 @@
 """Ask nnU-Net's own planner about some fingerprints, for the test that compares ours with it.
 
     make env-nnunet
-    .venv-nnunet/bin/python tests/bench/bench_nnunet_plans.py > tests/learning/planning/nnunet_plans.json
+    .venv-nnunet/bin/python tests/bench/bench_nnunet_plans.py \
+        > tests/learning/planning/nnunet_plans.json
 
 The fingerprints are about those of the named public data sets.
 """

@@ -119,14 +119,14 @@ def making_monai_batches(cubes) -> Work:
             transforms.RandSpatialCropd(keys, SETTINGS.train_crop_vox, random_size=False),
             *(transforms.RandFlipd(keys, 0.5, "zyx".index(axis)) for axis in SETTINGS.flip_axes),
             transforms.RandScaleIntensityd("image", intensity.max_scale, prob=1.0),
-            transforms.RandShiftIntensityd("image", intensity.max_shift_hu, prob=1.0),
+            transforms.RandShiftIntensityd("image", intensity.max_shift, prob=1.0),
             transforms.RandGaussianNoised(
                 "image",
-                prob=float(intensity.noise_hu > 0),
-                std=intensity.noise_hu,
+                prob=float(intensity.noise_std > 0),
+                std=intensity.noise_std,
                 sample_std=False,
             ),
-            transforms.ScaleIntensityRanged("image", *SETTINGS.hu_window, -1, 1, clip=True),
+            transforms.ScaleIntensityRanged("image", *SETTINGS.intensity_window, -1, 1, clip=True),
         ]
     )
     items = [

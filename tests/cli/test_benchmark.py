@@ -122,7 +122,7 @@ def test_nnunet_gets_the_benchmarks_folds(entry):
 def test_non_inferiority_is_shown_for_good_masks_but_not_for_empty_ones(entry):
     verdict = score(entry)
     assert set(verdict["verdict"]) == {"not_inferior"}
-    assert set(verdict["num_nodules"]) == {NUM_TEST}
+    assert set(verdict["num_samples"]) == {NUM_TEST}
     summary = read_table(entry / "out/summary.csv", "benchmark_summary")
     dice = summary.set_index(["measure", "reference", "side"]).sort_index().loc["dice", "others"]
     # The summary's Dice against the other readers agrees with the verdict's.
@@ -199,14 +199,14 @@ def test_a_model_that_saw_a_test_patient_is_flagged(entry):
 
 
 @pytest.mark.parametrize(
-    ("num_nodules", "data_kind", "reason"),
+    ("num_samples", "data_kind", "reason"),
     [
         (NUM_TRAINING + NUM_TEST - 1, "scan", "lack 1"),
         (NUM_TRAINING + NUM_TEST, "phantom", "phantom"),
     ],
 )
-def test_incomplete_or_phantom_samples_get_no_verdict(entry, num_nodules, data_kind, reason):
-    make_shard(entry / "shard.h5", num_nodules, shape=SHAPE, data_kind=data_kind)
+def test_incomplete_or_phantom_samples_get_no_verdict(entry, num_samples, data_kind, reason):
+    make_shard(entry / "shard.h5", num_samples, shape=SHAPE, data_kind=data_kind)
     verdict = score(entry).loc["others"]
     assert verdict["verdict"] == "none"
     assert reason in verdict["no_verdict_reason"]
@@ -227,7 +227,7 @@ def test_wrong_masks_and_grids_are_refused(entry):
     next((entry / "masks").iterdir()).unlink()
     with pytest.raises(InputError, match="is missing"):
         score(entry)
-    make_shard(entry / "shard.h5", num_nodules=2, shape=(20, 20, 20))
+    make_shard(entry / "shard.h5", num_samples=2, shape=(20, 20, 20))
     with pytest.raises(InputError, match="as in the benchmark tiny"):
         score(entry)
     assert not (entry / "out").exists()

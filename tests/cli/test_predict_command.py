@@ -56,9 +56,9 @@ def images(tmp_path):
     return tmp_path / "images"
 
 
-def make_run(crop_vox=(8, 16, 16), hu_window=(-1000, 400), **changes):
+def make_run(crop_vox=(8, 16, 16), intensity_window=(-1000, 400), **changes):
     """Return the `RunSpec` of a segmenter of whole images; `changes` are its fields."""
-    run = tiny_run_spec(crop_vox=crop_vox, hu_window=hu_window, target="majority")
+    run = tiny_run_spec(crop_vox=crop_vox, intensity_window=intensity_window, target="majority")
     fields = {"structures": ["lesion"], "data_kind": "scan", "spacing_zyx_mm": (2, 1, 1)}
     return run.replace(**fields | changes)
 
@@ -164,7 +164,9 @@ def test_a_slice_stands_for_its_series_whose_dicom_mask_equals_the_nifti(images,
 
 def photograph_run(**settings):
     """Return a run on grey photographs."""
-    run = tiny_run_spec(crop_vox=(1, 16, 16), hu_window=(0, 255), target="majority", **settings)
+    run = tiny_run_spec(
+        crop_vox=(1, 16, 16), intensity_window=(0, 255), target="majority", **settings
+    )
     legend = Legend((Channel("grey", "8-bit"),), has_spacing=False)
     return run.replace(data_kind="scan", image_unit="", legend=legend, structures=["lesion"])
 
@@ -355,7 +357,7 @@ def test_an_examinations_series_are_joined_only_if_their_names_are_the_channels(
             FrameOfReferenceUID=f"1.4.{folder[1]}",
         )
     legend = Legend((Channel("T2", "relative"), Channel("T1", "relative")))
-    out = segment(images, make_run(hu_window=(0, 1000), num_channels=2, legend=legend))
+    out = segment(images, make_run(intensity_window=(0, 1000), num_channels=2, legend=legend))
     cases = read_table(out / "cases.csv", "predicted_cases").set_index("image")
     assert cases.loc["p1", "source"] == "1.2.1; 1.2.0"
     assert cases.loc["p2", "reason"] == "unclear channels"
@@ -523,7 +525,7 @@ def test_two_classes_are_named_and_the_heat_is_on_the_evidence(
 def test_an_x_ray_in_dicom_gets_a_png(images, is_single_file):
     pixels = bright_box()[5:6] + 1000
     (path,) = write_series(images, [0], pixels, Modality="DX")
-    run = photograph_run().with_settings(hu_window=(0, 1000))
+    run = photograph_run().with_settings(intensity_window=(0, 1000))
     run = run.replace(legend=Legend((Channel("DX", "relative"),), has_spacing=False))
     out = segment(path if is_single_file else images, run)
     with Image.open(out / f"masks/{path.stem}.png") as mask:

@@ -19,11 +19,11 @@ luna16/luna16_detection:
   losses: {cross_entropy: 1.0, dice: 1.0}
   crop_vox: [40, 40, 40]
   training_crop_vox: null
-  hu_window: [-1000.0, 150.0]
+  intensity_window: [-1000.0, 150.0]
   flip_axes: [z, y, x]
   max_shift_vox: [0, 0, 0]
   max_hidden_end_slices: 0
-  intensity: {max_shift_hu: 30.0, max_scale: 0.05, noise_hu: 4.0}
+  intensity: {max_shift: 30.0, max_scale: 0.05, noise_std: 4.0}
   elastic: {max_displacement_vox: 0.0, grid_vox: 16}
   rotation:
     probability: 0.0
@@ -84,11 +84,11 @@ recipe2021/recipe2021:
   losses: {cross_entropy: 1.0, dice: 1.0}
   crop_vox: [32, 64, 64]
   training_crop_vox: null
-  hu_window: [-1000.0, 400.0]
+  intensity_window: [-1000.0, 400.0]
   flip_axes: [y, x]
   max_shift_vox: [4, 8, 8]
   max_hidden_end_slices: 0
-  intensity: {max_shift_hu: 0.0, max_scale: 0.0, noise_hu: 0.0}
+  intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
   elastic: {max_displacement_vox: 0.0, grid_vox: 16}
   rotation:
     probability: 0.0

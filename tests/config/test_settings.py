@@ -141,11 +141,11 @@ def test_an_experiment_inherits_network_settings_only_if_it_keeps_the_studys_net
 
 
 def test_auto_is_kept_until_an_experiment_sets_the_value():
-    written = {"batch_size": "auto", "intensity": {"noise_hu": "auto"}}
+    written = {"batch_size": "auto", "intensity": {"noise_std": "auto"}}
     settings = TrainingConfig.parse(written, origin="a study")
-    assert set(settings.auto) == {"batch_size", "intensity.noise_hu"}
+    assert set(settings.auto) == {"batch_size", "intensity.noise_std"}
     changed = settings.with_changes({"batch_size": 3}, origin="an experiment")
-    assert (changed.batch_size, changed.auto) == (3, ("intensity.noise_hu",))
+    assert (changed.batch_size, changed.auto) == (3, ("intensity.noise_std",))
 
 
 @pytest.mark.parametrize(

@@ -88,7 +88,7 @@ def test_an_interval_is_within_the_range_of_the_values_and_repeatable(
     values = [value for value, _ in samples]
     patients = [patient for _, patient in samples]
     mean = Bootstrap(200, seed, is_studentised).mean(values, patients)
-    assert mean.num_nodules == len(samples)
+    assert mean.num_samples == len(samples)
     if mean.num_patients < MIN_PATIENTS:
         # Hypothesis also draws cohorts that are too small for an interval.
         assert np.isnan(mean.low)

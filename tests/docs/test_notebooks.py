@@ -14,7 +14,7 @@ def first_steps(tmp_path, monkeypatch) -> str:
     shards = tmp_path / "results" / "make_samples"
     shards.mkdir(parents=True)
     for number in range(2):
-        make_shard(shards / f"shard0{number}.h5", num_nodules=6, first=6 * number)
+        make_shard(shards / f"shard0{number}.h5", num_samples=6, first=6 * number)
     folder = tmp_path / "workflow" / "notebooks"
     folder.mkdir(parents=True)
     monkeypatch.chdir(folder)

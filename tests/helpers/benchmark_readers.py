@@ -19,7 +19,7 @@ from quorum.results.evaluation.scores import CONSENSUS, reference_masks, score_s
 
 _SLICE_SIDE_PX = 512
 _NUM_READERS = 4
-_COLUMNS = ["measure", "reference", "value", "low", "high", "num_nodules", "num_patients"]
+_COLUMNS = ["measure", "reference", "value", "low", "high", "num_samples", "num_patients"]
 
 
 def readers_table(results: Path) -> pd.DataFrame:

@@ -37,7 +37,7 @@ _NUM_TEST_NODULES = 2
 def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, object]:
     """Write every input, and return the arguments of write_cards that name them."""
     cubes = open_shards(
-        make_shard(folder / "shard00.h5", num_nodules=6, shape=SHAPE, data_kind=data_kind)
+        make_shard(folder / "shard00.h5", num_samples=6, shape=SHAPE, data_kind=data_kind)
     )
     paths = _write_cohort_tables(folder, cubes)
     _write_headers(folder / "headers.parquet", cubes)
@@ -129,7 +129,7 @@ def _split_rows(cubes: SampleSet) -> list[Row]:
         {
             "patient_id": patient,
             "part": "test" if patient == patients[-1] else "fold0",
-            "num_nodules": 2,
+            "num_samples": 2,
         }
         for patient in patients
     ]
@@ -185,7 +185,7 @@ def _write_summary(folder: Path, cubes: SampleSet) -> Path:
     shared = {
         "reference": "consensus",
         "subset": "whole",
-        "num_nodules": len(cubes) - _NUM_TEST_NODULES,
+        "num_samples": len(cubes) - _NUM_TEST_NODULES,
         "num_patients": 2,
         "data_kind": cubes.data_kind,
     }
@@ -213,7 +213,7 @@ def _write_fifth_reader(folder: Path, cubes: SampleSet) -> Path:
             "part": "cross_validation",
             "data_kind": cubes.data_kind,
             "endpoint": endpoint,
-            "num_nodules": 4,
+            "num_samples": 4,
             "num_patients": 2,
             "difference": difference,
             "reader": reader,

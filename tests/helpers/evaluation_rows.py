@@ -20,7 +20,7 @@ def evaluation_rows(
             "experiment": experiment,
             "part": "cross_validation",
             "data_kind": cubes.data_kind,
-            "num_nodules": num_scored,
+            "num_samples": num_scored,
             "num_patients": num_scored // 2,
         }
         rows_by_table = {

@@ -47,7 +47,7 @@ TINY = {
     },
     "crop_vox": [16, 32, 32],
     "training_crop_vox": None,
-    "intensity": {"max_shift_hu": 0.0, "max_scale": 0.0, "noise_hu": 0.0},
+    "intensity": {"max_shift": 0.0, "max_scale": 0.0, "noise_std": 0.0},
     "max_hidden_end_slices": 0,
     "optimizer": {"name": "adamw", "learning_rate": 0.003, "weight_decay": 0.01, "momentum": 0.99},
     "accumulate_batches": 1,
@@ -204,13 +204,13 @@ def make_cohort(folder: Path, **shard_options) -> Cohort:
     options = {"shape": SHAPE, "seed": 1, **shard_options}
     shards = [
         Path(
-            make_shard(folder / f"shard0{number}.h5", num_nodules=12, first=12 * number, **options)
+            make_shard(folder / f"shard0{number}.h5", num_samples=12, first=12 * number, **options)
         )
         for number in (0, 1)
     ]
     patients = [f"TEST-{number:04d}" for number in range(12)]
     parts = [f"fold{number % NUM_FOLDS}" for number in range(10)] + ["test", "test"]
-    return Cohort(folder, shards, _write_splits(folder, patients, parts, num_nodules=2))
+    return Cohort(folder, shards, _write_splits(folder, patients, parts, num_samples=2))
 
 
 def make_images(folder: Path, *, num_channels: int = 2) -> Cohort:
@@ -266,7 +266,7 @@ def _write_images(
             )
             writer.add(sample)
     parts = [f"fold{number}" for number in range(NUM_FOLDS)]
-    return Cohort(folder, [path], _write_splits(folder, patients, parts, num_nodules=1))
+    return Cohort(folder, [path], _write_splits(folder, patients, parts, num_samples=1))
 
 
 def _liver_and_tumour(shape: Sequence[int], number: int) -> np.ndarray:
@@ -288,9 +288,9 @@ def _liver_and_tumour(shape: Sequence[int], number: int) -> np.ndarray:
     return readers
 
 
-def _write_splits(folder: Path, patients: list[str], parts: list[str], num_nodules: int) -> Path:
+def _write_splits(folder: Path, patients: list[str], parts: list[str], num_samples: int) -> Path:
     """Write a table `splits`, given each patient's part; return its path."""
     path = folder / "splits.csv"
-    columns = {"patient_id": patients, "part": parts, "site": SITE, "num_nodules": num_nodules}
+    columns = {"patient_id": patients, "part": parts, "site": SITE, "num_samples": num_samples}
     pd.DataFrame(columns).to_csv(path, index=False)
     return path

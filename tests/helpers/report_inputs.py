@@ -48,7 +48,7 @@ def settings_for(kind: str = "phantom", **changes) -> dict[str, object]:
 
 def make_inputs(
     folder: str | Path,
-    num_nodules: int = 8,
+    num_samples: int = 8,
     *,
     data_kind: str = "phantom",
 ) -> dict[str, object]:
@@ -56,19 +56,19 @@ def make_inputs(
 
     Args:
         folder: Where to write them.
-        num_nodules: Number of cubes, in two shards; two per patient.
+        num_samples: Number of cubes, in two shards; two per patient.
         data_kind: The kind of images.
     """
     folder = Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
-    num_second = num_nodules // 2
-    num_first = num_nodules - num_second
+    num_second = num_samples // 2
+    num_first = num_samples - num_second
     shards = [
         make_shard(folder / "shard00.h5", num_first, data_kind=data_kind),
         make_shard(folder / "shard01.h5", num_second, data_kind=data_kind, first=num_first),
     ]
     cubes = open_shards(shards)
-    num_scored = num_nodules - 2  # all but the last patient's
+    num_scored = num_samples - 2  # all but the last patient's
     predictions = [_write_predictions(folder, cubes, name, num_scored) for name in EXPERIMENTS]
     tables = _write_cohort_tables(folder, cubes)
     tables.append(save(folder, "history", _history_rows(data_kind), "history"))
@@ -177,9 +177,9 @@ def _nodule_rows(cubes: SampleSet) -> list[Row]:
     return rows
 
 
-def _attrition_rows(num_nodules: int) -> list[Row]:
-    """Return rows of the table `attrition`: three criteria, after which `num_nodules` remain."""
-    counts = [num_nodules + 30, num_nodules + 9, num_nodules + 4, num_nodules]
+def _attrition_rows(num_samples: int) -> list[Row]:
+    """Return rows of the table `attrition`: three criteria, after which `num_samples` remain."""
+    counts = [num_samples + 30, num_samples + 9, num_samples + 4, num_samples]
     criteria = ["no group of more than 4", "4 annotations", "among 30 drawn patients <seed 0>"]
     steps = zip(criteria, pairwise(counts), strict=True)
     return [
@@ -235,7 +235,7 @@ def _split_rows(patients: list[str]) -> list[Row]:
         {
             "patient_id": patient,
             "part": "test" if patient == unique[-1] else "fold0",
-            "num_nodules": patients.count(patient),
+            "num_samples": patients.count(patient),
         }
         for patient in unique
     ]

@@ -178,7 +178,7 @@ def explain(runs: TrainedRuns, model: Path, folder: Path, methods: Sequence[str]
         model=model,
         splits=runs.cohort.splits,
         shards=runs.cohort.shards,
-        config=ExplanationConfig(num_nodules=2, methods=methods, patch_vox=(8, 8, 8)),
+        config=ExplanationConfig(num_samples=2, methods=methods, patch_vox=(8, 8, 8)),
         out_maps=folder / "maps.h5",
         out_sanity=folder / "sanity.csv",
         out_tests=folder / "tests.csv",

@@ -1,6 +1,6 @@
 """Small valid shards of synthetic nodules, for all tests.
 
-    path = make_shard(tmp_path / "shard00.h5", num_nodules=6, seed=1)
+    path = make_shard(tmp_path / "shard00.h5", num_samples=6, seed=1)
 
 Each nodule is a bright ball (about -100 HU in lung of -800 HU, with noise) near the cube's centre.
 Its readers' balls have slightly different radii and centres, so they overlap and disagree. Patients
@@ -56,7 +56,7 @@ class CubeSpec:
 
 def make_shard(
     path: Path,
-    num_nodules: int = 4,
+    num_samples: int = 4,
     *,
     seed: int = 0,
     shape: Sequence[int] = SHAPE,
@@ -70,7 +70,7 @@ def make_shard(
 
     Args:
         path: The file.
-        num_nodules: 0 is valid.
+        num_samples: 0 is valid.
         seed: Of the balls and the noise.
         shape: The cubes' size along z, y, x, in voxels of 1 mm.
         num_readers: 1 to 8.
@@ -81,7 +81,7 @@ def make_shard(
     """
     spec = CubeSpec(seed, tuple(shape), num_readers, data_kind, uncovered_slices)
     # A radius of None is drawn at random.
-    radii_mm = [None] * num_nodules if radii_mm is None else list(radii_mm)[:num_nodules]
+    radii_mm = [None] * num_samples if radii_mm is None else list(radii_mm)[:num_samples]
     Path(path).write_bytes(_shard_bytes(spec, first, tuple(radii_mm)))
     return path
 

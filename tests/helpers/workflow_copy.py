@@ -39,7 +39,7 @@ TINY = yaml.safe_dump(
         "split_patients": {"test_fraction": 0.0, "num_folds": 3},
         "train_model": TINY_TRAINING,
         "predict_samples": {"click_offsets_mm": [0, 4], "flips": False},
-        "explain_predictions": {"num_nodules": 1, "methods": ["grad_cam", "cam"]},
+        "explain_predictions": {"num_samples": 1, "methods": ["grad_cam", "cam"]},
         "compare_experiments": {"bootstrap_resamples": 100},
         "experiments": ["ball", "unet"],
     }
@@ -58,7 +58,7 @@ QUICK = {
     "train_model": FEW_STEPS,
     "run_folds": [0],
     "predict_samples": {"click_offsets_mm": [0], "flips": False},
-    "explain_predictions": {"num_nodules": 1, "patch_vox": [16, 32, 32]},
+    "explain_predictions": {"num_samples": 1, "patch_vox": [16, 32, 32]},
     "compare_experiments": {"bootstrap_resamples": 100},
     "write_report": {"max_viewer_nodules": 2},
 }

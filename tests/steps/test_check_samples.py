@@ -33,7 +33,7 @@ def make_inputs(folder, shards=(4, 1), *, dropped=()):
     write_listing(listed, folder / "listed.parquet")
 
     split_rows = [
-        {"patient_id": patient, "part": f"fold{number % 3}", "num_nodules": 2}
+        {"patient_id": patient, "part": f"fold{number % 3}", "num_samples": 2}
         for number, patient in enumerate(sorted({sample.patient_id for sample in listed}))
     ]
     sample_rows = [

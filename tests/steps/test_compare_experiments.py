@@ -54,7 +54,7 @@ def test_dice_against_the_other_readers_and_its_paired_difference(summary):
     # Every nodule has the same difference, so its interval has no width, unlike that of the Dice.
     assert difference["high"] - difference["low"] == pytest.approx(0, abs=1e-12)
     assert others.loc["dice", "high"] - others.loc["dice", "low"] > 0.01
-    assert (difference["num_nodules"], difference["num_patients"]) == (20, 10)
+    assert (difference["num_samples"], difference["num_patients"]) == (20, 10)
 
 
 def test_images_without_a_lesion_are_scored_apart():
@@ -65,8 +65,8 @@ def test_images_without_a_lesion_are_scored_apart():
     scores.loc[clean, ["dice", "is_empty", "volume_mm3"]] = [np.nan, True, 0]
     rows = by_measure(scores).xs("consensus", level="reference")
     expected = by_measure(make_scores(nodules=4)).loc[("dice", "consensus"), "value"]
-    assert rows.loc["dice", ["value", "num_nodules"]].tolist() == pytest.approx([expected, 4])
-    assert rows.loc["false_positive_rate", ["value", "num_nodules"]].tolist() == [0.5, 2]
+    assert rows.loc["dice", ["value", "num_samples"]].tolist() == pytest.approx([expected, 4])
+    assert rows.loc["false_positive_rate", ["value", "num_samples"]].tolist() == [0.5, 2]
     assert rows.loc["hd95_mm", "num_penalized"] == 0
 
 
@@ -75,7 +75,7 @@ def test_a_missed_lesion_still_counts():
     missed = scores["sample_id"] == "nodule01"
     scores.loc[missed, ["dice", "is_empty", "is_penalized", "volume_mm3"]] = [0, True, True, 0]
     rows = by_measure(scores).xs("consensus", level="reference")
-    assert rows.loc["dice", "num_nodules"] == 2
+    assert rows.loc["dice", "num_samples"] == 2
     assert "false_positive_rate" not in rows.index
 
 
@@ -111,7 +111,7 @@ def test_seeds_are_averaged_within_nodules_and_folds_pooled():
     table = by_measure(pd.concat(parts))
     row = table.loc[("dice_difference", "others")]
     assert row["value"] == pytest.approx(0.1)
-    assert (row["num_nodules"], row["num_patients"], row["num_runs"]) == (6, 3, 3)
+    assert (row["num_samples"], row["num_patients"], row["num_runs"]) == (6, 3, 3)
 
 
 @pytest.mark.slow
@@ -124,7 +124,7 @@ def test_a_comparison_without_the_models_dice_is_dropped_for_the_reader_too():
     scores.loc[lost & (scores["subject"] == "reader4"), "dice"] = 0.0
     row = by_measure(scores).loc[("dice_difference", "others")]
     assert row["value"] == pytest.approx(0.1)
-    assert row["num_nodules"] == 4  # all: that nodule still has its three other comparisons
+    assert row["num_samples"] == 4  # all: that nodule still has its three other comparisons
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ from quorum.steps.cut_out_nodules import cut_out_nodules
 @pytest.fixture
 def cubes(tmp_path):
     """Three nodules, which are also cut out into the folder `volumes`."""
-    shards = [make_shard(tmp_path / "shard00.h5", num_nodules=3)]
+    shards = [make_shard(tmp_path / "shard00.h5", num_samples=3)]
     cut_out_nodules(shards=shards, out_volumes=tmp_path / "volumes")
     return open_shards(shards)
 
@@ -49,7 +49,7 @@ def test_a_cut_out_keeps_its_volume_when_it_is_pasted(tmp_path, cubes):
 
 def test_a_nodule_that_its_cube_cuts_off_is_left_out_and_counted(tmp_path, caplog):
     caplog.set_level("INFO", "quorum")
-    shard = make_shard(tmp_path / "shard00.h5", num_nodules=2, shape=(16, 40, 40), radii_mm=[3, 12])
+    shard = make_shard(tmp_path / "shard00.h5", num_samples=2, shape=(16, 40, 40), radii_mm=[3, 12])
     folder = tmp_path / "cut_out_nodules" / "volumes"
     cut_out_nodules(shards=[shard], out_volumes=folder)
     table = read_table(folder / "volumes.csv", "cut_outs")

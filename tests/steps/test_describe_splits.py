@@ -70,9 +70,9 @@ def inputs(tmp_path):
         for patient, series, nodule, diameter, *_ in NODULES
     ]
     splits = [
-        {"patient_id": "A", "part": "fold0", "num_nodules": 3},
-        {"patient_id": "B", "part": "fold1", "num_nodules": 1},
-        {"patient_id": "C", "part": "test", "num_nodules": 1},
+        {"patient_id": "A", "part": "fold0", "num_samples": 3},
+        {"patient_id": "B", "part": "fold1", "num_samples": 1},
+        {"patient_id": "C", "part": "test", "num_samples": 1},
     ]
     issues = [
         {
@@ -116,7 +116,7 @@ def test_table_1_counts_patients_series_and_nodules(inputs, tmp_path):
     # Patient A is a woman with two series on a GE scanner; one names a contrast agent. B is a man.
     # C, in the test set, has no header.
     rows = table.set_index(["part", "characteristic", "level"])
-    counts = ["num_patients", "num_series", "num_nodules"]
+    counts = ["num_patients", "num_series", "num_samples"]
     assert rows.loc[("all", "size", "all"), counts].tolist() == [3, 4, 5]
     assert rows.loc[("folds", "size", "all"), counts].tolist() == [2, 3, 4]
     assert rows.loc[("test", "size", "all"), counts].tolist() == [1, 1, 1]
@@ -148,14 +148,14 @@ def test_dice_by_group_is_the_mean_over_nodules_of_the_mean_over_seeds(inputs, t
     rows = table.set_index(["characteristic", "level"])
     # Over both seeds, n1 to n4 of `NODULES` have a Dice of 0.7, 0.8, 0.9 and 0.6; n5 has none.
     assert rows.loc[("all", "all"), "value"] == pytest.approx((0.7 + 0.8 + 0.9 + 0.6) / 4)
-    assert rows.loc[("all", "all"), ["num_nodules", "num_patients"]].tolist() == [4, 2]
+    assert rows.loc[("all", "all"), ["num_samples", "num_patients"]].tolist() == [4, 2]
     assert rows.loc[("diameter_mm", "6 to < 8"), "value"] == pytest.approx((0.8 + 0.9) / 2)
     assert rows.loc[("diameter_mm", "< 6"), "value"] == pytest.approx(0.7)
     assert rows.loc[("sex", "female"), "value"] == pytest.approx((0.7 + 0.8 + 0.9) / 3)
     assert rows.loc[("part", "fold1"), "value"] == pytest.approx(0.6)
     empty = rows.loc[("part", "test")]
     assert pd.isna(empty["value"])
-    assert empty["num_nodules"] == 0
+    assert empty["num_samples"] == 0
     assert pd.isna(rows.loc[("sex", "male"), "low"])  # a single patient has no interval
 
 

@@ -41,7 +41,7 @@ def explain(cohort, out, methods=("grad_cam", "cam", "occlusion"), **arguments):
         out_sanity=out / "sanity.csv",
         out_tests=out / "tests.csv",
         out_evidence=out / "evidence.csv",
-        config=ExplanationConfig(num_nodules=2, methods=methods),
+        config=ExplanationConfig(num_samples=2, methods=methods),
     )
     return Explanations(out / "maps.h5")
 

@@ -142,7 +142,7 @@ def assert_not_inferior_on_the_test_set(fifth):
     assert of_test["no_verdict_reason"].isna().all()
     assert (of_test["low"] > 0).all()
     assert of_test["num_seeds"].tolist() == [3] * 3
-    assert of_test["num_nodules"].tolist() == [NUM_NODULES] * 3
+    assert of_test["num_samples"].tolist() == [NUM_NODULES] * 3
 
 
 def assert_no_verdict_on_cross_validation(fifth):
@@ -153,10 +153,10 @@ def assert_no_verdict_on_cross_validation(fifth):
 
 def assert_grouped_by_the_known_covariates(groups):
     by_size = groups[(groups["group"] == "diameter_mm") & (groups["part"] == "test")]
-    assert by_size["num_nodules"].sum() == NUM_NODULES
+    assert by_size["num_samples"].sum() == NUM_NODULES
     assert by_size["level"].tolist() == ["below 6", "6 to 8", "8 to 15", "15 to 30", "30 or more"]
     # The diameters are 5, 6, ... 64 mm.
-    assert by_size["num_nodules"].tolist() == [1, 2, 7, 15, 35]
+    assert by_size["num_samples"].tolist() == [1, 2, 7, 15, 35]
     thick = groups[groups["group"] == "slice_thickness_mm"]
     assert set(thick["level"]) == {"2.5 or more"}
     assert set(groups.loc[groups["group"] == "site", "level"]) == {"GE"}
@@ -267,7 +267,7 @@ def test_truncated_nodules_and_those_of_three_readers_are_left_out_and_counted()
     assert "4 patients" in rows[0]["no_verdict_reason"]
     assert [row["endpoint"] for row in rows] == ["others", "readers", "volume"]
     for row in rows:
-        assert (row["num_nodules"], row["num_truncated"], row["num_too_few_readers"]) == (4, 1, 1)
+        assert (row["num_samples"], row["num_truncated"], row["num_too_few_readers"]) == (4, 1, 1)
 
 
 def test_results_list_failures_first_and_then_the_largest_deficit_in_dice():
@@ -312,7 +312,7 @@ def test_a_group_has_its_dice_and_a_difference_only_if_there_are_readers(covaria
         rows = group_rows(scores, covariate_groups, PLAN.bootstrap)
         north = pd.DataFrame(rows).set_index("level").loc["north"]
         # In `make_scores`, the base is 0.73 on average, and a central click adds 0.15.
-        assert (north["num_nodules"], north["consensus_dice"]) == (4, pytest.approx(0.88))
+        assert (north["num_samples"], north["consensus_dice"]) == (4, pytest.approx(0.88))
         assert np.isfinite(north["difference"]) == has_readers
 
 

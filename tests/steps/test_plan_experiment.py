@@ -58,7 +58,7 @@ def test_a_classifier_that_sees_only_the_centre_of_outliers_says_so(tmp_path, ca
 
 def test_settings_given_as_auto_are_chosen_from_the_fingerprint(tmp_path):
     write_fingerprint(tmp_path / "fingerprint.yaml", [1, 64, 48])
-    settings = TINY | {"crop_vox": "auto", "hu_window": "auto"}
+    settings = TINY | {"crop_vox": "auto", "intensity_window": "auto"}
     plan_experiment(
         experiment=Experiment(name="flat", consensus="majority", settings=settings),
         fingerprint=tmp_path / "fingerprint.yaml",
@@ -66,7 +66,7 @@ def test_settings_given_as_auto_are_chosen_from_the_fingerprint(tmp_path):
     )
     chosen = Experiment.read(tmp_path / "flat.yaml").settings
     assert chosen.crop_vox == (1, 64, 48)
-    assert chosen.hu_window == (0, 255)
+    assert chosen.intensity_window == (0, 255)
     assert chosen.network.dimensions == 2
 
 

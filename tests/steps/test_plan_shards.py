@@ -50,7 +50,7 @@ def test_samples_are_divided_by_patient_into_shards_of_similar_size(tmp_path):
     patients = [{sample.patient_id for sample in shard} for shard in shards]
     # A patient in two shards would be counted twice.
     assert sum(map(len, patients)) == nodules["patient_id"].nunique()
-    assert list(summary["num_nodules"]) == [len(shard) for shard in shards]
+    assert list(summary["num_samples"]) == [len(shard) for shard in shards]
     assert summary["num_series"].min() > 0.6 * summary["num_series"].mean()
 
 

@@ -69,7 +69,7 @@ def test_features_have_the_values_that_pyradiomics_published(real_data):
 def test_every_mask_is_measured_or_counted(tmp_path, caplog):
     """Two readers drew two nodules. The masks of the one with a radius of 1 mm are too small."""
     shard = make_shard(
-        tmp_path / "shard.h5", num_nodules=2, shape=(20, 40, 40), num_readers=2, radii_mm=[4, 1]
+        tmp_path / "shard.h5", num_samples=2, shape=(20, 40, 40), num_readers=2, radii_mm=[4, 1]
     )
     table = tmp_path / "features.parquet"
     with caplog.at_level("INFO"):

@@ -22,7 +22,7 @@ PRETRAINED = load_model(pretrained_path("segmentation"))
 def score(folder: Path, model: Path) -> pd.Series:
     """Score a model on two nodules of the patient TEST-0000; return its verdict's first row."""
     shard = make_shard(
-        folder / "shard.h5", num_nodules=2, shape=PRETRAINED.settings.crop_vox, data_kind="scan"
+        folder / "shard.h5", num_samples=2, shape=PRETRAINED.settings.crop_vox, data_kind="scan"
     )
     score_external_model(
         models=[model],
@@ -47,7 +47,7 @@ def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(tmp_pat
     replace(PRETRAINED, patients=()).save(model)
     assert "isn't known which patients" in score(tmp_path, model)["no_verdict_reason"]
 
-    patient = {"patient_id": "TEST-0000", "num_nodules": 1, "part": "fold1", "site": None}
+    patient = {"patient_id": "TEST-0000", "num_samples": 1, "part": "fold1", "site": None}
     write_table([patient], tmp_path / "results/split_patients/splits.csv", "splits")
     assert score(tmp_path, model)["num_seen_patients"] == 1
 

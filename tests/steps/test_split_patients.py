@@ -62,7 +62,7 @@ def test_each_patient_of_lidc_idri_is_in_exactly_one_part(tmp_path, four):
     assert splits["patient_id"].is_unique
     assert set(splits["patient_id"]) == set(nodules["patient_id"])
     assert set(splits["part"]) == {"test", *(f"fold{k}" for k in range(5))}
-    assert splits.set_index("patient_id")["num_nodules"].to_dict() == (
+    assert splits.set_index("patient_id")["num_samples"].to_dict() == (
         nodules["patient_id"].value_counts().to_dict()
     )
 
@@ -91,7 +91,7 @@ def test_patients_with_two_scans_are_in_one_part(tmp_path):
         tables["nodules"], tmp_path / "splits.csv", test_fraction=0.25, num_folds=3
     )
     assert len(splits) == 6
-    assert set(splits["num_nodules"]) == {2}
+    assert set(splits["num_samples"]) == {2}
 
 
 @settings(deadline=None, max_examples=60)

@@ -73,7 +73,7 @@ def test_lidc_idris_nodules_of_four_readers_have_their_known_agreement(real_data
     for measure, expected in measured.items():
         assert value_of(summary, measure) == pytest.approx(expected, abs=1e-3)
     row = summary[(summary["stratum"] == "all") & (summary["measure"] == "iou")].iloc[0]
-    assert (row["num_nodules"], row["num_patients"]) == (897, 554)
+    assert (row["num_samples"], row["num_patients"]) == (897, 554)
     assert row["low"] < row["value"] < row["high"]
     assert value_of(summary, "existence_drawn") == pytest.approx(0.564, abs=1e-3)
     assert value_of(summary, "alpha_malignancy") == pytest.approx(0.431, abs=1e-3)

@@ -219,8 +219,8 @@ def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(
 
 def assert_bright_voxels_are_predicted_in_each_crop(file, cubes):
     """Check that the substitute's answers, the voxels above -400 HU, are put back in place."""
-    num_nodules, num_clicks = 4, 2
-    assert file["probability"].shape == (num_nodules, num_clicks, 20, 40, 40)
+    num_samples, num_clicks = 4, 2
+    assert file["probability"].shape == (num_samples, num_clicks, 20, 40, 40)
     for nodule, name in enumerate(file["sample_id"].asstr()):
         (image,) = cubes.image(cubes.index_of[name])
         for click in range(num_clicks):
@@ -268,7 +268,7 @@ def native_cohort(folder, direction=(1, 1), shape_vox=(40, 80, 80)):
     write_assignment(inputs["assignment"], nodules, contours)
     make_samples(**inputs | {"config": SamplesConfig(shape_vox=shape_vox)})
     splits = pd.DataFrame({"patient_id": ["P1", "P2", "P3"], "part": ["fold0", "fold1", "fold2"]})
-    write_table(splits.assign(site=None, num_nodules=1), folder / "splits.csv", "splits")
+    write_table(splits.assign(site=None, num_samples=1), folder / "splits.csv", "splits")
     return run_arguments(folder) | {
         "splits": folder / "splits.csv",
         "shards": [inputs["out_shard"]],

@@ -116,7 +116,7 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     assert values["dice", "consensus"].to_dict() == {"whole": whole, "liver": 1, "tumour": 0}
     # With two readers, each is compared with the other one: 12 of the liver's rows with all 16.
     assert values["reader_dice", "others", "liver"] == pytest.approx(2 * 12 / (16 + 12))
-    assert (summary["num_nodules"] <= 5).all(), "an image counts once, not once per structure"
+    assert (summary["num_samples"] <= 5).all(), "an image counts once, not once per structure"
 
 
 def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_path):
@@ -143,7 +143,7 @@ def test_a_network_segments_whole_images(make, crop_vox, tmp_path):
         network={"num_res_units": 0},
         crop_vox=crop_vox,
         max_shift_vox=[0, 2, 2],
-        hu_window=[0.0, 255.0],
+        intensity_window=[0.0, 255.0],
         postprocess=[],
     )
     images.train(experiment, tmp_path / "run")

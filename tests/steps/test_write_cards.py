@@ -234,7 +234,7 @@ def test_own_images_get_their_own_facts_and_gaps_and_nothing_of_lidc(tmp_path):
     cohort = make_photographs(tmp_path)
     study = StudyConfig.parse({"source": {"kind": "folder"}, "experiments": ["unet"]}, "a test")
     dice = {"measure": "dice", "reference": "consensus", "subset": "whole", "value": 0.625}
-    counts = {"experiment": "unet", "data_kind": "scan", "num_nodules": 5, "num_patients": 5}
+    counts = {"experiment": "unet", "data_kind": "scan", "num_samples": 5, "num_patients": 5}
     rows = {
         "summary": [dice | counts | {"low": None, "high": None}],
         "splits": pd.read_csv(cohort.splits).to_dict("records"),

@@ -72,7 +72,7 @@ def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, p
     text = without_tags(read_pages(phantom.folder)[page])
     assert (
         f"unet reaches a Dice of {model['value']:.2f}, a radiologist {reader['value']:.2f}. "
-        f"Scored on {model['num_nodules']} simulated nodules of {model['num_patients']} phantoms"
+        f"Scored on {model['num_samples']} simulated nodules of {model['num_patients']} phantoms"
     ) in text
 
 
@@ -127,7 +127,7 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
         for k in range(3)
     ]
     shard = write_flat_shard(tmp_path / "shard.h5", photographs, structures=["vessels"])
-    shared = {"experiment": "vessels", "data_kind": "scan", "num_nodules": 3, "num_patients": 3}
+    shared = {"experiment": "vessels", "data_kind": "scan", "num_samples": 3, "num_patients": 3}
     dice = {"measure": "dice", "reference": "consensus", "subset": "whole", "value": 0.8123}
     people = [{"patient_id": f"person{k}", "part": f"fold{k}"} for k in range(3)]
     tables = {

@@ -29,7 +29,7 @@ def test_a_classifier_learns_from_downloaded_images_that_are_streamed_to_the_gpu
     training = {"max_steps": 80, "batch_size": 8}
     with serve_folder(tmp_path) as url:
         change(config, {"source": {"endpoint": url}, "train_model": training})
-        change(config, {"explain_predictions": {"num_nodules": 1}})
+        change(config, {"explain_predictions": {"num_samples": 1}})
         flags = ("--cores", "2", "--configfile", config)
         run = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SMALL_SIMULATED_GPU)
     assert run.returncode == 0, run.stdout[-3000:] + failed_logs(project)

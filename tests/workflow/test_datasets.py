@@ -175,7 +175,7 @@ def test_nlst501_is_downloaded_and_the_pretrained_model_is_compared_with_its_rea
     dice = (
         read_table(tables / "verdict.csv", "benchmark_verdict").set_index("endpoint").loc["others"]
     )
-    assert (dice["num_nodules"], dice["num_seen_patients"]) == (6, 0)
+    assert (dice["num_samples"], dice["num_seen_patients"]) == (6, 0)
     assert min(dice["model"], dice["reader"]) > 0.7
     page = (results / "write_report/index.html").read_text()
     assert f"a reader <b>{dice['reader']:.2f}" in page

@@ -30,4 +30,4 @@ def test_the_images_and_all_samples_fit_the_budget(tmp_path, study, min_samples_
     refuse_overflow(estimate, budget_gb=source.disk_budget_gb, free_gb=float("inf"))
     # `quorum plan` counts on the catalogue.
     entry = idc_collection(CONFIG / "datasets.yaml", source.downloaded_collection)
-    assert shards["num_nodules"].sum() == (entry.num_samples or entry.num_series)
+    assert shards["num_samples"].sum() == (entry.num_samples or entry.num_series)

@@ -22,7 +22,7 @@ bland-altman:
     limit_low: [lower limit, 1]
     limit_high: [upper limit, 1]
     slope:
-    num_nodules:
+    num_samples:
     num_patients:
 
 by-group:
@@ -32,7 +32,7 @@ by-group:
     part:
     group: by
     level: '{samples} with'
-    num_nodules:
+    num_samples:
     num_patients:
     consensus_dice consensus_low consensus_high: Dice with the consensus (95 % CI)
     model_dice: model beside the others
@@ -45,8 +45,8 @@ calibration:
   meanings_from: distributions
   columns:
     experiment: model
-    num_nodules:
-    num_samples: masks per {nodule}
+    num_samples:
+    num_masks: masks per {nodule}
     brier_band:
     bias_band:
     ged_squared:
@@ -141,7 +141,7 @@ explanation-sanity:
     experiment: model
     method:
     randomised_share: layers randomised
-    num_nodules: heat maps
+    num_samples: heat maps
     spearman: Spearman’s ρ
     spearman_max: largest ρ
 
@@ -161,7 +161,7 @@ failures:
   caption: Failures by model
   columns:
     experiment: model
-    num_nodules: '{nodules} scored'
+    num_samples: '{nodules} scored'
     num_failures: missed
     num_empty: no mask in some run
     num_behind: worse than the {reader}
@@ -174,7 +174,7 @@ external-measures:
     reference:
     side: of
     value low high: mean (95 % CI)
-    num_nodules:
+    num_samples:
 
 external-test:
   caption: Models from elsewhere and {reader}
@@ -186,7 +186,7 @@ external-test:
     difference low high: advantage of the model (95 % CI)
     margin: [margin, 2]
     verdict:
-    num_nodules:
+    num_samples:
     num_patients:
     num_truncated: 'left out: larger than the cube'
 
@@ -205,7 +205,7 @@ fifth-reader:
     answer:
     verdict:
     num_failed_cases: complete failures
-    num_nodules:
+    num_samples:
     num_patients:
     num_seeds:
     num_truncated: 'left out: larger than the cube'
@@ -306,7 +306,7 @@ measures:
     model model_low model_high: model
     reader reader_low reader_high: '{reader}'
     difference difference_low difference_high: difference
-    num_nodules:
+    num_samples:
 
 origins:
   caption: Provenance of each table
@@ -327,7 +327,7 @@ pairs:
     p_adjusted: p, corrected
     mean_a: mean of a
     mean_b: mean of b
-    num_nodules:
+    num_samples:
     num_patients:
 
 papers:
@@ -353,7 +353,7 @@ performance:
     characteristic:
     level:
     value low high: Dice with the consensus (95 % CI)
-    num_nodules:
+    num_samples:
     num_patients:
 
 pretraining:
@@ -412,7 +412,7 @@ ranks:
     mean_rank rank_low rank_high: [mean rank (95 % CI), 1]
     share_first: [fraction ranked first, 2]
     kendall_tau: [Kendall’s τ, 2]
-    num_nodules:
+    num_samples:
 
 rating-characteristics:
   caption: All nine ratings
@@ -443,7 +443,7 @@ rating-suspicion:
     experiment: model
     mask_source: mask of
     value low high: [value (95 % CI), 3]
-    num_nodules:
+    num_samples:
     num_patients:
 
 reader-agreement:
@@ -451,7 +451,7 @@ reader-agreement:
   columns:
     measure:
     value low high: value (95 % CI)
-    num_nodules:
+    num_samples:
     num_patients:
     note:
 
@@ -460,7 +460,7 @@ reader-agreement-strata:
   columns:
     stratum: by
     level: '{nodules} with'
-    num_nodules:
+    num_samples:
     iou:
     dice:
     hd95_mm:
@@ -581,7 +581,7 @@ summary:
     value low high: value (95 % CI)
     median:
     subset: '{samples}'
-    num_nodules:
+    num_samples:
     num_patients:
     num_penalized: with an empty mask
 
@@ -594,7 +594,7 @@ table-1:
     level:
     num_patients:
     num_series:
-    num_nodules:
+    num_samples:
     share: [share, 2]
     median lower_quartile upper_quartile: median (quartiles)
     minimum: smallest

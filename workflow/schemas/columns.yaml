@@ -26,7 +26,8 @@ structure: {dtype: string, unit: null, nullable: false, meaning: "what is segmen
 series_uid: {dtype: string, unit: null, nullable: false, meaning: SeriesInstanceUID of the annotated series}
 images_uid: {dtype: string, unit: null, nullable: false, meaning: "SeriesInstanceUID of the image files; under 2.25 for a phantom, otherwise equal to series_uid"}
 num_patients: {dtype: integer, unit: null, nullable: false, meaning: patients with a value}
-num_nodules: {dtype: integer, unit: null, nullable: false, meaning: samples with a value}
+num_samples: {dtype: integer, unit: null, nullable: false, meaning: samples with a value}
+num_nodules: {dtype: integer, unit: null, nullable: false, meaning: nodules with a value}
 low: {dtype: number, unit: null, nullable: true, meaning: "lower end of the 95 % bootstrap interval over patients; missing if there are too few patients"}
 high: {dtype: number, unit: null, nullable: true, meaning: upper end of the interval}
 dice: {dtype: number, unit: null, nullable: true, meaning: 2 |A∩B| / (|A| + |B|)}

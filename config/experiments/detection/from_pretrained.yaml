@@ -2,7 +2,7 @@
 network: {name: compact_unet, channels: [16, 32, 48], strides: null}
 start_from: {weights: pretrained}
 crop_vox: [40, 48, 48]
-hu_window: [-1000.0, 400.0]
+intensity_window: [-1000.0, 400.0]
 flip_axes: [z, y, x]
 target: majority
 batch_size: 4

@@ -7,10 +7,10 @@ network:
   channels: [48, 96, 160, 256, 320]
 crop_vox: [96, 96, 96]
 training_crop_vox: null
-hu_window: [-1000.0, 400.0]
+intensity_window: [-1000.0, 400.0]
 max_shift_vox: [0, 0, 0]
 flip_axes: [z, y, x]
-intensity: {max_shift_hu: 30.0, max_scale: 0.05, noise_hu: 20.0}
+intensity: {max_shift: 30.0, max_scale: 0.05, noise_std: 20.0}
 batch_size: 6
 max_steps: 125000
 validate_every_steps: 25000

@@ -3,10 +3,10 @@ task: {name: detection, varies_crops: true, screened_crops: 4, mined_crops: 1}
 network: {name: centre_map}
 crop_vox: [40, 40, 40]
 training_crop_vox: null
-hu_window: [-1000.0, 150.0]
+intensity_window: [-1000.0, 150.0]
 max_shift_vox: [0, 0, 0]
 flip_axes: [z, y, x]
-intensity: {max_shift_hu: 30.0, max_scale: 0.05, noise_hu: 4.0}
+intensity: {max_shift: 30.0, max_scale: 0.05, noise_std: 4.0}
 batch_size: 4
 validate_every_steps: 60000
 optimizer: {name: muon, learning_rate: 0.005, weight_decay: 0.1}

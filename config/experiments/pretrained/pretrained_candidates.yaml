@@ -3,10 +3,10 @@ task: {name: detection, varies_crops: true}
 network: {name: local_detector}
 crop_vox: [32, 32, 32]
 training_crop_vox: null
-hu_window: [-1000.0, 600.0]
+intensity_window: [-1000.0, 600.0]
 max_shift_vox: [0, 0, 0]
 flip_axes: [z, y, x]
-intensity: {max_shift_hu: 30.0, max_scale: 0.1, noise_hu: 0.0}
+intensity: {max_shift: 30.0, max_scale: 0.1, noise_std: 0.0}
 batch_size: 16
 validate_every_steps: 60000
 checkpoint_every_steps: 500

@@ -4,9 +4,9 @@ network: {name: two_stage_detector}
 start_from: {weights: "experiment:pretrained_candidates"}
 crop_vox: [32, 32, 32]
 training_crop_vox: null
-hu_window: [-1000.0, 600.0]
+intensity_window: [-1000.0, 600.0]
 max_shift_vox: [0, 0, 0]
-intensity: {max_shift_hu: 25.0, max_scale: 0.08, noise_hu: 20.0}
+intensity: {max_shift: 25.0, max_scale: 0.08, noise_std: 20.0}
 batch_size: 32
 max_steps: 2400
 validate_every_steps: 60000

@@ -3,7 +3,7 @@ task: {name: masses}
 network: {name: compact_unet}
 crop_vox: [40, 40, 40]
 training_crop_vox: null
-hu_window: [-1000.0, 400.0]
+intensity_window: [-1000.0, 400.0]
 max_shift_vox: [0, 0, 0]
 flip_axes: [x]
 batch_size: 4

@@ -5,7 +5,7 @@ network: {name: compact_unet}
 crop_vox: [24, 32, 32]
 rotation: {probability: 0.5, max_angle_deg: [180, 0, 0]}
 scaling: {probability: 0.25, field_of_view: [0.7, 1.3]}
-intensity: {max_shift_hu: 40.0, max_scale: 0.12}
+intensity: {max_shift: 40.0, max_scale: 0.12}
 batch_size: 6
 max_steps: 1800
 validate_every_steps: 1800

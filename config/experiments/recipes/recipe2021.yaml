@@ -5,7 +5,7 @@ crop_vox: [32, 64, 64]
 training_crop_vox: null
 flip_axes: [y, x]
 max_shift_vox: [4, 8, 8]
-intensity: {max_shift_hu: 0.0, max_scale: 0.0, noise_hu: 0.0}
+intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
 batch_size: 8
 max_steps: 20000
 validate_every_steps: 500

@@ -257,8 +257,8 @@ class _StructureTables:
         pairs = _of_readers(self.pairs)
         for label, cases in subgroups.items():
             dice = mean_over_cases(pairs[pairs["case"].isin(cases)], "dice")
-            if dice.num_nodules:
-                counts = {"num_cases": dice.num_nodules, "num_patients": dice.num_patients}
+            if dice.num_samples:
+                counts = {"num_cases": dice.num_samples, "num_patients": dice.num_patients}
                 yield {**self.key, "subgroup": label, **_columns("dice", dice), **counts}
 
     def fifth_reader_test(

@@ -24,7 +24,7 @@ class PredictionConfig(Settings):
 class ExplanationConfig(Settings):
     """Heat maps that show where a network looks."""
 
-    num_nodules: PositiveInt = 2
+    num_samples: PositiveInt = 2
     """Number of nodules to explain per run. Each takes seconds on a CPU."""
     methods: Annotated[tuple[ExplanationMethod, ...], AfterValidator(unique)] = (
         "grad_cam",

@@ -1,4 +1,4 @@
-"""The block `train_model.network`. Each network is a plugin; `quorum.learning.networks` shows an example."""
+"""The block `train_model.network`. Each network is a plugin in `quorum.learning.networks`."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ class NetworkConfig(Settings):
 
     @property
     def num_sampled_masks(self) -> int:
-        """The number of masks that `quorum.learning.networks.SamplesMasks.sample` draws; 0 for none."""
+        """The number of masks that `SamplesMasks.sample` draws; 0 for none."""
         return 0
 
     def display_name(self, dimensions: Dimensions | None = None) -> str:

@@ -51,13 +51,13 @@ PLANNED_KEYS = (
     "losses",
     "crop_vox",
     "training_crop_vox",
-    "hu_window",
+    "intensity_window",
     "flip_axes",
     "max_shift_vox",
     "max_translation",
-    "intensity.max_shift_hu",
+    "intensity.max_shift",
     "intensity.max_scale",
-    "intensity.noise_hu",
+    "intensity.noise_std",
     "rotation.probability",
     "rotation.max_angle_deg",
     "scaling.probability",
@@ -79,7 +79,7 @@ PLANNED_KEYS = (
 )
 """The settings that are `auto` in a training with a budget, unless they are given."""
 AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
-"""The settings that may be `auto`: `quorum.learning.planning` then chooses them from the samples."""
+"""The settings that may be `auto`: the planner then chooses them from the samples."""
 
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe."""
@@ -135,12 +135,12 @@ class PretrainedConfig(Settings):
 class IntensityConfig(Settings):
     """Augmentation by random changes of intensity."""
 
-    max_shift_hu: NonNegativeFloat = 50.0
-    """Largest shift [HU], or `auto`."""
+    max_shift: NonNegativeFloat = 50.0
+    """Largest shift [the image's unit, such as HU], or `auto`."""
     max_scale: float = Field(default=0.1, ge=0, lt=1)
     """Largest relative change of contrast."""
-    noise_hu: NonNegativeFloat = 20.0
-    """Standard deviation of added Gaussian noise [HU], or `auto`."""
+    noise_std: NonNegativeFloat = 20.0
+    """Standard deviation of added Gaussian noise [the image's unit], or `auto`."""
 
 
 class ElasticConfig(Settings):
@@ -271,8 +271,8 @@ class TrainingConfig(Settings):
     """Size of the crop at prediction, along z, y and x [voxels], or `auto`."""
     training_crop_vox: Shape | None = (24, 48, 48)
     """Size of the random crop in training [voxels]; empty for `crop_vox`. Smaller is faster."""
-    hu_window: tuple[float, float] = (-1000.0, 400.0)
-    """Window to which the image is clipped before it is scaled to -1 .. 1 [HU], or `auto`.
+    intensity_window: tuple[float, float] = (-1000.0, 400.0)
+    """Range to which the image is clipped and scaled to -1 .. 1 [the image's unit], or `auto`.
 
     Source: LUNA16's usual lung window.
     """
@@ -509,7 +509,7 @@ class TrainingConfig(Settings):
 
 
 def _find_block(content: Block, dotted_key: str) -> tuple[Block, str]:
-    """Return the block that holds a key such as `intensity.noise_hu`, and the key's last part.
+    """Return the block that holds a key such as `intensity.noise_std`, and the key's last part.
 
     If the block is a dict, changing it changes `content`. A block that is already `Settings` is
     returned as a copy, and a missing block as an empty dict.

@@ -72,7 +72,7 @@ class Estimate:
 class CohortEstimate(Estimate):
     """An estimate with the numbers of samples and patients behind it."""
 
-    num_nodules: int
+    num_samples: int
     num_patients: int
 
 
@@ -165,7 +165,7 @@ class Bootstrap:
             value=float(known_values.mean()) if len(known_values) else np.nan,
             low=float(low),
             high=float(high),
-            num_nodules=len(known_values),
+            num_samples=len(known_values),
             num_patients=len(sums),
         )
 

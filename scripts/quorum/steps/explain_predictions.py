@@ -217,9 +217,9 @@ def _positive_nodules(
 
 
 def _choose_nodules(sample_ids: Sequence[str], config: ExplanationConfig) -> list[str]:
-    """Return at most `config.num_nodules` of the samples, chosen at random."""
+    """Return at most `config.num_samples` of the samples, chosen at random."""
     order = np.random.default_rng(0).permutation(len(sample_ids))
-    return [sample_ids[index] for index in order[: config.num_nodules]]
+    return [sample_ids[index] for index in order[: config.num_samples]]
 
 
 def _run_label(experiment: str, fold: int, seed: int) -> str:

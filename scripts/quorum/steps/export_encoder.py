@@ -61,7 +61,7 @@ def export_encoder(
         weights=str(out_weights),
         digest=sha256_file(out_weights),
         num_patients=len(training_patients),
-        num_samples=training_patients["num_nodules"].sum(),
+        num_samples=training_patients["num_samples"].sum(),
         held_out=sorted(set(split_table["part"]) - training_parts),
         learned=python_rows(learned[learned["experiment"] == name]),
         gains=python_rows(gains[gains["experiment"] == name]),

@@ -100,7 +100,7 @@ def _summarize(
     return {
         "shard": shard_name(number),
         "num_series": len(series_uids),
-        "num_nodules": len(samples),
+        "num_samples": len(samples),
         "num_bytes": num_bytes,
         "samples_mb": math.ceil(sum(sample_mb for sample in samples if sample.series_uids)),
     }

@@ -74,7 +74,7 @@ def predict_samples(
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
         frozen_plan: The analysis plan of freeze_plan. With it, the test set is predicted.
-        out_predictions: HDF5 file to write; `quorum.results.prediction.prediction_files` has its layout.
+        out_predictions: HDF5 file to write; `prediction.prediction_files` has its layout.
         out_left_out: Table `left_out` to write: the held-out Dice without each input. It is
             empty without clinical data, and for the test set.
         config: The clicks and flips.

@@ -65,7 +65,7 @@ def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> N
         assigned = assign_parts(joined, shares, config.seed)
         part_of |= {patient_id: assigned[first_of[patient_id]] for patient_id in unassigned.index}
 
-    splits = pd.DataFrame({"patient_id": counts.index, "num_nodules": counts["samples"].to_numpy()})
+    splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
     splits["part"] = splits["patient_id"].map(part_of)
     splits["patient_id"] = splits["patient_id"].map(listed_id_of)
     splits["site"] = splits["patient_id"].map(_sites(samples, config.site)) if config.site else None

@@ -36,7 +36,7 @@ def write_cards(
         shards: The samples.
         records: The record.json of every run.
         datasets: config/datasets.yaml.
-        out_files: The files to write, named as in `quorum.results.report.CARD_FILES`. checklists.csv is the
+        out_files: The files to write, named as in `report.CARD_FILES`. checklists.csv is the
             table `checklists`, with one row per item and a link into the report.
 
     Raises:

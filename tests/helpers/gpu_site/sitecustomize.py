@@ -26,7 +26,7 @@ def start_simulation():
 
 
 class SimulatingFinder:
-    """An import hook that starts the simulation once `quorum.learning.training.devices` is loaded."""
+    """An import hook that starts the simulation once `training.devices` is loaded."""
 
     def find_spec(self, name, path, target=None):
         """Return how to load that module; None leaves all others to Python's own finders."""

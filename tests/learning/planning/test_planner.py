@@ -123,11 +123,14 @@ def test_given_settings_win_and_the_others_follow_them():
 
 
 def test_without_a_budget_only_what_is_auto_is_planned():
-    settings = TrainingConfig().with_changes({"hu_window": "auto"}, "a study")
+    settings = TrainingConfig().with_changes({"intensity_window": "auto"}, "a study")
     experiment = Experiment(name="unet", consensus="majority", settings=settings)
     chosen = complete_experiment(experiment, VOLUMES).settings
-    assert chosen.to_dict() == settings.with_changes({"hu_window": [0, 255]}, "a test").to_dict()
-    with pytest.raises(InputError, match="auto for hu_window"):
+    assert (
+        chosen.to_dict()
+        == settings.with_changes({"intensity_window": [0, 255]}, "a test").to_dict()
+    )
+    with pytest.raises(InputError, match="auto for intensity_window"):
         complete_experiment(experiment)
 
 

@@ -131,7 +131,7 @@ def test_among_nodules_of_similar_volume_the_volume_has_an_auroc_of_one_half():
     assert areas.loc["volume", "value"] == pytest.approx(0.5, abs=0.02)
     assert areas.loc["characteristics", "value"] == 0.5, "they are constant"
     assert areas.loc["model - volume", "low"] > 0.3
-    assert set(areas["num_nodules"]) == {79}, "one had three readers"
+    assert set(areas["num_samples"]) == {79}, "one had three readers"
 
 
 def test_asking_for_more_readers_than_any_nodule_has_is_refused():

@@ -141,7 +141,7 @@ def test_a_crop_without_augmentation_is_a_cut_of_the_cubes_arrays(store):
     image, labels, coverage, staple = (
         array[4, ..., 2:18, 5:37, 7:39] for array in store.arrays.values()
     )
-    assert torch.equal(crops.inputs[0], normalize(image.float(), settings.hu_window))
+    assert torch.equal(crops.inputs[0], normalize(image.float(), settings.intensity_window))
     assert torch.equal(
         crops.labels.readers[0, 0], store.columns["label_table"][4, labels.long(), 0]
     )
@@ -204,7 +204,7 @@ def test_at_least_half_of_the_slices_stay_visible(store):
 
 
 def test_intensity_changes_the_image_alone_and_by_its_seed(store):
-    settings = tiny_settings(intensity={"max_shift_hu": 50.0, "max_scale": 0.1, "noise_hu": 20.0})
+    settings = tiny_settings(intensity={"max_shift": 50.0, "max_scale": 0.1, "noise_std": 20.0})
 
     def crops_of(number):
         draw = draw_of(store, settings, number)
@@ -223,7 +223,7 @@ def test_a_photographs_contrast_is_scaled_around_black(store):
     """Pixels are 0 to 255. Scaled around -1000, as HU are, they would all turn white or black."""
     grey = torch.full_like(store.arrays["image"], 50)
     store = replace(store, arrays=store.arrays | {"image": grey})
-    settings = tiny_settings(intensity={"max_scale": 0.2}, hu_window=[0.0, 255.0])
+    settings = tiny_settings(intensity={"max_scale": 0.2}, intensity_window=[0.0, 255.0])
     inputs = crop_batch(store, draw_of(store, settings, number=0), CROP, settings).inputs
     values = (inputs + 1) / 2 * 255
     assert 40 <= values.min() < 50 < values.max() <= 60  # 50 ± 20 %

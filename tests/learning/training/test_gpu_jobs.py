@@ -149,7 +149,7 @@ def test_a_segmenter_is_explained_on_the_gpu_as_on_the_cpu(
             out_sanity=folder / "sanity.csv",
             out_tests=folder / "tests.csv",
             out_evidence=folder / "evidence.csv",
-            config=ExplanationConfig(num_nodules=1, methods=METHODS, patch_vox=(8, 8, 8)),
+            config=ExplanationConfig(num_samples=1, methods=METHODS, patch_vox=(8, 8, 8)),
         )
 
     explain_into(tmp_path / "cpu")

@@ -187,7 +187,7 @@ def test_a_run_killed_at_random_moments_equals_an_uninterrupted_one(cohort, tmp_
         max_steps=300,
         validate_every_steps=50,
         checkpoint_every_steps=7,
-        intensity={"max_shift_hu": 50.0, "max_scale": 0.1, "noise_hu": 20.0},
+        intensity={"max_shift": 50.0, "max_scale": 0.1, "noise_std": 20.0},
         elastic={"max_displacement_vox": 2.0, "grid_vox": 8},
         **EVERY_AUGMENTATION,
     )

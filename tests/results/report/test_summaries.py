@@ -40,7 +40,7 @@ def ratings() -> dict[str, pd.DataFrame]:
     gains = {"model - diameter": 0.05, "model - volume": 0.02}
     constants = {"rating": "malignancy", "mask_source": "readers", "measure": "auroc_others"}
     rows = (areas | gains).items()
-    return {"rating_summary": table("subject value", rows, num_nodules=40, **constants)}
+    return {"rating_summary": table("subject value", rows, num_samples=40, **constants)}
 
 
 def probes() -> dict[str, pd.DataFrame]:
@@ -65,7 +65,7 @@ def generated() -> dict[str, pd.DataFrame]:
         for subject, correlation in {"generated": 0.3, "real": 0.6}.items()
         for word in ("texture", "margin")
     ]
-    return {"generated_summary": table("subject word value", rows, num_nodules=40)}
+    return {"generated_summary": table("subject word value", rows, num_samples=40)}
 
 
 def gates() -> dict[str, pd.DataFrame]:
@@ -113,7 +113,7 @@ def test_a_summary_states_the_main_result_with_its_baselines(tables, sentence, v
 def masks(gain: float, gain_low: float) -> dict[str, pd.DataFrame]:
     rows = [("dice", 0.4), ("baseline_dice", 0.4 - gain), ("baseline_gain", gain)]
     rows.append(("false_positive_rate", 0.25))
-    constants = {"reference": "consensus", "subset": "whole", "num_nodules": 12, "low": gain_low}
+    constants = {"reference": "consensus", "subset": "whole", "num_samples": 12, "low": gain_low}
     return {"summary": table("measure value", rows, **constants)}
 
 

@@ -56,7 +56,7 @@ def test_detectors_are_compared_on_the_same_nodules():
 
 
 def test_missed_nodules_and_false_positives_are_pictured(tmp_path):
-    arguments = make_inputs(tmp_path, num_nodules=4)
+    arguments = make_inputs(tmp_path, num_samples=4)
     samples = open_shards(arguments["shards"])
     sample_id = str(samples.sample_id[0])
     x_mm, y_mm, z_mm = samples.columns["center_lps_mm"][0]

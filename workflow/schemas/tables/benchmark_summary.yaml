@@ -10,5 +10,5 @@ columns:
   - {name: value, dtype: number, unit: "the measure's", nullable: false, meaning: mean over nodules}
   - {name: low, unit: "the measure's"}
   - {name: high, unit: "the measure's"}
-  - num_nodules
+  - num_samples
   - num_patients

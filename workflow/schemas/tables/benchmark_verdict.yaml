@@ -5,7 +5,7 @@ columns:
   - {name: experiment, meaning: "the model: its name in external_models, or that of the folder of its masks"}
   - data_kind
   - {name: benchmark, dtype: string, unit: null, nullable: false, meaning: "its name and version, or the external test's data set"}
-  - {name: num_nodules, meaning: samples that were tested}
+  - {name: num_samples, meaning: samples that were tested}
   - columns_of: compared_fifth_reader
     only: [verdict, question, endpoint, model, reader, difference, low, high, margin, p_non_inferior, answer,
       num_lesions, num_patients, num_readers, num_annotated_cases, num_missing_cases, num_scored_cases,

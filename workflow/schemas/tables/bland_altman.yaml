@@ -6,7 +6,7 @@ columns:
   - {name: subject, dtype: string, unit: null, nullable: false, meaning: "model, against the consensus and against the others; reader: each left-out reader against the others"}
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: "consensus, or others (majority of all readers but one)"}
   - {name: scale, dtype: string, unit: null, nullable: false, meaning: "mm3: volume of the subject minus the reference's; percent: relative to the mean of both"}
-  - num_nodules
+  - num_samples
   - num_patients
   - {name: bias, dtype: number, unit: "the scale's", nullable: true, meaning: "mean difference, first over left-out readers and seeds, then over nodules"}
   - {name: bias_low, dtype: number, unit: "the scale's", nullable: true, meaning: lower end of the 95 % bootstrap interval over patients}

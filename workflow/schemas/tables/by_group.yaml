@@ -8,7 +8,7 @@ columns:
   - {name: group, dtype: string, unit: null, nullable: false, meaning: "what the samples are grouped by: a column covariate_* of the table samples without this beginning (readers' ratings are medians), class, site, or is_truncated"}
   - {name: level, dtype: string, unit: null, nullable: false, meaning: "range or value, for example 8 to 15; numbers without limits in the analysis plan are divided into thirds"}
   - {name: level_order, dtype: integer, unit: null, nullable: false, meaning: "from 0, lowest first"}
-  - num_nodules
+  - num_samples
   - num_patients
   - {name: model_dice, dtype: number, unit: null, nullable: true, meaning: Dice of the model with the majority of the other readers}
   - {name: reader_dice, dtype: number, unit: null, nullable: true, meaning: Dice of the left-out reader with the same majority}

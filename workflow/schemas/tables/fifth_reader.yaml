@@ -6,7 +6,7 @@ columns:
   - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble"}
   - data_kind
   - {name: structure, nullable: true, meaning: "what is segmented; missing if a plan of version 1 averages several"}
-  - {name: num_nodules, meaning: samples that were tested}
+  - {name: num_samples, meaning: samples that were tested}
   - columns_of: compared_fifth_reader
     only: [verdict, question, endpoint, model, reader, difference, low, high, margin, p_non_inferior, answer,
       num_lesions, num_patients, num_readers, num_annotated_cases, num_missing_cases, num_scored_cases,

@@ -6,7 +6,7 @@ columns:
   - {name: experiment_b, dtype: string, unit: null, nullable: false, meaning: the other experiment}
   - {name: measure, dtype: string, unit: null, nullable: false, meaning: "the measure, as in summary.csv"}
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: "reference, as in summary.csv"}
-  - {name: num_nodules, meaning: nodules with a value in both}
+  - {name: num_samples, meaning: nodules with a value in both}
   - {name: num_patients, meaning: patients with a value in both}
   - {name: mean_a, dtype: number, unit: "the measure's", nullable: true, meaning: mean over these nodules}
   - {name: mean_b, dtype: number, unit: "the measure's", nullable: true, meaning: mean over these nodules}

@@ -8,6 +8,6 @@ columns:
   - {name: value, dtype: number, unit: null, nullable: true, meaning: "mean Dice over nodules, averaged over seeds first; missing if there are none"}
   - low
   - high
-  - {name: num_nodules, meaning: nodules with a Dice}
+  - {name: num_samples, meaning: nodules with a Dice}
   - num_patients
   - data_kind

@@ -7,7 +7,7 @@ columns:
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: as in summary.csv}
   - {name: value, dtype: number, unit: "the measure's", nullable: true, meaning: mean over the nodules that have a value in all experiments}
   - {name: num_experiments, dtype: integer, unit: null, nullable: false, meaning: number of ranked experiments}
-  - num_nodules
+  - num_samples
   - num_patients
   - {name: rank, dtype: number, unit: null, nullable: true, meaning: 1 is best; ties get the mean of their ranks}
   - {name: mean_rank, dtype: number, unit: null, nullable: true, meaning: mean rank over bootstrap resamples of patients}

@@ -11,5 +11,5 @@ columns:
   - {name: value, dtype: number, unit: null, nullable: true, meaning: value of the measure}
   - low
   - high
-  - num_nodules
+  - num_samples
   - num_patients

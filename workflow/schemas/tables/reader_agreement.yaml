@@ -8,6 +8,6 @@ columns:
   - {name: value, dtype: number, unit: null, nullable: true, meaning: the measure; empty if undefined}
   - low
   - high
-  - num_nodules
+  - num_samples
   - num_patients
   - {name: note, dtype: string, unit: null, nullable: true, meaning: remarks}

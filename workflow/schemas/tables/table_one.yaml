@@ -8,7 +8,7 @@ columns:
   - {name: unit, dtype: string, unit: null, nullable: true, meaning: "unit counted in share: patient, series or nodule"}
   - {name: num_patients, meaning: patients with this level}
   - {name: num_series, dtype: integer, unit: null, nullable: false, meaning: series with this level}
-  - {name: num_nodules, meaning: nodules with this level}
+  - {name: num_samples, meaning: nodules with this level}
   - {name: share, dtype: number, unit: null, nullable: true, meaning: "fraction of the part's patients, series or nodules"}
   - {name: minimum, dtype: number, unit: "the characteristic's", nullable: true, meaning: minimum of the known values}
   - {name: lower_quartile, dtype: number, unit: "the characteristic's", nullable: true, meaning: lower quartile of the known values}

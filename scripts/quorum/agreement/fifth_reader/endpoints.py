@@ -141,7 +141,7 @@ class EndpointResult:
             "margin": self.margin,
             "p_non_inferior": self.p_non_inferior,
             "answer": self.answer,
-            "num_cases": self.advantage.num_nodules,
+            "num_cases": self.advantage.num_samples,
             "num_patients": self.advantage.num_patients,
             "num_lesions": self.num_lesions,
         }

@@ -95,7 +95,7 @@ class Judgement:
             result.as_row() | {"analysis": analysis.label}
             for analysis in self.analyses
             for result in analysis.results
-            if result.advantage.num_nodules
+            if result.advantage.num_samples
         ]
 
 
@@ -236,7 +236,7 @@ def _single_reader_objection(cases: Sequence[CaseVotes], paired: EndpointResult)
         if len(case.votes.readers) == 1 and case.votes.models and case.votes.sizes.any()
     }
     dices = np.array(list(dice_by_case.values()))
-    num_paired = paired.advantage.num_nodules
+    num_paired = paired.advantage.num_samples
     total = num_paired * paired.advantage.value + (dices - paired.reader).sum()
     if not len(dices) or total / (num_paired + len(dices)) >= -paired.margin:
         return None

@@ -192,7 +192,7 @@ def _counts(rows: Sequence[Record]) -> list[str]:
     annotated = format_count(first["num_annotated_cases"], "case")
     patients = format_count(first["num_patients"], "patient")
     # The pipeline's tables call their cases nodules.
-    num_tested = first["num_cases" if "num_cases" in first else "num_nodules"]
+    num_tested = first["num_cases" if "num_cases" in first else "num_samples"]
     tested = f"Tested on {num_tested:,} of {annotated}, from {patients}."
     if num_tested + first["num_missing_cases"] < first["num_annotated_cases"]:
         tested += " A case with a single reader, or with only empty masks, can't be tested."

@@ -1,6 +1,6 @@
 """Data sets: what there is to learn from, as a list of samples.
 
-Each module or package here that registers a `quorum.data.samples.source.SourceConfig` is a data set. Its
+Each module or package here that registers a `samples.source.SourceConfig` is a data set. Its
 name is `source.kind` in the configuration. Dry runs import it, so it imports what is slow inside
 its methods.
 

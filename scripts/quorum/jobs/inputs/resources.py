@@ -30,7 +30,7 @@ _CLUSTER_THREADS = 8
 _CLUSTER_SAMPLES_MB = 32_000
 # ASSUME: more threads don't make one network faster (choice).
 _MAX_THREADS = 16
-# Samples stay in memory if they take at most half of it; see `quorum.learning.training.store.fits_memory`.
+# Samples stay in memory if they take at most half of it; see `training.store.fits_memory`.
 _SAMPLE_BYTES_PER_VOX = 14
 # The plan counts a step in mixed precision, and a CPU computes in float32.
 _FLOAT32_FACTOR = 2

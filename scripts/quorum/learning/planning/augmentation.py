@@ -41,22 +41,22 @@ def choose_intensities(draft: Draft) -> None:
     data = draft.data
     if data.is_scaled_per_image:
         draft.choose(
-            {"hu_window": (0, FULL_SCALE)},
+            {"intensity_window": (0, FULL_SCALE)},
             "the intensities have no unit, so each image is scaled by its own percentiles",
         )
     is_picture = data.window == _EIGHT_BIT_WINDOW
     draft.choose(
-        {"hu_window": data.window},
+        {"intensity_window": data.window},
         "the whole range of 8 bits" if is_picture else "the range of intensities inside the masks",
     )
 
-    lower, upper = draft.settings.hu_window
+    lower, upper = draft.settings.intensity_window
     has_unit = not (is_picture or data.is_scaled_per_image)
     draft.choose(
         {
-            "intensity.max_shift_hu": round(_SHIFT_SHARE * (upper - lower), 4),
+            "intensity.max_shift": round(_SHIFT_SHARE * (upper - lower), 4),
             "intensity.max_scale": _MAX_CT_CONTRAST_CHANGE if has_unit else _MAX_CONTRAST_CHANGE,
-            "intensity.noise_hu": 0.0 if is_picture else round(_NOISE_SHARE * (upper - lower), 4),
+            "intensity.noise_std": 0.0 if is_picture else round(_NOISE_SHARE * (upper - lower), 4),
         },
         "brightness, contrast and noise vary in proportion to the window",
     )

@@ -51,10 +51,10 @@ def change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
         scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
         shift_hu = draw.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)
         hu = (hu - lowest_hu) * (1 + scale) + lowest_hu + shift_hu
-    if draw.noise_hu > 0:
+    if draw.noise_std > 0:
         generator = torch.Generator(hu.device).manual_seed(draw.noise_seed)
         noise = torch.randn(hu.shape, generator=generator, device=hu.device)
-        hu = hu + draw.noise_hu * noise
+        hu = hu + draw.noise_std * noise
     return hu
 
 

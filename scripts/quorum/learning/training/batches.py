@@ -108,7 +108,7 @@ class Draw:
     """Relative change of contrast: float32 (batch,)."""
     shift_hu: Tensor
     """Shift of the intensities [HU]: float32 (batch,)."""
-    noise_hu: float = 0.0
+    noise_std: float = 0.0
     """Standard deviation of the added noise [HU]."""
     noise_seed: int = 0
     displacement: Tensor = field(default_factory=_no_values)
@@ -203,7 +203,7 @@ def random_draw(
 
     intensity = settings.intensity
     scale = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_scale)
-    shift_hu = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_shift_hu)
+    shift_hu = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_shift)
 
     grid = BatchGrid(size, settings.train_crop_vox, spacing_mm)
     return Draw(
@@ -214,7 +214,7 @@ def random_draw(
         reader=torch.from_numpy(reader),
         scale=torch.from_numpy(scale),
         shift_hu=torch.from_numpy(shift_hu),
-        noise_hu=intensity.noise_hu,
+        noise_std=intensity.noise_std,
         noise_seed=key.torch_seed(Stream.NOISE),
         displacement=_random_displacement(settings.elastic, size, settings.train_crop_vox, key),
         affine=_random_affine(settings, grid, key),

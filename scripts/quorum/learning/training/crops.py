@@ -141,7 +141,7 @@ def crop_batch(
     if settings.inputs == "coverage":
         inputs = is_valid[:, None].float() * 2 - 1
     else:
-        window = settings.hu_window
+        window = settings.intensity_window
         inputs = normalize(change_intensity(hu, draw, lowest_hu=window[0]), window)
         inputs = degrade(inputs, draw)
     return Crops(append_channels(inputs, store, draw, crop_vox), masks, is_valid)

@@ -55,7 +55,7 @@ _PREDICTION_FIELDS = (
     "clinical",
     "encoder",
 )
-_PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "hu_window")
+_PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "intensity_window")
 _MAX_MESSAGE_LENGTH = 300
 
 _Calibration = TypeVar("_Calibration", bound=Calibration)

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class Strategy(StrategyConfig):
-    """Another way to train a network than `quorum.learning.training.fit.train`, with settings of its own."""
+    """Another way to train a network than `training.fit.train`, with settings of its own."""
 
     def check(self, settings: TrainingConfig) -> None:
         """Check the other settings of an experiment before any training starts.

@@ -115,7 +115,7 @@ def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     for key, paired in pair_with_readers(untruncated(scores), MEASURES).items():
         for side in ("model", "reader", "difference"):
             estimate = bootstrap.mean(paired[side], paired["patient_id"])
-            if estimate.num_nodules:
+            if estimate.num_samples:
                 rows.append(key._asdict() | {"side": side} | estimate.as_row())
     return rows
 

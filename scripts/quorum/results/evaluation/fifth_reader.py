@@ -88,7 +88,7 @@ class StructureTest:
             | key
             | self.left_out
             | {
-                "num_nodules": row["num_cases"],
+                "num_samples": row["num_cases"],
                 "seed_smallest": by_seed.min().get(index),
                 "seed_largest": by_seed.max().get(index),
             }

@@ -158,7 +158,7 @@ def rank_rows(
             "mean_rank": resampled_ranks.mean(0),
             "share_first": (is_first / is_first.sum(axis=1, keepdims=True)).mean(0),
             "num_experiments": len(table.columns),
-            "num_nodules": len(table),
+            "num_samples": len(table),
             "num_patients": num_patients,
             "kendall_tau": mean_kendall_tau(ranks, resampled_ranks),
         }

@@ -169,7 +169,7 @@ def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap) -> Row:
     consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
     difference = bootstrap.mean(samples["difference"], samples["patient_id"])
     return {
-        "num_nodules": consensus_dice.num_nodules,
+        "num_samples": consensus_dice.num_samples,
         "num_patients": consensus_dice.num_patients,
         "consensus_dice": consensus_dice.value,
         "consensus_low": consensus_dice.low,

@@ -214,7 +214,7 @@ def _limits_of_agreement(volumes: pd.DataFrame, bootstrap: Bootstrap) -> Row:
     if len(known) >= _MIN_SLOPE_POINTS and np.ptp(known["mean_mm3"]) > 0:
         slope = np.polyfit(known["mean_mm3"], known["error"], 1)[0]
     return {
-        "num_nodules": bias.num_nodules,
+        "num_samples": bias.num_samples,
         "num_patients": bias.num_patients,
         "bias": bias.value,
         "bias_low": bias.low,

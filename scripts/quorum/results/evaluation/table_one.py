@@ -157,7 +157,7 @@ def _count(nodules: pd.DataFrame) -> Row:
     return {
         "num_patients": nodules["patient_id"].nunique(),
         "num_series": nodules["series_uid"].nunique(),
-        "num_nodules": nodules["sample_id"].nunique(),
+        "num_samples": nodules["sample_id"].nunique(),
     }
 
 

@@ -110,7 +110,7 @@ class _RunGraph(nn.Module):
             channels[clinical] = [self._encode_clinical(image[:, clinical])]
         if isinstance(self.network, ScreeningGraph):
             return self.network.forward(torch.cat(channels, 1))
-        normalized = normalize(image[:, : run.num_channels].clone(), run.settings.hu_window)
+        normalized = normalize(image[:, : run.num_channels].clone(), run.settings.intensity_window)
         inputs = torch.cat([normalized, *channels[run.num_channels :]], 1)
         output: Tensor = self.network(inputs).float()
         return (
@@ -138,7 +138,7 @@ def _example_inputs(ensemble: Ensemble) -> list[Tensor]:
         images = list(example_images(ensemble.models[0]))
     else:
         noise = torch.empty(2, 1, run.num_channels, *run.settings.crop_vox)
-        images = list(noise.uniform_(*run.settings.hu_window, generator=generator))
+        images = list(noise.uniform_(*run.settings.intensity_window, generator=generator))
     num_added = len(run.clinical)
     if run.settings.inputs == "position":
         num_added += NUM_POSITION_CHANNELS

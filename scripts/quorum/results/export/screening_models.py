@@ -157,10 +157,10 @@ class ScreeningGraph(nn.Module):
         `append_channels` follow. For a rating model, the last is the nodule's mask, as 0 and 1.
         """
         if self.role == "masses":
-            return predict_masses(self.network, image, self.model.settings.hu_window)
+            return predict_masses(self.network, image, self.model.settings.intensity_window)
         # In ONNX, taking the only channel would copy the whole scan.
         intensities = image[:, :1] if image.shape[1] > 1 else image
-        inputs = normalize(intensities.clone(), self.model.settings.hu_window)
+        inputs = normalize(intensities.clone(), self.model.settings.intensity_window)
         num_before_mask = image.shape[1] - 1 if self.role == "rating" else image.shape[1]
         if num_before_mask > 1:
             inputs = torch.cat([inputs, image[:, 1:num_before_mask]], 1)
@@ -195,7 +195,7 @@ def example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
     generator = torch.Generator().manual_seed(0)
     images = []
     for shape in shapes:
-        image = torch.empty(1, 1, *shape).uniform_(*settings.hu_window, generator=generator)
+        image = torch.empty(1, 1, *shape).uniform_(*settings.intensity_window, generator=generator)
         if settings.task.name == "rating":
             mask = image > image.mean()
             image = torch.cat([image, mask.float()], 1)
@@ -266,7 +266,7 @@ def _whole_image_fields(model: TrainedModel) -> dict[str, object]:
         "thresholds": model.calibration_as(WholeImageCalibration).thresholds,
         "largest_component": model.settings.largest_component,
         "is_hu": model.run.image_unit == "HU",
-        "window": model.settings.hu_window,
+        "window": model.settings.intensity_window,
         "scaling_percentiles": SCALING_PERCENTILES,
         "full_scale": FULL_SCALE,
     }

@@ -121,7 +121,7 @@ def train_sites(
 ) -> TrainingResult:
     """Run or resume a federated training of all sites in this process, and return its result.
 
-    It takes the place of `quorum.learning.training.fit.train`. The final global weights are validated and
+    It takes the place of `training.fit.train`. The final global weights are validated and
     calibrated at the site with the most training samples.
     """
     set_determinism(task.settings)

@@ -122,7 +122,7 @@ def test_weights_that_may_have_seen_the_patients_are_refused(cohort, tmp_path):
         ({"task": {"favours_ground_glass": True}}, "favours_ground_glass"),
         ({"has_validation_fold": False}, "more than the weights"),
         ({"task": {"name": "rating"}}, "more than the weights"),
-        ({"hu_window": "auto"}, "outside the privacy budget"),
+        ({"intensity_window": "auto"}, "outside the privacy budget"),
         ({"strategy": PRIVATE["strategy"] | {"delta": 0.5}}, "delta"),
         ({"clinical": ["age"]}, "mean clinical data"),
     ],

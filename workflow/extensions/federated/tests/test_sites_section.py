@@ -18,7 +18,7 @@ def test_the_report_shows_dice_by_site_in_cross_validation_only():
             "part": part,
             "group": "site",
             "level": site,
-            "num_nodules": count,
+            "num_samples": count,
             "model_dice": dice,
             "reader_dice": 0.8,
             "difference": 0.0,

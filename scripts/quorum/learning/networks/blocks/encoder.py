@@ -1,4 +1,4 @@
-"""Base classes of networks that learn without labels (`quorum.learning.networks.SelfSupervised`)."""
+"""Base classes of networks that learn without labels (`networks.SelfSupervised`)."""
 
 from abc import abstractmethod
 

@@ -42,7 +42,7 @@ class CompactUNetConfig(FeatureSourceConfig):
         "training_crop_vox": None,
         "flip_axes": ["z", "y", "x"],
         "max_shift_vox": [2, 3, 3],
-        "intensity": {"max_shift_hu": 20.0, "max_scale": 0.03, "noise_hu": 0.0},
+        "intensity": {"max_shift": 20.0, "max_scale": 0.03, "noise_std": 0.0},
         "max_steps": 500,
         "optimizer": {"name": "muon", "learning_rate": 0.01, "weight_decay": 0.1},
         # Batch normalisation tracks the current weights, not their average.

@@ -50,7 +50,7 @@ class ProbabilisticUNet(nn.Module):
         """Return the negative evidence lower bound per counted voxel, a scalar.
 
         That is the loss of logits decoded from a sample of the posterior, plus the posterior's
-        divergence from the prior. See `quorum.learning.networks.HasSegmentationLoss` for the arguments.
+        divergence from the prior. See `networks.HasSegmentationLoss` for the arguments.
         """
         image = prepare_inputs(self, inputs, self.dimensions)
         mask = drop_depth(torch.where(voxel_weights > 0, target, 0), self.dimensions)

@@ -288,12 +288,12 @@ def _random_points(examples: list[Example], zooms: FloatArray, rng: np.random.Ge
 
 
 def _vary_intensity(patches: Tensor, settings: TrainingConfig, rng: np.random.Generator) -> Tensor:
-    """Return patches with another contrast to air, a shift, and noise of up to `noise_hu`."""
+    """Return patches with another contrast to air, a shift, and noise of up to `noise_std`."""
     limits = settings.intensity
-    low_hu, high_hu = settings.hu_window
+    low_hu, high_hu = settings.intensity_window
     draws = rng.uniform(-1, 1, (3, len(patches), 1, 1, 1, 1))
     scale, shift, loudness = torch.from_numpy(draws).float()
     noise = torch.from_numpy(rng.standard_normal(patches.shape[1:], np.float32))
-    added_hu = limits.max_shift_hu * shift + limits.noise_hu * loudness * noise
+    added_hu = limits.max_shift * shift + limits.noise_std * loudness * noise
     changes: Tensor = (patches + 1) * limits.max_scale * scale + added_hu * 2 / (high_hu - low_hu)
     return patches + changes

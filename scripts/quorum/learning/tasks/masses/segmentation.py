@@ -26,14 +26,14 @@ def coarsen(image_hu: Tensor) -> Tensor:
     return functional.avg_pool3d(image_hu.clamp(*_CLIPPED_HU), COARSENING)
 
 
-def in_windows(image_hu: Tensor, hu_window: tuple[float, float]) -> Tensor:
+def in_windows(image_hu: Tensor, intensity_window: tuple[float, float]) -> Tensor:
     """Return images (batch, 1, z, y, x) [HU] as the network's inputs: (batch, 2, z, y, x)."""
-    windows = (hu_window, _LUNG_WINDOW_HU)
+    windows = (intensity_window, _LUNG_WINDOW_HU)
     return torch.cat([normalize(image_hu.clone(), window) for window in windows], dim=1)
 
 
 def predict_masses(
-    predict: Callable[[Tensor], Tensor], image_hu: Tensor, hu_window: tuple[float, float]
+    predict: Callable[[Tensor], Tensor], image_hu: Tensor, intensity_window: tuple[float, float]
 ) -> Tensor:
     """Return each voxel's probability of being in a mass.
 
@@ -43,9 +43,9 @@ def predict_masses(
     Args:
         predict: The network, from inputs to logits.
         image_hu: float32 (1, 1, z, y, x), as is the result; sides are multiples of `side_divisor`.
-        hu_window: That of the network's experiment.
+        intensity_window: That of the network's experiment.
     """
-    inputs = in_windows(coarsen(image_hu), hu_window)
+    inputs = in_windows(coarsen(image_hu), intensity_window)
     probabilities = predict(torch.cat([inputs, inputs.flip(-1)])).sigmoid()
     mean = (probabilities[:1] + probabilities[1:].flip(-1)) / 2
     return functional.interpolate(mean, scale_factor=float(COARSENING), mode="trilinear")
@@ -66,5 +66,5 @@ def mass_map(
     padding = [0, -width % divisor, 0, -height % divisor, 0, -depth % divisor]
     padded = functional.pad(image_hu[None, None].float(), padding, mode="replicate")
     with torch.inference_mode():
-        probability = predict_masses(predict, padded, settings.hu_window)
+        probability = predict_masses(predict, padded, settings.intensity_window)
     return probability[0, 0, :depth, :height, :width].cpu().numpy()

@@ -192,7 +192,7 @@ def _average_runs(results: tuple[_Measure, ...]) -> Row:
         "measure": first.measure,
         "subject": first.subject,
         **Estimate.from_resamples(values).as_row(),
-        "num_nodules": len(first.scores),
+        "num_samples": len(first.scores),
         "num_patients": first.scores["patient_id"].nunique(),
     }
 

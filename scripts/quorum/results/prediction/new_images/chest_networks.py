@@ -88,7 +88,9 @@ class EnsembleNetwork(Network[_Metadata]):
         output = super().predict(image)
         if sum(needs_crf(run.model) for run in self.runs) <= len(self.runs) / 2:
             return output
-        inputs = normalize(torch.from_numpy(image[0].astype(np.float32)), self._settings.hu_window)
+        inputs = normalize(
+            torch.from_numpy(image[0].astype(np.float32)), self._settings.intensity_window
+        )
         return crf_probability(output, inputs.numpy())
 
     @torch.inference_mode()

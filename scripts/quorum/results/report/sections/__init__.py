@@ -1,1 +1,1 @@
-"""The sections of the report, one per module. `quorum.results.report.section` has their interface."""
+"""The sections of the report, one per module. `report.section` has their interface."""

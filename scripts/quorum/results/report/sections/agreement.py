@@ -58,7 +58,7 @@ def _by_stratum(agreement: pd.DataFrame) -> pd.DataFrame:
     rows = []
     strata = agreement[agreement["stratum"] != "all"]
     for (stratum, level), group in strata.groupby(["stratum", "level"], sort=False):
-        row = {"stratum": stratum, "level": level, "num_nodules": int(group["num_nodules"].max())}
+        row = {"stratum": stratum, "level": level, "num_samples": int(group["num_samples"].max())}
         rows.append(row | dict(zip(group["measure"], group["value"], strict=True)))
     return pd.DataFrame(rows)
 

@@ -30,7 +30,7 @@ class Calibration(Section):
             return None
         # The column `num_samples` counts the masks that a model draws per nodule.
         counts = distributions.groupby("experiment", sort=False).agg(
-            num_nodules=("sample_id", "nunique"), num_samples=("num_samples", "max")
+            num_samples=("sample_id", "nunique"), num_masks=("num_samples", "max")
         )
         sample_means = distributions.groupby(["experiment", "sample_id"])[_MEASURES].mean()
         means = counts.join(sample_means.groupby("experiment").mean()).reset_index()

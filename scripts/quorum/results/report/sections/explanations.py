@@ -55,7 +55,7 @@ class HeatMaps(Section):
         if sanity.empty:
             return None
         groups = sanity.groupby(["experiment", "method", "randomised_share"], as_index=False)
-        similarity = groups["spearman"].agg(num_nodules="size", spearman="mean", spearman_max="max")
+        similarity = groups["spearman"].agg(num_samples="size", spearman="mean", spearman_max="max")
         similarity["method"] = similarity["method"].map(METHOD_LABELS)
         tables = [self.table("explanation-sanity", similarity)]
         is_tested = len(self.tables.get("explanation_tests", ())) > 0

@@ -61,7 +61,7 @@ class Subgroups(Section):
         experiment = self.inputs.shown_experiment
         intervals = [
             charts.Interval(
-                f"{row['level']} (n = {row['num_nodules']})",
+                f"{row['level']} (n = {row['num_samples']})",
                 estimate_in(row, columns),
                 self.inputs.chart_color(experiment),
             )

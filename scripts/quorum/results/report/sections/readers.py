@@ -41,7 +41,7 @@ class ReaderAgreement(Section):
             figures=[*figures, self._draw_by_size(pairs)],
             values={
                 "num_pairs": len(pairs),
-                "num_nodules": pairs["sample_id"].nunique(),
+                "num_samples": pairs["sample_id"].nunique(),
                 "num_empty": int(agreement["is_empty_mask"].sum()),
                 "tie_rule": TIE_RULE,
             },

@@ -19,7 +19,7 @@ class Splits(Section):
         """Return the patients and samples of each part, and Table 1 if there is one."""
         splits = self.tables["splits"]
         counts = splits.groupby("part", as_index=False).agg(
-            num_patients=("patient_id", "nunique"), num_samples=("num_nodules", "sum")
+            num_patients=("patient_id", "nunique"), num_samples=("num_samples", "sum")
         )
         tables = [self.table("splits", counts)]
         if "table_one" in self.tables:

@@ -45,7 +45,7 @@ class ExternalTestSummary(Summary):
             note=f"One {reader} at a time is left out. That {reader} and the model are both "
             "compared with the majority of the others. The model is told where the nodule is. "
             + self._verdict(name),
-            num_samples=model["num_nodules"],
+            num_samples=model["num_samples"],
             num_patients=model["num_patients"],
         )
 

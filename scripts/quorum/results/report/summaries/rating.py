@@ -58,7 +58,7 @@ class RatingSummary(Summary):
                 *other_experiments(aurocs[aurocs["subject"] == "model"], experiment),
             ],
             note=_note(results[results["experiment"] == experiment], experiment),
-            num_samples=by_subject["num_nodules"].max(),
+            num_samples=by_subject["num_samples"].max(),
             num_patients=by_subject["num_patients"].max(),
         )
 

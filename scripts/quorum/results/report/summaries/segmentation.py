@@ -61,7 +61,7 @@ class SegmentationSummary(Summary):
             return ""
         row = by_measure.loc[FALSE_POSITIVE_RATE]
         share = f"**{format_percent(row['value'])}**"
-        samples = format_count(row["num_nodules"], self.terms.sample)
+        samples = format_count(row["num_samples"], self.terms.sample)
         if len(self.inputs.structure_labels) > 1:
             return f"; of the structures that are absent from {samples}, it marks {share}"
         return f"; of {samples} with nothing to segment, it wrongly marks {share}"
@@ -88,7 +88,7 @@ class SegmentationSummary(Summary):
             ],
             note=f"One {reader} at a time is left out. That {reader} and the model are both "
             f"compared with the majority of the others. {self._verdict(experiment)}".strip(),
-            num_samples=model["num_nodules"],
+            num_samples=model["num_samples"],
             num_patients=model["num_patients"],
         )
 
@@ -105,7 +105,7 @@ class SegmentationSummary(Summary):
             measure="Dice with the reference",
             rows=[ResultRow(experiment, estimate_in(model)), *others],
             note=f"The reference is {self._reference()}.",
-            num_samples=model["num_nodules"],
+            num_samples=model["num_samples"],
             num_patients=model["num_patients"],
             figure=None if others else self._draw_distribution(experiment),
         )

@@ -5,7 +5,7 @@ crop_vox: [32, 32, 32]
 training_crop_vox: null
 flip_axes: [z, y, x]
 max_shift_vox: [0, 0, 0]
-intensity: {max_shift_hu: 0.0, max_scale: 0.0, noise_hu: 0.0}
+intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
 batch_size: 8
 max_steps: 400
 has_validation_fold: false

@@ -10,4 +10,4 @@ columns:
   - low
   - high
   - {name: error_mm, dtype: number, unit: mm, nullable: true, meaning: mean absolute difference between the diameter that was asked for and the measured one}
-  - num_nodules
+  - num_samples

@@ -4,7 +4,7 @@ network: {name: residual}
 crop_vox: [32, 32, 32]
 training_crop_vox: null
 max_shift_vox: [0, 0, 0]
-intensity: {max_shift_hu: 0.0, max_scale: 0.0, noise_hu: 0.0}
+intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
 flip_axes: [z, y, x]
 batch_size: 8
 max_steps: 600

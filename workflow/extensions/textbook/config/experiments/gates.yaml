@@ -1,7 +1,7 @@
 # A perceptron with two inputs, which learns one logic gate at a time (rule learn_gates).
 network: {name: dense, grid: 1, dense: []}
 task: {name: perceptron}
-hu_window: [0.0, 1.0]
+intensity_window: [0.0, 1.0]
 crop_vox: [1, 1, 1]
 training_crop_vox: null
 batch_size: 4

@@ -21,12 +21,12 @@ split_patients:
 
 train_model:
   task: {name: classification, label: class}
-  hu_window: auto
+  intensity_window: auto
   crop_vox: auto
   training_crop_vox: null
   max_shift_vox: [0, 0, 0]
   flip_axes: []
-  intensity: {max_shift_hu: 0.0, max_scale: 0.1, noise_hu: 0.0}
+  intensity: {max_shift: 0.0, max_scale: 0.1, noise_std: 0.0}
   batch_size: 16
   max_steps: 300
   validate_every_steps: 100

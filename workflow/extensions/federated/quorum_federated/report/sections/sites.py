@@ -97,7 +97,7 @@ class Sites(Section):
         keys = {site: f"site{number}" for number, site in enumerate(groups["level"].unique())}
         groups = groups.assign(key=groups["level"].map(keys))
         labels = {
-            row["key"]: f"on {row['level']} (n = {row['num_nodules']})"
+            row["key"]: f"on {row['level']} (n = {row['num_samples']})"
             for row in python_rows(groups.drop_duplicates("key"))
         }
         return [self._difference_table(groups, labels), self._mean_table(groups, labels)]
@@ -155,4 +155,4 @@ class Sites(Section):
 def _dice_by_site(sites: pd.DataFrame, column: str) -> Record:
     """Return a Dice for each site's `key`, and as `overall` their mean over all nodules."""
     row = {site["key"]: site[column] for site in python_rows(sites)}
-    return row | {"overall": float(np.average(sites[column], weights=sites["num_nodules"]))}
+    return row | {"overall": float(np.average(sites[column], weights=sites["num_samples"]))}

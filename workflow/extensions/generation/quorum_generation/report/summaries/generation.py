@@ -51,7 +51,7 @@ class GenerationSummary(Summary):
             ],
             note="**Generated nodules are nobody’s.** A rating network reads texture, margin and "
             "other words back from the images.",
-            num_samples=results["num_nodules"].max(),
+            num_samples=results["num_samples"].max(),
             figure=_draw_correlations(results[results["experiment"] == experiment]),
         )
 

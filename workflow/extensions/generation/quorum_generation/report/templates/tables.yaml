@@ -16,7 +16,7 @@ generated-summary:
     subject: 'nodules'
     value low high: correlation (95 % CI)
     error_mm: error (mm)
-    num_nodules: number
+    num_samples: number
 
 generated-volumes:
   caption: New volumes to train a detector

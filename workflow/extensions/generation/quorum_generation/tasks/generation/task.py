@@ -195,7 +195,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
     def load_judges(self, samples: SampleSet, judges: Sequence[Path], rater: Path | None) -> None:
         """Load the rating model that held out the same fold, if the experiment names a judge."""
         if judges:
-            equal_settings = ("crop_vox", "hu_window")
+            equal_settings = ("crop_vox", "intensity_window")
             model = load_judge(judges, self.run, task="rating", equal_settings=equal_settings)
             self.judge = RatingJudge(model)
 
@@ -241,7 +241,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         summary = pd.DataFrame(rows, columns=_SUMMARY_COLUMNS).assign(
             experiment=scores["experiment"].iloc[0],
             data_kind=scores["data_kind"].iloc[0],
-            num_nodules=scores["sample_id"].nunique(),
+            num_samples=scores["sample_id"].nunique(),
         )
         return {"generated_nodules": scores, "generated_summary": summary}
 

@@ -60,7 +60,9 @@ class SuspicionRater:
     def __call__(self, cubes: NoduleCubes) -> FloatArray:
         """Return each nodule's suspicion, from 1 to 5."""
         crop = [_centred(side) for side in self._settings.crop_vox]
-        image = normalize(torch.tensor(cubes.image_hu[:, None, *crop]), self._settings.hu_window)
+        image = normalize(
+            torch.tensor(cubes.image_hu[:, None, *crop]), self._settings.intensity_window
+        )
         masks = torch.tensor(cubes.masks[:, None, *crop])
         return self._judge(image, masks)[:, SUSPICION_ROW]
 
