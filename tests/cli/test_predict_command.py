@@ -24,6 +24,8 @@ from quorum.core.tables import read_table, write_table
 from quorum.folders.reading import open_scans
 from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.legend import Channel, Legend, Structure
+from quorum.inference.listing import list_images
+from quorum.inference.preparation import read_new_image
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import (
     WholeImageCalibration,
@@ -32,8 +34,6 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.loading import LoadedNetwork
-from quorum.results.prediction.new_images.listing import list_images
-from quorum.results.prediction.new_images.reading import read_new_image
 from quorum.results.prediction.quality import ensemble_digest
 
 # A bright box on dark ground, off-centre along every axis.

@@ -15,6 +15,7 @@ from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.folders.cases import Case
+from quorum.inference.listing import list_images, root_of
 from quorum.learning.training.devices import choose_device
 from quorum.results.evaluation.ranking import describe_ranking
 from quorum.results.export.screening_models import ScreeningGraph, model_metadata
@@ -27,7 +28,6 @@ from quorum.results.prediction.new_images.ensembles import (
     is_for_nodules,
     load_ensembles,
 )
-from quorum.results.prediction.new_images.listing import list_images, root_of
 from quorum.results.prediction.new_images.masks import DicomFormat
 from quorum.results.prediction.new_images.nodules import NodulePredictor
 from quorum.results.prediction.new_images.page import ReviewPage

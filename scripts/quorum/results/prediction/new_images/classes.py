@@ -14,6 +14,7 @@ from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.images.image_files import write_volume
 from quorum.images.mask import Mask
+from quorum.inference.preparation import NewImage
 from quorum.learning.networks import HasClassMap
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask, pool_logits
@@ -24,7 +25,6 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.pages.pictures import display_levels
 from quorum.results.prediction.explanations.heat_maps import ClassMap, grad_cam, resize_map
 from quorum.results.prediction.new_images.ensembles import Ensemble
-from quorum.results.prediction.new_images.reading import NewImage
 from quorum.results.prediction.new_images.results import Prediction
 from quorum.results.prediction.quality import share_of_runs_agreeing
 

@@ -22,9 +22,9 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
+from quorum.inference.preparation import NewImage
 from quorum.results.prediction.loading import load_predictor
 from quorum.results.prediction.new_images.ensembles import Ensemble
-from quorum.results.prediction.new_images.reading import NewImage
 from quorum.results.prediction.new_images.results import Prediction, lowest
 from quorum.results.prediction.segmenting import segment_whole_image, without_softmax
 

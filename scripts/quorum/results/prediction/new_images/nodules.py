@@ -24,6 +24,7 @@ from quorum.images.mask import Mask
 from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.images.whole_series import axial_geometry
+from quorum.inference.preparation import prepare_image
 from quorum.learning.training.added_inputs import position_in_scan
 from quorum.results.prediction.new_images.chest_networks import (
     ChestRun,
@@ -37,7 +38,6 @@ from quorum.results.prediction.new_images.clinical import clinical_columns
 from quorum.results.prediction.new_images.ensembles import Kind
 from quorum.results.prediction.new_images.masks import DicomFormat, MaskFiles
 from quorum.results.prediction.new_images.page import draw_contours
-from quorum.results.prediction.new_images.reading import prepare_image
 from quorum.results.prediction.new_images.results import CasePredictions, Prediction, lowest
 from quorum.results.prediction.quality import rating_agreement
 from quorum.screening.findings import Finding

@@ -6,12 +6,12 @@ from pathlib import Path
 from quorum.core.arrays import Array
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
+from quorum.inference.preparation import read_new_image
 from quorum.results.prediction.new_images.classes import EnsembleClassifier
 from quorum.results.prediction.new_images.clinical import clinical_columns
 from quorum.results.prediction.new_images.ensembles import Ensemble
 from quorum.results.prediction.new_images.masks import DicomFormat, EnsembleSegmenter
 from quorum.results.prediction.new_images.page import draw_contours
-from quorum.results.prediction.new_images.reading import read_new_image
 from quorum.results.prediction.new_images.results import CasePredictions
 
 

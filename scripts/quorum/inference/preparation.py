@@ -1,18 +1,17 @@
 """Read a new image, check that it suits a model, and prepare it as in training."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
 
 import numpy as np
-import torch
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.data.datasets.folder.samples import image_sample
 from quorum.data.samples.grid import as_stored, nominal_geometry, to_grid
 from quorum.data.samples.sample import Sample
-from quorum.data.samples.shard_writer import covered_box
 from quorum.folders.cases import Case
 from quorum.folders.channels import require_like
 from quorum.folders.grids import from_canonical, has_spacing
@@ -25,8 +24,8 @@ from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan
 from quorum.images.whole_series import axial_geometry
-from quorum.learning.training.run_spec import RunSpec
-from quorum.learning.training.store import MemoryStore
+from quorum.inference.crops import NetworkImage
+from quorum.inference.description import ModelDescription
 
 # ASSUME: voxels that are 30 times larger or smaller are in another unit of length (choice).
 _MAX_SPACING_RATIO = 30
@@ -40,11 +39,10 @@ class NewImage:
     original: CaseImage
     scan: Scan | None
     """Its DICOM series, if it is one."""
-    store: MemoryStore
-    """Its only sample has the run's spacing."""
-    store_grid: Geometry
+    prepared: NetworkImage
+    prepared_grid: Geometry
     upright_grid: Geometry
-    """The original voxels, in the orientation and the unit of length of `store_grid`."""
+    """The original voxels, in the orientation and the unit of length of `prepared_grid`."""
 
     @property
     def suffix(self) -> str:
@@ -61,87 +59,98 @@ class NewImage:
         return _is_spacing_known(self.case, self.original.geometry)
 
     def to_own_grid(self, values: FloatArray) -> FloatArray:
-        """Return values (.., z, y, x) of the store's grid on the original; 0 without coverage."""
-        upright = resample_all(values, self.store_grid, self.upright_grid)
+        """Return values (.., z, y, x) of the prepared grid on the original; 0 without coverage."""
+        upright = resample_all(values, self.prepared_grid, self.upright_grid)
         return np.where(self.original.coverage, from_canonical(upright, self.original.geometry), 0)
 
 
-def read_new_image(case: Case, root: Path, run: RunSpec) -> NewImage:
-    """Return an image of `list_images`, prepared for a run; `root` is from `root_of`.
+def read_new_image(case: Case, root: Path, model: ModelDescription) -> NewImage:
+    """Return an image of `list_images`, prepared for a model; `root` is from `root_of`.
 
     Raises:
         Dropped: If it can't be read, or has other channels, units or scale than in training.
     """
     if case.dropped:
         raise Dropped(*case.dropped)
-    case = replace(case, legend=Legend(run.legend.channels or _plain_channels(run, RELATIVE)))
+    case = with_channels(case, model)
     scans = open_scans(case, root)
-    original = read_channels(case, root, scans)
-    if run.num_channels == 1 and (original.values[1:] == original.values[0]).all():
+    return check_and_prepare(case, read_channels(case, root, scans), scans, model)
+
+
+def with_channels(case: Case, model: ModelDescription) -> Case:
+    """Return a case whose legend names the channels that a model expects."""
+    return replace(case, legend=Legend(model.legend.channels or _plain_channels(model, RELATIVE)))
+
+
+def check_and_prepare(
+    case: Case, original: CaseImage, scans: Sequence[Scan], model: ModelDescription
+) -> NewImage:
+    """Return the image of a case from `with_channels`, prepared for a model.
+
+    Raises:
+        Dropped: If it has other channels, units or scale than in training.
+    """
+    if model.num_channels == 1 and (original.values[1:] == original.values[0]).all():
         # A grey picture that was saved in colour.
         original = original._replace(values=original.values[:1])
-    if len(original.values) != run.num_channels:
-        detail = f"it has {len(original.values)}, but the model was trained on {run.num_channels}"
+    if len(original.values) != model.num_channels:
+        detail = f"it has {len(original.values)}, but the model was trained on {model.num_channels}"
         raise Dropped("other channels", detail)
-    if not run.legend.channels and original.values.dtype == np.uint8:
-        case = replace(case, legend=Legend(_plain_channels(run, EIGHT_BIT)))
-    modalities = case.channel_names if len(scans) == run.num_channels else ()
+    if not model.legend.channels and original.values.dtype == np.uint8:
+        case = replace(case, legend=Legend(_plain_channels(model, EIGHT_BIT)))
+    modalities = case.channel_names if len(scans) == model.num_channels else ()
     for channel, values, modality in zip_longest(case.legend.channels, original.values, modalities):
         require_like(channel, ChannelValues.of(values), modality)
-    geometry = _as_trained(original.geometry, run)
-    _require_like_spacing(case, geometry, run)
-    if 1 in geometry.shape and 1 not in run.settings.crop_vox:
+    geometry = _as_trained(original.geometry, model)
+    _require_like_spacing(case, geometry, model)
+    if 1 in geometry.shape and 1 not in model.crop_vox:
         raise Dropped("single slice", "the model was trained on volumes")
 
-    return prepare_image(case, original, scans[0] if scans else None, run)
+    return prepare_image(case, original, scans[0] if scans else None, model)
 
 
-def prepare_image(case: Case, original: CaseImage, scan: Scan | None, run: RunSpec) -> NewImage:
-    """Return an image that suits a run, with the scale and the grid of its training."""
-    geometry = _as_trained(original.geometry, run)
+def prepare_image(
+    case: Case, original: CaseImage, scan: Scan | None, model: ModelDescription
+) -> NewImage:
+    """Return an image that suits a model, with the scale and the grid of its training."""
+    geometry = _as_trained(original.geometry, model)
     sample = image_sample(replace(case, labels={}), original._replace(geometry=geometry))
-    store, store_grid = _to_store(to_grid(sample, run.spacing_zyx_mm))
-    upright_grid = as_stored(axial_geometry(geometry).canonical(), store_grid)
-    return NewImage(case, original, scan, store, store_grid, upright_grid)
+    prepared, prepared_grid = _flipped(to_grid(sample, model.spacing_zyx_mm))
+    upright_grid = as_stored(axial_geometry(geometry).canonical(), prepared_grid)
+    return NewImage(case, original, scan, prepared, prepared_grid, upright_grid)
 
 
 def _is_spacing_known(case: Case, geometry: Geometry) -> bool:
     return bool(case.spacing_mm) or has_spacing(case.images[0], geometry)
 
 
-def _plain_channels(run: RunSpec, other_unit: str) -> tuple[Channel, ...]:
-    """Return the channels of a run whose data set only says whether it is CT."""
-    return (Channel("image", run.image_unit or other_unit),) * run.num_channels
+def _plain_channels(model: ModelDescription, other_unit: str) -> tuple[Channel, ...]:
+    """Return the channels of a model whose data set only says whether it is CT."""
+    return (Channel("image", model.image_unit or other_unit),) * model.num_channels
 
 
-def _as_trained(geometry: Geometry, run: RunSpec) -> Geometry:
+def _as_trained(geometry: Geometry, model: ModelDescription) -> Geometry:
     """Return a geometry in pixels if the training images had no spacing, and otherwise as it is."""
-    if run.legend.has_spacing is False:
+    if model.legend.has_spacing is False:
         geometry = Geometry.regular(geometry.shape, (1, 1, 1), direction=geometry.direction)
-    return nominal_geometry(geometry, run.legend)
+    return nominal_geometry(geometry, model.legend)
 
 
-def _require_like_spacing(case: Case, geometry: Geometry, run: RunSpec) -> None:
-    trained = f"the model was trained on voxels of {run.spacing_zyx_mm} mm"
-    if run.legend.has_spacing and not _is_spacing_known(case, geometry):
+def _require_like_spacing(case: Case, geometry: Geometry, model: ModelDescription) -> None:
+    trained = f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
+    if model.legend.has_spacing and not _is_spacing_known(case, geometry):
         remedy = f"add the line `spacing_mm: [z, y, x]` to {SETTINGS_FILE} in the folder"
         raise Dropped("no spacing", f"{trained}; {remedy}")
     axial = axial_geometry(geometry)
-    ratios = np.divide(axial.spacing_mm, run.spacing_zyx_mm)[np.greater(axial.shape, 1)]
+    ratios = np.divide(axial.spacing_mm, model.spacing_zyx_mm)[np.greater(axial.shape, 1)]
     if (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any():
         raise Dropped("other spacing", f"its voxels have {axial.spacing_mm} mm, but {trained}")
 
 
-def _to_store(sample: Sample) -> tuple[MemoryStore, Geometry]:
+def _flipped(sample: Sample) -> tuple[NetworkImage, Geometry]:
     """Return a sample from `to_grid` flipped as in a shard, and its geometry then."""
     assert sample.geometry is not None
     flips = sample.geometry.canonical_flips()
     coverage = np.ones(sample.shape_vox, bool) if sample.coverage is None else sample.coverage
-    coverage = flip_array(coverage, flips).astype(np.uint8)
-    arrays = {"image": flip_array(sample.image, flips).copy(), "coverage": coverage}
-    store = MemoryStore(
-        [sample.sample_id],
-        {name: torch.from_numpy(array)[None] for name, array in arrays.items()},
-        {"coverage_box": torch.from_numpy(covered_box(coverage))[None]},
-    )
-    return store, sample.geometry.flipped(flips)
+    image = NetworkImage(flip_array(sample.image, flips), flip_array(coverage, flips))
+    return image, sample.geometry.flipped(flips)

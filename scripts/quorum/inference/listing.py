@@ -26,7 +26,7 @@ from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.image_files import SUFFIXES, read_header
 from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
-from quorum.learning.training.run_spec import RunSpec
+from quorum.inference.description import ModelDescription
 
 # How the name of the first channel's file ends, in nnU-Net's convention.
 _FIRST_CHANNEL = "_0000"
@@ -39,12 +39,12 @@ def root_of(location: Path) -> Path:
     return location if location.is_dir() else location.parent
 
 
-def list_images(location: Path, run: RunSpec) -> list[Case]:
+def list_images(location: Path, model: ModelDescription) -> list[Case]:
     """Return a case with a unique name for each image. Those that can't be used say why.
 
     Args:
         location: A file or a folder. A DICOM slice stands for its series.
-        run: It says how many files make an image. Their names end in _0000, _0001 and so on, as
+        model: It says how many files make an image. Their names end in _0000, _0001 and so on, as
             in nnU-Net, or in the names of its channels, with a folder per image.
 
     Raises:
@@ -54,11 +54,11 @@ def list_images(location: Path, run: RunSpec) -> list[Case]:
     if not location.exists():
         raise InputError(f"{location} doesn't exist", _EXPECTED, _FIX)
     if location.is_dir():
-        cases = _list_files(root, run) + _list_dicom(root, run)
+        cases = _list_files(root, model) + _list_dicom(root, model)
     elif stem := image_stem(location):
         cases = [_case(stem, [location])]
     else:
-        cases = _cases_of_dicom_file(location, run)
+        cases = _cases_of_dicom_file(location, model)
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
 
@@ -76,7 +76,7 @@ def _case(name: str, files: Sequence[Path], dropped: DropReason | None = None) -
     return Case(name, patient=name, images=tuple(map(str, files)), dropped=dropped)
 
 
-def _list_files(root: Path, run: RunSpec) -> list[Case]:
+def _list_files(root: Path, model: ModelDescription) -> list[Case]:
     """Return the images in other formats than DICOM. Their names begin with their subfolders."""
     cases = []
     paths_by_folder = defaultdict(list)
@@ -93,34 +93,34 @@ def _list_files(root: Path, run: RunSpec) -> list[Case]:
         else:
             paths_by_folder[relative.parent.parts].append(path)
     for folders, paths in paths_by_folder.items():
-        if channels := _named_channels(paths, run):
+        if channels := _named_channels(paths, model):
             cases.append(_case("_".join(folders) or root.resolve().name, channels))
             dropped = DropReason("other channels", "the model doesn't use a channel of this name")
             others = (path for path in paths if path not in channels)
             cases += [_case("_".join([*folders, one.name]), [one], dropped) for one in others]
             continue
-        for case in _group_files(paths, run):
+        for case in _group_files(paths, model):
             cases.append(replace(case, name="_".join([*folders, case.name])))
     return cases
 
 
-def _named_channels(paths: Sequence[Path], run: RunSpec) -> list[Path]:
+def _named_channels(paths: Sequence[Path], model: ModelDescription) -> list[Path]:
     """Return a folder's one file for each of several channels, such as t1 and t2; or nothing."""
     matches = [
         [path for path in paths if image_stem(path).lower().endswith(channel.name.lower())]
-        for channel in run.legend.channels
+        for channel in model.legend.channels
     ]
     is_one_image = len(matches) > 1 and all(len(files) == 1 for files in matches)
     return [files[0] for files in matches] if is_one_image else []
 
 
-def _group_files(paths: Sequence[Path], run: RunSpec) -> list[Case]:
+def _group_files(paths: Sequence[Path], model: ModelDescription) -> list[Case]:
     """Return the images that the files of one folder make."""
     first_channels = [path for path in paths if image_stem(path).endswith(_FIRST_CHANNEL)]
-    is_colour = tuple(channel.name for channel in run.legend.channels) == COLOURS
-    may_be_split = first_channels and run.num_channels > 1 and not is_colour
-    if may_be_split and read_header(first_channels[0]).num_channels < run.num_channels:
-        return _numbered_channels(paths, run.num_channels)
+    is_colour = tuple(channel.name for channel in model.legend.channels) == COLOURS
+    may_be_split = first_channels and model.num_channels > 1 and not is_colour
+    if may_be_split and read_header(first_channels[0]).num_channels < model.num_channels:
+        return _numbered_channels(paths, model.num_channels)
     # Unless all files end in _0000, it may be a serial number, as is common for photographs.
     suffix = _FIRST_CHANNEL if len(first_channels) == len(paths) else ""
     return [_case(image_stem(path).removesuffix(suffix), [path]) for path in paths]
@@ -141,11 +141,11 @@ def _numbered_channels(paths: Sequence[Path], num_channels: int) -> list[Case]:
     return cases
 
 
-def _list_dicom(root: Path, run: RunSpec) -> list[Case]:
+def _list_dicom(root: Path, model: ModelDescription) -> list[Case]:
     """Return the series, or examinations with one per channel, and pictures such as X-rays."""
     index = index_folder(root)
     is_slice = index.images["modality"].isin(STACK_MODALITIES)
-    names = tuple(channel.name for channel in run.legend.channels)
+    names = tuple(channel.name for channel in model.legend.channels)
     if len(names) > 1 and names != COLOURS:
         examinations = index.images[is_slice].groupby(["patient_id", "study_uid"], dropna=False)
         cases = [_join_series(root, files, names) for _, files in examinations]
@@ -202,9 +202,9 @@ def _series_names(file: pd.Series) -> set[str]:
     return {str(name).strip().lower() for name in names}
 
 
-def _cases_of_dicom_file(path: Path, run: RunSpec) -> list[Case]:
+def _cases_of_dicom_file(path: Path, model: ModelDescription) -> list[Case]:
     with reading(path, _EXPECTED, _FIX, BadFile):
         header = read_identity(path)
     if header.get("Modality") in STACK_MODALITIES:
-        return [case for case in _list_dicom(path.parent, run) if path.name in case.all_files()]
+        return [case for case in _list_dicom(path.parent, model) if path.name in case.all_files()]
     return [_case(path.name.removesuffix(".dcm"), [path])]

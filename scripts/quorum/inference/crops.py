@@ -1,0 +1,53 @@
+"""An image as a network sees it, and the crops that it gets."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.images.geometry import tight_box
+
+
+@dataclass(frozen=True, eq=False)
+class NetworkImage:
+    """An image with the orientation, the scale and the spacing of a model's training samples."""
+
+    values: Array
+    """(channel, z, y, x)."""
+    coverage: BoolArray
+    """Where it has data, (z, y, x)."""
+
+    @property
+    def shape_vox(self) -> tuple[int, ...]:
+        """Its size along z, y and x."""
+        return self.coverage.shape
+
+    def crop(
+        self, start: Sequence[int], crop_vox: Sequence[int], constants: Sequence[float] = ()
+    ) -> FloatArray:
+        """Return a network's input: float32 (channel, z, y, x).
+
+        As in training, the nearest voxel is repeated outside the box around the covered ones.
+
+        Args:
+            start: The crop's first voxel (z, y, x), which may be outside the image.
+            crop_vox: Its size.
+            constants: The values of further channels, such as clinical data.
+        """
+        indices = [
+            np.arange(first, first + size).clip(side.start, side.stop - 1)
+            for first, size, side in zip(start, crop_vox, self._covered_box, strict=True)
+        ]
+        num_channels = len(self.values)
+        crop = np.empty((num_channels + len(constants), *crop_vox), np.float32)
+        crop[:num_channels] = self.values[:, *np.ix_(*indices)]
+        crop[num_channels:] = np.reshape(constants, (-1, 1, 1, 1))
+        return crop
+
+    @cached_property
+    def _covered_box(self) -> tuple[slice, ...]:
+        if not self.coverage.any():
+            return tuple(slice(0, side) for side in self.shape_vox)
+        return tight_box(self.coverage, margin=0)

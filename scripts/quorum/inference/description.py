@@ -1,0 +1,88 @@
+"""All that turns an image into a result, besides the network. An exported file holds it as JSON."""
+
+import math
+from typing import Annotated, Self
+
+from pydantic import Field, PositiveFloat, PositiveInt, model_validator
+
+from quorum.core.settings import Settings
+from quorum.images.legend import Legend
+
+# Far beyond any real model: the limits for files of unknown origin.
+_MAX_CHANNELS = 64
+_MAX_CROP_VALUES = 1 << 28
+
+_Threshold = Annotated[float, Field(ge=0, le=1)]
+
+
+class ModelDescription(Settings):
+    """What an ensemble expects of an image. It names no patient, reader or path."""
+
+    name: str
+    """The experiment's name."""
+    num_runs: PositiveInt
+    """The number of networks in the ensemble."""
+    legend: Legend
+    """The channels' units and the structures' labels in the user's files, if known."""
+    num_channels: int = Field(ge=1, le=_MAX_CHANNELS)
+    """Number of image channels."""
+    image_unit: str
+    """Unit of the images' values; empty if they have none."""
+    spacing_zyx_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat]
+    """The size of the voxels that the network sees, along z, y and x [mm]."""
+    crop_vox: tuple[PositiveInt, PositiveInt, PositiveInt]
+    """The size of the network's input along z, y and x [voxels]."""
+    clinical: dict[str, tuple[str, ...]]
+    """The categories of each clinical column that it needs; none for a column of numbers."""
+
+    @model_validator(mode="after")
+    def _require_plausible_input(self) -> Self:
+        if (self.num_channels + len(self.clinical)) * math.prod(self.crop_vox) > _MAX_CROP_VALUES:
+            raise ValueError("the network's input is too large")
+        if not self.legend.background:
+            raise ValueError("the legend has no background")
+        return self
+
+
+class SegmenterDescription(ModelDescription):
+    """An ensemble that segments whole images."""
+
+    structures: tuple[str, ...] = Field(min_length=1)
+    """The name of each output."""
+    thresholds: tuple[tuple[_Threshold, ...], ...] | None
+    """The lowest probability inside a mask, (run, structure); None after a softmax."""
+    largest_component: tuple[str, ...]
+    """The structures of which only the largest connected component is kept."""
+
+    @model_validator(mode="after")
+    def _require_one_of_each_per_structure(self) -> Self:
+        if self.thresholds is not None:
+            _require_shape(self.thresholds, self.num_runs, len(self.structures))
+        if len(self.legend.structures) not in (0, len(self.structures)):
+            raise ValueError("the legend has other structures than the network")
+        return self
+
+
+class ClassifierDescription(ModelDescription):
+    """An ensemble that classifies an image by its central crop."""
+
+    classes: tuple[str, ...] = Field(min_length=1)
+    """The name of each output."""
+    negative_class: str | None
+    """Of two exclusive classes, the one without an output."""
+    is_exclusive: bool
+    """Whether the most probable output is the answer, whatever the thresholds."""
+    thresholds: tuple[tuple[_Threshold, ...], ...]
+    """The probability from which a class is predicted, (run, output)."""
+
+    @model_validator(mode="after")
+    def _require_a_threshold_per_output(self) -> Self:
+        _require_shape(self.thresholds, self.num_runs, len(self.classes))
+        if self.negative_class and len(self.classes) > 1:
+            raise ValueError("only a single output has a negative class")
+        return self
+
+
+def _require_shape(thresholds: tuple[tuple[float, ...], ...], num_runs: int, length: int) -> None:
+    if len(thresholds) != num_runs or any(len(row) != length for row in thresholds):
+        raise ValueError("each run needs one threshold per output")

@@ -1,0 +1,64 @@
+"""Describe trained models in the terms of `quorum.inference`."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorum.inference.description import (
+    ClassifierDescription,
+    ModelDescription,
+    SegmenterDescription,
+)
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.classification.task import ClassificationTask
+from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
+
+
+def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
+    """Return what some runs of one experiment expect of an image."""
+    run = runs[0]
+    return ModelDescription(
+        name=run.experiment.name,
+        num_runs=len(runs),
+        legend=replace(run.legend, readers=(), repeats={}),
+        num_channels=run.num_channels,
+        image_unit=run.image_unit,
+        spacing_zyx_mm=run.spacing_zyx_mm,
+        crop_vox=run.settings.crop_vox,
+        clinical={name: _known_categories(runs, name) for name in run.clinical},
+    )
+
+
+def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
+    """Return the description of an ensemble that segments whole images."""
+    thresholds = [model.calibration_as(WholeImageCalibration).thresholds for model in models]
+    return SegmenterDescription(
+        **dict(describe_runs([model.run for model in models])),
+        structures=models[0].run.structures,
+        thresholds=None if None in thresholds else thresholds,
+        largest_component=models[0].settings.largest_component,
+    )
+
+
+def describe_classifier(models: Sequence[TrainedModel]) -> ClassifierDescription:
+    """Return the description of an ensemble of classifiers."""
+    calibrations = [model.calibration_as(ClassificationCalibration) for model in models]
+    task = models[0].create_task()
+    assert isinstance(task, ClassificationTask)
+    return ClassifierDescription(
+        **dict(describe_runs([model.run for model in models])),
+        classes=models[0].run.classes,
+        negative_class=calibrations[0].negative_class,
+        is_exclusive=task.is_exclusive,
+        thresholds=[calibration.thresholds for calibration in calibrations],
+    )
+
+
+def _known_categories(runs: Sequence[RunSpec], name: str) -> list[str]:
+    """Return the values that any run has seen in a clinical column; none if it holds numbers."""
+    categories: set[str] = set()
+    for run in runs:
+        if isinstance(column := run.clinical[name], CategoricalColumn):
+            categories.update(column.values)
+    return sorted(categories)
