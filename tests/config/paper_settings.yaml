@@ -7,6 +7,7 @@ luna16/luna16_detection:
   activation: sigmoid
   max_translation: 0.0
   largest_component: []
+  try_largest_component: []
   method: network
   inputs: image
   clinical: []
@@ -68,6 +69,7 @@ recipe2021/recipe2021:
   activation: sigmoid
   max_translation: 0.0
   largest_component: []
+  try_largest_component: []
   method: network
   inputs: image
   clinical: []

@@ -76,6 +76,7 @@ PLANNED_KEYS = (
     "schedule.warmup_steps",
     "ema_decay",
     "largest_component",
+    "try_largest_component",
 )
 """The settings that are `auto` in a training with a budget, unless they are given."""
 AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
@@ -359,6 +360,11 @@ class TrainingConfig(Settings):
     """
     largest_component: tuple[str, ...] = ()
     """Structures of whole images of which only the largest connected component is kept."""
+    try_largest_component: tuple[str, ...] = ()
+    """Structures that join `largest_component` if that raises their Dice after training.
+
+    It is measured on up to 20 fully drawn validation and training cases, never on scored ones.
+    """
     chosen_against: Literal["others", "consensus"] = "others"
     """The reference by which threshold, flips and post-processing are chosen.
 

@@ -2,6 +2,7 @@
 
 import json
 import time
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -30,6 +31,7 @@ from quorum.learning.training.runs import prepare_run, write_run
 from quorum.learning.training.strategy import strategy_of
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import with_start_file
+from quorum.results.prediction.postprocessing_choice import with_chosen_postprocessing
 
 
 @step
@@ -56,7 +58,7 @@ def train_model(
 
     Run k is scored on fold k, validates on fold k + 1 (mod K) and trains on the other folds.
     Without `has_validation_fold` it trains on that one too, and chooses its threshold on up to 100
-    training samples. The test set is never used.
+    training samples. The test set is never used, and the scored fold chooses nothing.
 
     Samples are kept in memory (1.0 MB per nodule of 40 x 80 x 80 voxels) or, if they don't fit,
     worker processes read the crops of the next steps. Either way, batches depend only on seed, step
@@ -114,8 +116,9 @@ def train_model(
         if result is None:
             LOG.info("nothing to write")
             return
+        model = with_chosen_postprocessing(result.model, data.samples, data.parts)
         write_run(
-            result,
+            replace(result, model=model),
             data,
             experiment=planned,
             duration_s=time.monotonic() - started_s,

@@ -161,13 +161,30 @@ def test_only_exclusive_structures_compete(is_exclusive, activation):
     assert plan(fingerprint).settings.activation == activation
 
 
-def test_small_pieces_are_removed_from_organs_but_not_from_lesions_or_vessels():
+def plan_for_three_structures(num_cases, **changes):
     structures = [
         structure("liver", spread=0.03),
         structure("lesion"),
-        structure("vessels", thickness=2, spread=0.03),
+        structure("vessels", thickness=2, spread=0.03).replace(share_in_one_piece=0.2),
     ]
-    assert plan(data((1, 64, 64), structures=structures)).settings.largest_component == ("liver",)
+    structures = [one.replace(num_cases=num_cases) for one in structures]
+    return plan(data((1, 64, 64), structures=structures), **changes)
+
+
+def test_with_enough_cases_no_piece_is_removed_unless_predictions_gain_from_it():
+    settings = plan_for_three_structures(num_cases=40).settings
+    assert settings.largest_component == ()
+    assert settings.try_largest_component == ("liver", "lesion")
+    given = plan_for_three_structures(num_cases=40, largest_component=[]).settings
+    assert given.try_largest_component == ()
+
+
+@pytest.mark.parametrize(("num_cases", "organs"), [(6, ("liver",)), (1, ())])
+def test_with_few_cases_the_fingerprint_decides_on_post_processing_and_says_so(num_cases, organs):
+    planned = plan_for_three_structures(num_cases)
+    assert planned.settings.largest_component == organs
+    assert planned.settings.try_largest_component == ()
+    assert "the fingerprint decides" in planned.plan.choices[-1].reason
 
 
 def test_a_classifier_sees_a_large_image_whole_but_downsampled():

@@ -52,18 +52,27 @@ class StructureFingerprint(Settings):
     """Standard deviation of that position."""
 
     @property
-    def is_single_organ(self) -> bool:
+    def is_one_piece(self) -> bool:
+        """Whether it is one connected component in nearly all cases."""
+        return self.share_in_one_piece >= _MIN_SHARE_IN_ONE_PIECE
+
+    @property
+    def looks_like_organ(self) -> bool:
         """Whether it is compact, keeps its place, and is in one piece.
 
         That holds neither for lesions, which can be anywhere, nor for vessels.
         """
         compactness = np.divide(self.thickness_mm, self.extent_mm).min()
         return bool(
-            self.num_cases >= _MIN_ORGAN_CASES
-            and self.share_in_one_piece >= _MIN_SHARE_IN_ONE_PIECE
+            self.is_one_piece
             and compactness >= _MIN_ORGAN_COMPACTNESS
             and max(self.offset_spread) <= _MAX_ORGAN_SPREAD
         )
+
+    @property
+    def is_single_organ(self) -> bool:
+        """Whether it `looks_like_organ` in enough cases to rely on that."""
+        return self.num_cases >= _MIN_ORGAN_CASES and self.looks_like_organ
 
 
 class Fingerprint(Settings):

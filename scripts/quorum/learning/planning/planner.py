@@ -30,6 +30,10 @@ _WARMUP_SHARE = 0.08
 _MAX_WARMUP_STEPS = 200
 # ASSUME: each optimizer's learning rate and weight decay; those of `sgd` are nnU-Net's.
 _OPTIMIZERS = {"muon": (0.007, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5)}
+# ASSUME: a network knows fewer cases by heart, so they don't show its stray pieces (choice).
+_MIN_CASES_TO_TRY_POSTPROCESSING = 20
+# ASSUME: fewer cases don't show whether a structure keeps its place (choice).
+_MIN_CASES_TO_TELL_ORGANS = 3
 
 
 def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
@@ -52,6 +56,7 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
         _choose_optimizer(draft)
     if settings.task.predicts_masks and not data.are_cubes:
         _choose_outputs(draft)
+        _choose_postprocessing(draft)
 
     # Whatever is still open has no rule for this task, and keeps its default.
     chosen = draft.settings.replace(auto=())
@@ -163,7 +168,7 @@ def _choose_optimizer(draft: Draft) -> None:
 
 
 def _choose_outputs(draft: Draft) -> None:
-    """Choose how the outputs become probabilities, how they are learned, and how cleaned."""
+    """Choose how the outputs become probabilities, and how they are learned."""
     data = draft.data
     settings = draft.settings
     if data.num_structures == 1:
@@ -181,9 +186,34 @@ def _choose_outputs(draft: Draft) -> None:
         "a crop may lack a structure, so Dice is taken over the whole batch",
     )
 
-    organs = [structure.name for structure in data.structures if structure.is_single_organ]
+
+def _choose_postprocessing(draft: Draft) -> None:
+    """Choose the structures that keep only their largest component, or that a run tries it for."""
+    if not draft.is_open("largest_component"):
+        draft.choose({"try_largest_component": []}, "largest_component was given")
+        return
+    structures = draft.data.structures
+    num_cases = max((structure.num_cases for structure in structures), default=0)
+    if num_cases >= _MIN_CASES_TO_TRY_POSTPROCESSING:
+        candidates = [structure.name for structure in structures if structure.is_one_piece]
+        reason = "every structure is sometimes drawn in pieces, so all predicted pieces are kept"
+        if candidates:
+            reason = (
+                "these are drawn in one piece; each run keeps only their largest predicted piece "
+                "if that raises the Dice on its training or validation cases"
+            )
+        draft.choose({"largest_component": [], "try_largest_component": candidates}, reason)
+        return
+
+    organs = [
+        structure.name
+        for structure in structures
+        if structure.looks_like_organ and structure.num_cases >= _MIN_CASES_TO_TELL_ORGANS
+    ]
+    finding = "no structure is known to be a single organ, so all predicted pieces are kept"
     if organs:
-        reason = "these are compact, keep their place, and are in one piece in the measured cases"
-    else:
-        reason = "no structure is a single compact organ, so all predicted pieces are kept"
-    draft.choose({"largest_component": organs}, reason)
+        finding = "these are compact, keep their place, and are drawn in one piece"
+    draft.choose(
+        {"largest_component": organs, "try_largest_component": []},
+        f"too few fully drawn cases to measure a gain, so the fingerprint decides: {finding}",
+    )

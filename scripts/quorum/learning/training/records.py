@@ -26,7 +26,7 @@ class CalibrationSummary(Settings):
     threshold: float | None = None
     """Probability from which a voxel belongs to the mask."""
     postprocess: str | None = None
-    """The steps of post-processing, joined by `+`."""
+    """The steps of post-processing, joined by `+`; for whole images, a phrase."""
     temperature: float | None = None
     """What the logits are divided by."""
     is_flipped: bool | None = None

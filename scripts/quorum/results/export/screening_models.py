@@ -260,11 +260,12 @@ def _postprocessing_fields(model: TrainedModel) -> dict[str, object]:
 
 
 def _whole_image_fields(model: TrainedModel) -> dict[str, object]:
+    calibration = model.calibration_as(WholeImageCalibration)
     return {
         "spacing_tolerance": SPACING_TOLERANCE,
         "structures": model.run.structures,
-        "thresholds": model.calibration_as(WholeImageCalibration).thresholds,
-        "largest_component": model.settings.largest_component,
+        "thresholds": calibration.thresholds,
+        "largest_component": calibration.largest_component,
         "is_hu": model.run.image_unit == "HU",
         "window": model.settings.intensity_window,
         "scaling_percentiles": SCALING_PERCENTILES,

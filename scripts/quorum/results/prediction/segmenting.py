@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
-import scipy  # Loads its parts on first use.
 import torch
 from torch import Tensor
 
@@ -15,7 +14,11 @@ from quorum.core.errors import InputError
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
 from quorum.images.resampling import interpolate
-from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.inference.postprocessing import keep_largest_components
+from quorum.learning.tasks.segmentation.calibration import (
+    WholeImageCalibration,
+    joint_largest_component,
+)
 from quorum.learning.tasks.segmentation.softmax import softmax_probabilities
 from quorum.learning.tasks.segmentation.whole_images import crops_per_batch, structure_probabilities
 from quorum.learning.training.added_inputs import with_clinical
@@ -151,32 +154,9 @@ def segment_whole_image(
             builder.add(Mask(shape, tile.box, inside), number)
         if kept is not None:
             kept[:, *tile.box] = _interpolated(tile)
-    masks = builder.build()
-    run = models[0].run
-    if organs := run.settings.largest_component:
-        is_organ = [name in organs for name in run.structures]
-        masks = _keep_largest_components(masks, is_organ, kept)
+    organs = joint_largest_component([one.calibration_as(WholeImageCalibration) for one in models])
+    masks, _ = keep_largest_components(builder.build(), models[0].run.structures, organs, kept)
     return Segmentation(masks, kept, ensemble.agreements())
-
-
-def _keep_largest_components(
-    masks: LabelMap, is_organ: Sequence[bool], probabilities: FloatArray | None
-) -> LabelMap:
-    """Return the masks with only the largest component of each organ.
-
-    The probabilities (structure, z, y, x) of the other components are set to 0, in place.
-    """
-    builder = LabelMapBuilder(masks.shape, masks.num_structures)
-    for number in range(masks.num_structures):
-        mask = masks.mask(number)
-        if is_organ[number] and mask.inside.any():
-            components, _ = scipy.ndimage.label(mask.inside, structure=np.ones((3, 3, 3)))
-            is_largest = components == np.bincount(components[mask.inside]).argmax()
-            if probabilities is not None:
-                probabilities[number][mask.box][mask.inside & ~is_largest] = 0
-            mask = Mask(mask.shape, mask.box, is_largest)
-        builder.add(mask, number)
-    return builder.build()
 
 
 class _Ensemble:

@@ -1,5 +1,6 @@
 """What turns a segmenter's logits into masks, and how the validation fold chooses it."""
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Annotated, TypeAlias
 
@@ -89,11 +90,31 @@ class WholeImageCalibration(Calibration):
     """
     validation_dice: float = float("nan")
     """Mean Dice over the structures, in crops of the validation fold."""
+    largest_component: tuple[str, ...] = ()
+    """The structures of which only the largest connected component is kept."""
+    largest_component_gains: dict[str, float] = Field(default_factory=dict)
+    """What that added to the mean Dice of each structure for which it was tried."""
 
     def summary(self) -> CalibrationSummary:
-        """Return the Dice and the thresholds."""
-        details = self.model_dump(mode="json", include={"thresholds"}, exclude_none=True)
-        return CalibrationSummary(validation_dice=self.validation_dice, details=details)
+        """Return the Dice, the thresholds and the post-processing."""
+        details = self.model_dump(
+            mode="json",
+            include={"thresholds", "largest_component_gains"},
+            exclude_none=True,
+            exclude_defaults=True,
+        )
+        names = ", ".join(self.largest_component)
+        return CalibrationSummary(
+            validation_dice=self.validation_dice,
+            postprocess=f"largest component of {names}" if names else None,
+            details=details,
+        )
+
+
+def joint_largest_component(calibrations: Sequence[WholeImageCalibration]) -> tuple[str, ...]:
+    """Return the structures of which most runs of an ensemble keep only the largest component."""
+    votes = Counter(name for one in calibrations for name in one.largest_component)
+    return tuple(name for name, count in votes.items() if count > len(calibrations) / 2)
 
 
 def calibrate_nodules(

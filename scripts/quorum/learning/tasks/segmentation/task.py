@@ -214,6 +214,9 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         super().__init__(run)
         for name in self.settings.largest_component:
             check_name(name, run.structures, "structure", "correct train_model.largest_component")
+        for name in self.settings.try_largest_component:
+            remedy = "correct train_model.try_largest_component"
+            check_name(name, run.structures, "structure", remedy)
         if self.needs_staple:
             self.columns = (*self.columns, STAPLE_TABLE)
 
@@ -234,7 +237,8 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
 
     def calibrate(self, predict: Predict, stores: Stores) -> WholeImageCalibration:
         """Choose each structure's threshold."""
-        return calibrate_whole_images(predict, stores.validation, self.run)
+        calibration = calibrate_whole_images(predict, stores.validation, self.run)
+        return calibration.replace(largest_component=self.settings.largest_component)
 
 
 def create(run: RunSpec, config: SegmentationConfig) -> AnyTask:

@@ -1,0 +1,82 @@
+"""Post-processing is chosen by what predictions gain, and never on the scored cases."""
+
+import numpy as np
+import pytest
+import torch
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shards import open_shards
+from quorum.data.splits.split import RunSamples
+from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
+from quorum.learning.tasks.segmentation.calibration import (
+    WholeImageCalibration,
+    joint_largest_component,
+)
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.run_spec import RunSpec
+from quorum.results.prediction.postprocessing_choice import with_chosen_postprocessing
+
+SHAPE = (1, 32, 32)
+PARTS = RunSamples(train=list(range(6)), validate=[4, 5], score=list(range(6, 12)))
+
+
+def write_samples(path, with_spot, is_spot_drawn):
+    """Return images of a bright square, some of which have a smaller bright spot as well."""
+    with ShardWriter(path, spacing_mm=(1, 1, 1), structures=["tumour"]) as writer:
+        for case in range(12):
+            drawn = np.zeros((1, *SHAPE), bool)
+            drawn[..., 4:14, 4:14] = True
+            bright = drawn.copy()
+            bright[..., 20:26, 20:26] = case in with_spot
+            sample = Sample(
+                f"p{case:02}",
+                f"p{case:02}",
+                np.where(bright, 1000, -1000).astype(np.int16),
+                masks=LabelMap.from_readers(bright if is_spot_drawn else drawn),
+                num_readers=1,
+                geometry=Geometry.regular(SHAPE, (1, 1, 1)),
+            )
+            writer.add(sample)
+    return open_shards(path)
+
+
+class SeesBrightness(torch.nn.Module):
+    def forward(self, inputs):
+        return 20 * (inputs - inputs.mean())
+
+
+@pytest.mark.parametrize(
+    ("with_spot", "is_spot_drawn", "chosen"),
+    [
+        ([], False, ()),
+        ([1, 2], False, ("tumour",)),
+        ([1, 2], True, ()),
+        (PARTS.score, False, ()),
+    ],
+    ids=["nothing to gain", "stray pieces", "second tumours", "stray pieces in scored cases"],
+)
+def test_pieces_are_removed_only_if_predictions_gain(
+    tmp_path, monkeypatch, with_spot, is_spot_drawn, chosen
+):
+    monkeypatch.setattr(TrainedModel, "load_network", lambda *_: SeesBrightness())
+    changes = {"crop_vox": SHAPE, "max_shift_vox": [0, 0, 0], "try_largest_component": ["tumour"]}
+    settings = TrainingConfig.parse(changes, "a test")
+    experiment = Experiment(name="unet", consensus="majority", settings=settings)
+    run = RunSpec(experiment=experiment, structures=("tumour",))
+    model = TrainedModel(run, calibration=WholeImageCalibration(thresholds=[0.5]))
+    samples = write_samples(tmp_path / "shard.h5", with_spot, is_spot_drawn)
+
+    calibration = with_chosen_postprocessing(model, samples, PARTS).calibration
+
+    assert calibration.largest_component == chosen
+    assert "tumour" in calibration.summary().details["largest_component_gains"]
+
+
+def test_an_ensemble_removes_pieces_if_most_of_its_runs_do():
+    choices = [["liver", "tumour"], ["liver"], []]
+    runs = [WholeImageCalibration(thresholds=None, largest_component=own) for own in choices]
+    assert joint_largest_component(runs) == ("liver",)
