@@ -22,6 +22,7 @@ from quorum.folders.listing import list_files
 from quorum.folders.mask_facts import Fact
 from quorum.folders.names import natural_order
 from quorum.folders.outlines import has_outlines
+from quorum.folders.patterns import reusable_patterns
 from quorum.folders.settings import (
     FolderSettings,
     OpenQuestionError,
@@ -231,6 +232,7 @@ class _Draft:
         self.legend = Legend(
             background=self.settings.background or declared.background,
             ignored=self.settings.ignore or declared.ignored,
+            image_patterns=reusable_patterns(self.settings.images or ()),
         )
         self.origins = {
             "cases": self.table.origin,

@@ -1,7 +1,7 @@
 """Patterns with wildcards as in Snakemake, such as `{part}/images/{case}_*.tif`."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias
 
@@ -21,6 +21,8 @@ _GLOBS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", ".*": r"(?:\.nii\.gz|\.seg\.nrrd|\
 # Without this, the wildcard in `{case}.*` would take the `.nii` of `.nii.gz`.
 _NOT_INSIDE_EXTENSION = r"(?!(?<=\.nii)\.gz$|(?<=\.seg)\.nrrd$)"
 _EXTENSION = re.compile(r"(?:\.nii\.gz|\.\w+|\.\*)$")
+# With more, a pattern in a stranger's model could take very long to match.
+_MAX_REUSED_WILDCARDS = 6
 
 
 @dataclass(frozen=True)
@@ -78,6 +80,21 @@ def parse_pattern(entry: PatternEntry) -> Pattern:
         merges=merges,
         specificity=(len(literal), sum(bool(piece["regex"]) for piece in pieces)),
     )
+
+
+def reusable_patterns(entries: Iterable[PatternEntry]) -> dict[str, str]:
+    """Return patterns for finding other patients' files, each with its fixed channel or else empty.
+
+    A model carries them, so what may name a patient is left out: regular expressions, other fixed
+    values, and patterns without a wildcard for the case or the patient.
+    """
+    reusable = {}
+    for pattern in map(parse_pattern, entries):
+        text = _SYNTAX.sub(lambda piece: piece["glob"] or f"{{{piece['name']}}}", pattern.text)
+        names_cases = "{case}" in text or "{patient}" in text
+        if names_cases and len(_SYNTAX.findall(text)) <= _MAX_REUSED_WILDCARDS:
+            reusable[text] = pattern.fixed.get("channel", "")
+    return reusable
 
 
 def _compile(text: str, pieces: list[re.Match[str]]) -> re.Pattern[str]:

@@ -71,6 +71,11 @@ class Legend:
     """For pictures that are all resized alike: the height and width that each is taken to have."""
     repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
     """The reader and the repeat behind each name in `readers` that is a repeated reading."""
+    image_patterns: dict[str, str] = field(default_factory=dict)
+    """The user's patterns of the images' paths, each with its fixed channel or else empty.
+
+    New images are looked for with them. They come from `folders.patterns.reusable_patterns`.
+    """
 
     @property
     def has_disjoint_labels(self) -> bool:

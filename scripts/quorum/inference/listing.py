@@ -1,37 +1,43 @@
-"""List new images: one file, or all image files and DICOM series below a folder."""
+"""List new images by the table of files, and decide which file is which of a model's channels."""
 
+import contextlib
 import os
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-
-import pandas as pd
 
 from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
-from quorum.folders.file_table import FolderQuery
-from quorum.folders.formats.dicom import index_folder, lost_images
-from quorum.folders.formats.nnunet import strip_channel_number
+from quorum.folders.declarations import read_declaration
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
+from quorum.folders.formats import dicom, files_csv, unlabelled
+from quorum.folders.grouping import assign_cases, to_cases
 from quorum.folders.label_files import looks_like_mask
-from quorum.folders.names import (
-    UNSUPPORTED_SUFFIXES,
-    image_stem,
-    is_mask_name,
-    unique_plain_names,
-)
-from quorum.folders.settings import read_settings
+from quorum.folders.listing import NO_ROLE, find_roles
+from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem, is_mask_name, natural_order
+from quorum.folders.patterns import PatternEntry, reusable_patterns
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
-from quorum.images.image_files import SUFFIXES, read_header
+from quorum.images.image_files import SUFFIXES
 from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
 from quorum.inference.description import ModelDescription
 
-# How the name of the first channel's file ends, in nnU-Net's convention.
-_FIRST_CHANNEL = "_0000"
 _EXPECTED = f"an image file ({', '.join(SUFFIXES)}), DICOM, or a folder of them"
 _FIX = "correct the path of the images"
+# What training calls the only channel of images that don't name it.
+_UNNAMED = "image"
+_MASK = "mask"
+_OTHER_CHANNELS = "other channels"
+_UNCLEAR_CHANNELS = "unclear channels"
+_DETAIL_BY_REASON = {
+    _MASK: "its name and its values, or the folder's layout, say that it is a mask",
+    _OTHER_CHANNELS: "the model doesn't use a channel of this name",
+    NO_ROLE: "the pattern of the images doesn't match it; give another with --pattern",
+}
 
 
 def root_of(location: Path) -> Path:
@@ -39,172 +45,252 @@ def root_of(location: Path) -> Path:
     return location if location.is_dir() else location.parent
 
 
-def list_images(location: Path, model: ModelDescription) -> list[Case]:
-    """Return a case with a unique name for each image. Those that can't be used say why.
+def list_images(
+    location: Path, model: ModelDescription, patterns: Sequence[str] = ()
+) -> list[Case]:
+    """Return a case for each image, with its files in the order of a model's channels.
+
+    Those that can't be used say why. A folder is read by the first of these that applies: the
+    `patterns`, its own quorum.yaml or table of files, the patterns of the model's training, a
+    layout with masks as for training, or the names and numbers of its files.
 
     Args:
         location: A file or a folder. A DICOM slice stands for its series.
-        model: It says how many files make an image. Their names end in _0000, _0001 and so on, as
-            in nnU-Net, or in the names of its channels, with a folder per image.
+        model: It says which channels make an image.
+        patterns: Those of the images' paths, as in the setting `images`.
 
     Raises:
-        InputError: If there is no image.
+        InputError: If there is no image, or a pattern or a table is wrong.
     """
-    root = root_of(location)
     if not location.exists():
         raise InputError(f"{location} doesn't exist", _EXPECTED, _FIX)
+    root = root_of(location)
+    settings = read_settings(root, FolderSettings.with_patterns(images=patterns or None))
+    query = FolderQuery(root, settings, trusts_patient_ids=True)
     if location.is_dir():
-        cases = _list_files(root, model) + _list_dicom(root, model)
-    elif stem := image_stem(location):
-        cases = [_case(stem, [location])]
+        cases = _list_folder(query, model)
+    elif image_stem(location) or not _is_slice(location):
+        name = image_stem(location) or location.name.removesuffix(".dcm")
+        cases = [Case(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)]
     else:
-        cases = _cases_of_dicom_file(location, model)
+        rows = [FileRow(path, "image") for path in query.paths if may_be_dicom(path)]
+        table = unlabelled.list_files(query, rows, _channel_names(model))
+        cases = [one for one in _to_cases(table, query, model) if location.name in one.all_files()]
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
+    return cases
 
-    names = [case.name for case in cases]
-    if len(set(names)) < len(names):
-        names = unique_plain_names(names)
-    spacing_mm = read_settings(root).spacing_mm
-    return [
-        replace(case, name=name, spacing_mm=spacing_mm)
-        for case, name in zip(cases, names, strict=True)
+
+def describe_channels(case: Case, root: Path, model: ModelDescription) -> str:
+    """Return which file became which channel, such as `T1 = p1/t1.nii.gz, T2 = p1/t2.nii.gz`.
+
+    It is empty for a model of grey or colour images, and for an excluded case.
+    """
+    names = _channel_names(model)
+    if len(names) < 2 or case.dropped:
+        return ""
+    files = [os.path.relpath(path, root) for path in case.images]
+    if case.is_series:
+        files = [f"the series of {slices[0]}" for slices in case.series_files]
+    if len(files) != len(names):
+        return f"{', '.join(names)} = the channels of {files[0]}, in this order"
+    return ", ".join(f"{name} = {file}" for name, file in zip(names, files, strict=True))
+
+
+def _channel_names(model: ModelDescription) -> list[str]:
+    """Return the channels that may each be a file. A picture's colours never are."""
+    names = [channel.name for channel in model.legend.channels]
+    if tuple(names) == COLOURS or (not names and model.num_channels == 1):
+        return [_UNNAMED]
+    return names or [f"channel {number}" for number in range(model.num_channels)]
+
+
+def _is_slice(path: Path) -> bool:
+    with reading(path, _EXPECTED, _FIX, BadFile):
+        return read_identity(path).get("Modality") in STACK_MODALITIES
+
+
+def _list_folder(query: FolderQuery, model: ModelDescription) -> list[Case]:
+    if table := _users_table(query):
+        return _to_cases(_with_cases(table, query), query, model)
+    # What fits training's layout only in part, as two files for one image do, is read by its names.
+    for find_table in (partial(_table_by_training_patterns, model=model), _table_with_masks):
+        with contextlib.suppress(InputError):
+            table = find_table(query)
+            cases = _to_cases(_with_cases(table, query), query, model) if table else []
+            if any(not case.dropped for case in cases):
+                return cases
+    paths = [*query.image_paths, *filter(may_be_dicom, query.paths)]
+    rows = _without_masks([FileRow(path, "image") for path in paths], query.root)
+    return _to_cases(unlabelled.list_files(query, rows, _channel_names(model)), query, model)
+
+
+def _users_table(query: FolderQuery) -> FileTable | None:
+    """Return the files by the user's patterns or table. The masks that these name may be absent."""
+    settings = query.settings
+    if not settings.images:
+        return files_csv.list_files(query)
+    # This raises the error for a pattern of images that matches nothing.
+    match_patterns(query, FolderSettings.with_patterns(images=settings.images))
+    return FileTable(match_patterns(query, settings, strict=False), "your patterns", settings)
+
+
+def _table_by_training_patterns(query: FolderQuery, model: ModelDescription) -> FileTable | None:
+    # The model may be a stranger's, so its patterns are limited once more.
+    stored = FolderSettings.with_patterns(images=_entries(model.legend.image_patterns))
+    limited = _entries(reusable_patterns(stored.images or ()))
+    rows = match_patterns(query, FolderSettings.with_patterns(images=limited), strict=False)
+    return FileTable(_without_masks(rows, query.root), "the training's patterns") if rows else None
+
+
+def _entries(patterns: Mapping[str, str]) -> list[PatternEntry]:
+    return [{"pattern": pattern, "channel": channel} for pattern, channel in patterns.items()]
+
+
+def _table_with_masks(query: FolderQuery) -> FileTable | None:
+    """Return the files of a folder that could be trained on, if that explains all its images."""
+    if not query.image_paths:
+        return None
+    table = find_roles(query)
+    explains_all = {row.path for row in table.rows}.issuperset(query.image_paths)
+    return table if explains_all and table.with_role("mask") else None
+
+
+def _without_masks(rows: list[FileRow], root: Path) -> list[FileRow]:
+    for row in rows:
+        is_named_so = not may_be_dicom(row.path) and is_mask_name(row.path)
+        if is_named_so and looks_like_mask(root / row.path):
+            row.set_unused(_MASK)
+    return rows
+
+
+def _with_cases(table: FileTable, query: FolderQuery) -> FileTable:
+    """Return a table with only images, each with the name that its case would have in training."""
+    for row in table.rows:
+        if row.role in ("mask", "field_of_view"):
+            row.set_unused(_MASK)
+    if any(may_be_dicom(row.path) for row in table.with_role("image")):
+        dicom.read_image_headers(table, query)
+    for name, rows in assign_cases(table).items():
+        for row in rows:
+            row.case = name
+    return table
+
+
+def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> list[Case]:
+    """Return the cases of a table's images, and an excluded one for each other image file."""
+    names = _channel_names(model)
+    declared = list(query.settings.channels or read_declaration(query.root).channel_names)
+    rows_by_case = defaultdict(list)
+    for row in table.with_role("image"):
+        rows_by_case[row.case].append(row)
+    by_position = [rows for rows in rows_by_case.values() if _match_channels(rows, names, declared)]
+    if by_position and len(names) > 1:
+        _warn_of_numbers(by_position[0], names)
+    if unused := {row.series for row in table.with_role("unused") if row.series}:
+        LOG.warning("skipped: %d DICOM series of channels that the model doesn't use", len(unused))
+
+    in_order = query.settings.replace(channels=dict.fromkeys(names, ""))
+    modality_of = {row.series: row.modality for row in table.rows if row.series}
+    cases = [
+        replace(
+            case,
+            patient=case.name,
+            channel_names=tuple(modality_of[uid] for uid in case.images if case.is_series),
+            category=None,
+            labels={},
+        )
+        for case in to_cases(table, replace(query, settings=in_order))
     ]
+    return [*cases, *_skipped_files(table, query)]
 
 
-def _case(name: str, files: Sequence[Path], dropped: DropReason | None = None) -> Case:
-    return Case(name, patient=name, images=tuple(map(str, files)), dropped=dropped)
+def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Sequence[str]) -> bool:
+    """Give the rows of one image a model's channels, or a reason. Return whether order decided.
 
+    Args:
+        rows: They are changed in place.
+        names: The model's channels.
+        declared: What the folder calls its channels, in their order; empty if it doesn't.
+    """
+    if any(row.reason for row in rows):
+        return False
+    found = sorted({row.channel for row in rows}, key=natural_order)
+    if found == [""] or (len(found) == 1 and list(names) == [_UNNAMED]):
+        if list(declared) != list(names) and sorted(declared) == sorted(names):
+            _exclude(rows, f"its one file has {', '.join(declared)}; store {', '.join(names)}")
+        return False
 
-def _list_files(root: Path, model: ModelDescription) -> list[Case]:
-    """Return the images in other formats than DICOM. Their names begin with their subfolders."""
-    cases = []
-    paths_by_folder = defaultdict(list)
-    query = FolderQuery(root)
-    for name in query.paths:
-        if name.lower().endswith(UNSUPPORTED_SUFFIXES):
-            dropped = DropReason("unsupported format", "convert it to PNG or NIfTI")
-            cases.append(_case(name, [root / name], dropped))
-    for path in sorted(root / name for name in query.image_paths):
-        relative = path.relative_to(root)
-        if any(map(is_mask_name, relative.parts)) and looks_like_mask(path):
-            dropped = DropReason("mask", "its name and its values are those of a mask")
-            cases.append(_case(relative.as_posix(), [path], dropped))
+    name_of = _pair_by_name(found, found, names)
+    if len(name_of) < len(names) and len(declared) == len(found):
+        name_of = _pair_by_name(found, declared, names)
+    is_by_position = not name_of and _are_numbers(found, len(names))
+    if is_by_position:
+        name_of = dict(zip(found, names, strict=True))
+
+    for name in names:
+        files = {row.series or row.path for row in rows if name_of.get(row.channel) == name}
+        if len(files) != 1:
+            _exclude(rows, _why_unclear(name, len(files), found, names))
+            return False
+    for row in rows:
+        if row.channel in name_of:
+            row.channel = name_of[row.channel]
         else:
-            paths_by_folder[relative.parent.parts].append(path)
-    for folders, paths in paths_by_folder.items():
-        if channels := _named_channels(paths, model):
-            cases.append(_case("_".join(folders) or root.resolve().name, channels))
-            dropped = DropReason("other channels", "the model doesn't use a channel of this name")
-            others = (path for path in paths if path not in channels)
-            cases += [_case("_".join([*folders, one.name]), [one], dropped) for one in others]
-            continue
-        for case in _group_files(paths, model):
-            cases.append(replace(case, name="_".join([*folders, case.name])))
-    return cases
+            row.set_unused(_OTHER_CHANNELS)
+    return is_by_position
 
 
-def _named_channels(paths: Sequence[Path], model: ModelDescription) -> list[Path]:
-    """Return a folder's one file for each of several channels, such as t1 and t2; or nothing."""
-    matches = [
-        [path for path in paths if image_stem(path).lower().endswith(channel.name.lower())]
-        for channel in model.legend.channels
-    ]
-    is_one_image = len(matches) > 1 and all(len(files) == 1 for files in matches)
-    return [files[0] for files in matches] if is_one_image else []
+def _pair_by_name(
+    found: Sequence[str], called: Sequence[str], names: Sequence[str]
+) -> dict[str, str]:
+    """Return the model's name for each found channel that is `called` so, in any letter case."""
+    by_folded = {name.casefold(): name for name in names}
+    pairs = zip(found, map(str.casefold, called), strict=True)
+    return {channel: by_folded[folded] for channel, folded in pairs if folded in by_folded}
 
 
-def _group_files(paths: Sequence[Path], model: ModelDescription) -> list[Case]:
-    """Return the images that the files of one folder make."""
-    first_channels = [path for path in paths if image_stem(path).endswith(_FIRST_CHANNEL)]
-    is_colour = tuple(channel.name for channel in model.legend.channels) == COLOURS
-    may_be_split = first_channels and model.num_channels > 1 and not is_colour
-    if may_be_split and read_header(first_channels[0]).num_channels < model.num_channels:
-        return _numbered_channels(paths, model.num_channels)
-    # Unless all files end in _0000, it may be a serial number, as is common for photographs.
-    suffix = _FIRST_CHANNEL if len(first_channels) == len(paths) else ""
-    return [_case(image_stem(path).removesuffix(suffix), [path]) for path in paths]
+def _are_numbers(found: Sequence[str], num_channels: int) -> bool:
+    """Return whether channels count from 0000 as in nnU-Net, or plainly from 0 or 1."""
+    numbers = range(num_channels)
+    countings = ([f"{k:04d}" for k in numbers], [f"{k}" for k in numbers])
+    return list(found) in (*countings, [f"{k + 1}" for k in numbers])
 
 
-def _numbered_channels(paths: Sequence[Path], num_channels: int) -> list[Case]:
-    files_by_name = defaultdict(list)
-    for path in paths:
-        files_by_name[strip_channel_number(image_stem(path))].append(path)
-    cases = []
-    for name, files in files_by_name.items():
-        stems = [f"{name}_{channel:04d}" for channel in range(num_channels)]
-        dropped = None
-        if list(map(image_stem, files)) != stems:
-            found = ", ".join(path.name for path in files)
-            dropped = DropReason("other channels", f"it has {found}, not {stems[0]} to {stems[-1]}")
-        cases.append(_case(name, files, dropped))
-    return cases
-
-
-def _list_dicom(root: Path, model: ModelDescription) -> list[Case]:
-    """Return the series, or examinations with one per channel, and pictures such as X-rays."""
-    index = index_folder(root)
-    is_slice = index.images["modality"].isin(STACK_MODALITIES)
-    names = tuple(channel.name for channel in model.legend.channels)
-    if len(names) > 1 and names != COLOURS:
-        examinations = index.images[is_slice].groupby(["patient_id", "study_uid"], dropna=False)
-        cases = [_join_series(root, files, names) for _, files in examinations]
-    else:
-        series = index.images[is_slice].groupby("series_uid")
-        cases = [_series_case(root, [files]) for _, files in series]
-    for path in index.images.loc[~is_slice, "path"]:
-        cases.append(_case("_".join(Path(path).parts).removesuffix(".dcm"), [root / path]))
-    for file in lost_images(root, index):
-        # An unused file's name mustn't stop a run, even if it isn't UTF-8.
-        name = os.fsencode(file.path).decode(errors="replace")
-        if not image_stem(Path(name)):
-            cases.append(Case(name, name, dropped=DropReason(file.reason, file.detail)))
-    return cases
-
-
-def _series_case(root: Path, series: Sequence[pd.DataFrame]) -> Case:
-    """Return the case of some series' rows of the table `files`, named after their folder."""
-    first_files = [files.iloc[0] for files in series]
-    folder = os.path.commonpath([Path(file["path"]).parent for file in first_files])
-    name = "_".join(Path(folder).parts) or root.resolve().name
-    return Case(
-        name,
-        patient=name,
-        images=tuple(str(file["series_uid"]) for file in first_files),
-        series_files=tuple(tuple(files["path"]) for files in series),
-        channel_names=tuple(file["modality"] for file in first_files),
+def _why_unclear(name: str, num_files: int, found: Sequence[str], names: Sequence[str]) -> str:
+    if num_files:
+        return f"{num_files} files or series are {name}; keep one, or choose it with --pattern"
+    return (
+        f"it has {', '.join(found)}, but the model needs {', '.join(names)}; "
+        "name its files or folders so, or describe them with --pattern"
     )
 
 
-def _join_series(root: Path, examination: pd.DataFrame, channels: Sequence[str]) -> Case:
-    """Return a case with the one series whose folder, description or modality is each channel.
-
-    Only whole names count: `T1 post` and `T2 FLAIR` are neither T1 nor T2.
-    """
-    series = [files for _, files in examination.groupby("series_uid")]
-    chosen: list[pd.DataFrame] = []
-    for channel in channels:
-        matches = [files for files in series if channel.lower() in _series_names(files.iloc[0])]
-        if len(matches) != 1 or any(matches[0] is files for files in chosen):
-            remedy = f"put one series each into folders named {', '.join(channels)}"
-            dropped = DropReason("unclear channels", f"no single series is {channel}; {remedy}")
-            return replace(_series_case(root, series), dropped=dropped)
-        chosen.append(matches[0])
-    case = _series_case(root, chosen)
-    if num_unused := len(series) - len(chosen):
-        LOG.warning("skipped: %d series of %s that the model doesn't use", num_unused, case.name)
-    return case
+def _exclude(rows: Sequence[FileRow], detail: str) -> None:
+    for row in rows:
+        row.reason, row.detail = _UNCLEAR_CHANNELS, detail
 
 
-def _series_names(file: pd.Series) -> set[str]:
-    modality = "PET" if file["modality"] == "PT" else file["modality"]
-    names = (Path(file["path"]).parent.name, file["description"], modality)
-    return {str(name).strip().lower() for name in names}
+def _warn_of_numbers(rows: Sequence[FileRow], names: Sequence[str]) -> None:
+    file_of = {row.channel: os.path.basename(row.path) for row in rows}
+    LOG.warning(
+        "warning: numbered files are taken in the order of training, such as %s. If yours have "
+        "another, list its names under `channels` in a %s in the folder",
+        ", ".join(f"{file_of[name]} for {name}" for name in names),
+        SETTINGS_FILE,
+    )
 
 
-def _cases_of_dicom_file(path: Path, model: ModelDescription) -> list[Case]:
-    with reading(path, _EXPECTED, _FIX, BadFile):
-        header = read_identity(path)
-    if header.get("Modality") in STACK_MODALITIES:
-        return [case for case in _list_dicom(path.parent, model) if path.name in case.all_files()]
-    return [_case(path.name.removesuffix(".dcm"), [path])]
+def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[Case]:
+    """Yield an excluded case for each image file that is in no case. DICOM has its own reasons."""
+    used = {row.path for row in table.with_role("image")}
+    reason_of = {row.path: row.reason for row in table.with_role("unused")}
+    for path in query.paths:
+        if path.lower().endswith(UNSUPPORTED_SUFFIXES):
+            dropped = DropReason("unsupported format", "convert it to PNG or NIfTI")
+        elif path.lower().endswith(SUFFIXES) and path not in used:
+            reason = reason_of.get(path, NO_ROLE)
+            dropped = DropReason(reason, _DETAIL_BY_REASON.get(reason, table.origin))
+        else:
+            continue
+        yield Case(path, path, images=(str(query.root / path),), dropped=dropped)

@@ -99,6 +99,14 @@ def read_headers(table: FileTable, query: FolderQuery) -> None:
     readers.name_readers(segments, table, query, may_guess=is_own_format)
 
 
+def read_image_headers(table: FileTable, query: FolderQuery) -> None:
+    """Complete the rows of DICOM images as `read_headers` does, but leave masks unused."""
+    index = index_folder(query.root)
+    rows = [row for row in table.with_role("image") if may_be_dicom(row.path)]
+    _complete_images(rows, index, table, query)
+    _explain_others([row for row in rows if not row.modality], index, query.root)
+
+
 def _segment_rows(file: FileRow, header: Mapping[str, str], root: Path) -> list[FileRow]:
     """Return a row for each name of a segment in a file; `header` is its row in `files`."""
     try:

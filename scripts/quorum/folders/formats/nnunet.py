@@ -7,7 +7,8 @@ from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_pat
 from quorum.folders.settings import FolderSettings
 
 _PARTS = {"Tr": "train", "Ts": "test"}
-_CHANNEL_NUMBER = re.compile(r"(?<=.)_(\d{4})$")
+CHANNEL_NUMBER = re.compile(r"(?<=.)_(\d{4})$")
+"""How the name of a channel's file ends, such as `_0000`."""
 
 
 def list_files(query: FolderQuery) -> FileTable | None:
@@ -37,11 +38,6 @@ def list_files(query: FolderQuery) -> FileTable | None:
     return table
 
 
-def strip_channel_number(stem: str) -> str:
-    """Return an image's name without nnU-Net's number of its channel, such as `_0000`."""
-    return _CHANNEL_NUMBER.sub("", stem)
-
-
 def _split_channels(images: list[FileRow], masks: list[FileRow]) -> None:
     """Move the numbers of channels out of the cases' names.
 
@@ -50,8 +46,8 @@ def _split_channels(images: list[FileRow], masks: list[FileRow]) -> None:
     first_channels = {row.case for row in images if row.case.endswith("_0000")}
     if all(row.case in first_channels for row in masks):
         for row in masks:
-            row.case = strip_channel_number(row.case)
+            row.case = CHANNEL_NUMBER.sub("", row.case)
     if {row.case for row in masks}.isdisjoint(row.case for row in images):
         for row in images:
-            if number := _CHANNEL_NUMBER.search(row.case):
-                row.case, row.channel = strip_channel_number(row.case), number[1]
+            if number := CHANNEL_NUMBER.search(row.case):
+                row.case, row.channel = CHANNEL_NUMBER.sub("", row.case), number[1]

@@ -1,0 +1,129 @@
+"""New images are found as training images are, and no channel is assumed silently."""
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from quorum.core.errors import InputError
+from quorum.folders.description import describe_folder
+from quorum.folders.settings import FolderSettings
+from quorum.images.legend import Channel, Legend
+from quorum.inference.description import ModelDescription
+from quorum.inference.listing import describe_channels, list_images
+
+
+def write(root, *paths):
+    """Write noisy pictures, or masks if they are called seg or liver."""
+    for path in paths:
+        pixels = np.random.default_rng(list(path.encode())).integers(1, 255, (24, 24), np.uint8)
+        if "seg" in path or "liver" in path:
+            pixels = np.pad(np.ones((8, 8), np.uint8), 8)
+        (root / path).parent.mkdir(parents=True, exist_ok=True)
+        Image.fromarray(pixels).save(root / path)
+
+
+def model_of(*names, legend=None):
+    legend = legend or Legend(tuple(Channel(name, "relative") for name in names))
+    return ModelDescription.model_construct(legend=legend, num_channels=len(legend.channels))
+
+
+def files_by_case(root, model, patterns=()):
+    return {
+        case.name: [path.removeprefix(f"{root}/") for path in case.images]
+        for case in list_images(root, model, patterns)
+        if not case.dropped
+    }
+
+
+@pytest.mark.parametrize(
+    ("layout", "name"),
+    [
+        ("{case}/{channel}.png", "p1"),
+        ("{case}_{channel}.png", "p1"),
+        ("{channel}_{case}.png", "p1"),
+        ("{channel}/{case}.png", "p1"),
+        ("{case}/{case}-{channel}.png", "p1"),
+        ("{case}/{channel}/image.png", "p1_image"),
+        ("T1_and_CT1/{case}_{channel}.png", "T1_and_CT1_p1"),
+    ],
+)
+def test_named_channels_are_found_although_one_name_holds_another(tmp_path, layout, name):
+    channels = ["T1", "CT1", "T1_post"]
+    for case in ("p1", "p2"):
+        write(tmp_path, *(layout.format(case=case, channel=one.lower()) for one in channels))
+    found = files_by_case(tmp_path, model_of(*channels))
+    assert len(found) == 2
+    assert found[name] == [layout.format(case="p1", channel=one.lower()) for one in channels]
+
+
+def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_path, caplog):
+    stems = ["t1_first_0000", "t1_first_0001", "ct1_first_0000", "ct1_first_0001", "t1_only_0000"]
+    write(tmp_path, *(f"{stem}.png" for stem in stems))
+    model = model_of("CT1", "T1")
+    cases = {case.name: case for case in list_images(tmp_path, model)}
+    assert "ct1_first_0000.png for CT1, ct1_first_0001.png for T1" in caplog.text
+    assert describe_channels(cases["t1_first"], tmp_path, model) == (
+        "CT1 = t1_first_0000.png, T1 = t1_first_0001.png"
+    )
+    assert "it has 0000, but the model needs CT1, T1" in cases["t1_only"].dropped.detail
+
+    caplog.clear()
+    (tmp_path / "quorum.yaml").write_text("channels: {T1: relative, CT1: relative}")
+    found = files_by_case(tmp_path, model)
+    assert found["t1_first"] == ["t1_first_0001.png", "t1_first_0000.png"]
+    assert not caplog.text
+
+
+def test_in_a_folder_per_channel_the_numbers_are_patients(tmp_path):
+    write(tmp_path, "a/x_0000.png", "a/x_0001.png", "b/x_0000.png", "b/x_0001.png")
+    assert files_by_case(tmp_path, model_of("B", "A"))["x_0001"] == ["b/x_0001.png", "a/x_0001.png"]
+
+
+def test_two_files_for_one_channel_exclude_their_image(tmp_path):
+    write(tmp_path, "p1/t1.png", "p1/t1.tif", "p1/t2.png")
+    (case,) = list_images(tmp_path, model_of("t1", "t2"))
+    assert "2 files or series are t1" in case.dropped.detail
+
+
+def test_the_training_folder_gives_its_own_cases_and_none_of_its_masks(tmp_path):
+    for case in ("p1", "p2", "p3"):
+        write(tmp_path, f"{case}/scan.png", f"{case}/liver.png")
+    model = model_of(legend=describe_folder(tmp_path).legend)
+    assert files_by_case(tmp_path, model) == {f"p{k}": [f"p{k}/scan.png"] for k in (1, 2, 3)}
+
+
+def test_the_pattern_of_training_picks_the_same_sequence_and_names_no_patient(tmp_path):
+    for case in ("smith", "jones"):
+        write(tmp_path / "old", f"{case}/t1.png", f"{case}/t2.png", f"{case}/seg.png")
+    settings = FolderSettings.with_patterns(
+        images="{case,smith|jones}/t2.png", masks="{case}/seg.png"
+    )
+    legend = describe_folder(tmp_path / "old", settings).legend
+    assert "smith" not in str(legend)
+    model = model_of(legend=legend)
+
+    write(tmp_path / "new", "lee/t1.png", "lee/t2.png")
+    assert files_by_case(tmp_path / "new", model) == {"lee": ["lee/t2.png"]}
+    assert len(list_images(tmp_path / "new", model)) == 2, "the other file is listed as excluded"
+    write(tmp_path / "flat", "kim.png")
+    assert files_by_case(tmp_path / "flat", model) == {"kim": ["kim.png"]}
+
+
+def test_a_pattern_or_a_table_describes_any_other_folder(tmp_path):
+    write(tmp_path, "p1/03_t1.png", "p1/07_t2.png")
+    model = model_of("T2", "T1")
+    expected = {"p1": ["p1/07_t2.png", "p1/03_t1.png"]}
+    assert not files_by_case(tmp_path, model)
+    assert files_by_case(tmp_path, model, ["{case}/*_{channel}.png"]) == expected
+    with pytest.raises(InputError, match="matches no file"):
+        list_images(tmp_path, model, ["{case}.png"])
+    rows = "path,role,case,channel\np1/03_t1.png,image,p1,T1\np1/07_t2.png,image,p1,T2\n"
+    (tmp_path / "files.csv").write_text(rows)
+    assert files_by_case(tmp_path, model) == expected
+
+
+def test_a_file_of_another_sequence_never_stands_in_for_the_only_channel(tmp_path):
+    write(tmp_path, "p1/t1.png", "p1/t2.png", "p2/t1.png")
+    assert files_by_case(tmp_path, model_of("T2"), ["{case}/{channel}.png"]) == {
+        "p1": ["p1/t2.png"]
+    }
