@@ -4,10 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 from panels import ELSEWHERE, EMPTY, SIDE, SMALL_LESIONS, Panel, as_votes, write_folders
+from plain_dice import dice
 from scipy import ndimage, stats
 
 import quorum
-from quorum.agreement.consensus import dice
 from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import chance_of_passing

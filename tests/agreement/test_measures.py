@@ -8,6 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from quorum.agreement.measures import (
+    COMMON_MEASURES,
     MEASURES,
     GridMask,
     MaskPair,
@@ -98,7 +99,7 @@ def test_a_new_measure_needs_nothing_but_its_declaration(monkeypatch):
 
 
 def test_every_measure_has_its_column():
-    assert list(MEASURES) == load_yaml(SCHEMAS / "columns.yaml")["measures"]
+    assert list(COMMON_MEASURES) == load_yaml(SCHEMAS / "columns.yaml")["common_measures"]
     assert set(MEASURES) <= set(column_names("scores"))
 
 

@@ -12,9 +12,9 @@ import torch
 from dicom_factory import write_series
 from model_factory import tiny_run_spec
 from PIL import Image
+from plain_dice import dice
 
 from quorum.agreement.comparing import compare
-from quorum.agreement.consensus import dice
 from quorum.cli import main
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict

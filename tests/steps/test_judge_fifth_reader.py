@@ -9,10 +9,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from image_tables import fill_rows
 from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, votes_table, write_folders
+from plain_dice import dice
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
-from quorum.agreement.consensus import dice
 from quorum.agreement.subgroups import level_label
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table

@@ -4,9 +4,10 @@ import numpy as np
 import pytest
 from annotation_factory import cube_contours, make_tables, real_tables, ring
 
+from quorum.agreement.consensus import majorities_of_others
 from quorum.core.tables import read_table, write_table
 from quorum.images.contours import Contour
-from quorum.results.evaluation.reader_overlap import DrawnNodule, majority_of_others, overlap_rows
+from quorum.results.evaluation.reader_overlap import DrawnNodule, overlap_rows
 from quorum.steps.measure_agreement import measure_agreement
 
 Z_MM = np.arange(-100.0, -20.0, 2.0)
@@ -42,9 +43,9 @@ def test_majority_of_others_is_half_or_more():
     votes = np.array([[1, 1, 1, 0], [1, 1, 0, 0], [1, 0, 0, 0], [0, 1, 1, 1]], bool)
     masks = votes.reshape(4, 1, 1, 4)
     # four readers, the first left out: two of three are needed
-    assert majority_of_others(masks, 0).ravel().tolist() == [True, True, False, False]
+    assert majorities_of_others(masks)[0].ravel().tolist() == [True, True, False, False]
     # three readers, one left out: one of two is enough
-    assert majority_of_others(masks[:3], 0).ravel().tolist() == [True, True, False, False]
+    assert majorities_of_others(masks[:3])[0].ravel().tolist() == [True, True, False, False]
 
 
 def test_three_readers_are_compared_in_pairs_and_each_against_the_others():

@@ -51,24 +51,36 @@ def edit(project, module: str, old: str, new: str):
     path.write_text(path.read_text().replace(old, new))
 
 
-def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
+def code_digests(project) -> dict[str, str]:
+    """Return the digest of each step, and of the modules in the key of a training's checkpoints."""
     steps = [f"quorum.steps.{path.stem}" for path in project.glob("scripts/*.py")]
-    # The key of a training's checkpoints has the digest of these.
     modules = [*steps, "quorum.learning.training.fit", "quorum.learning.tasks.segmentation.task"]
     code = f"from quorum.core.code_digest import code_digest; print(*map(code_digest, {modules}))"
+    printed = call(project, sys.executable, "-c", code, PYTHONPATH="scripts").stdout
+    return dict(zip(modules, printed.split(), strict=True))
 
-    def digests() -> dict[str, str]:
-        printed = call(project, sys.executable, "-c", code, PYTHONPATH="scripts").stdout
-        return dict(zip(modules, printed.split(), strict=True))
 
-    before = digests()
+def test_a_new_measure_scores_again_and_trains_nothing(project):
+    before = code_digests(project)
+    listed = "_COMMON_MEASURES = ("
+    edit(project, "agreement/measures.py", listed, listed + 'replace(DICE, name="recall"),')
+    after = code_digests(project)
+    changed = {module.rpartition(".")[2] for module in before if after[module] != before[module]}
+    assert {"score_segmentations", "measure_agreement", "compare_mask_folder"} <= changed
+    assert not changed & {"list_samples", "make_samples", "check_samples", "split_patients"}
+    assert not changed & {"plan_experiment", "train_model", "fit", "task", "predict_samples"}
+
+
+def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
+    before = code_digests(project)
     edit(project, "__init__.py", __version__, "99.0")
     edit(project, "core/tables.py", "has unknown columns", "has strange columns")
     edit(project, "learning/training/checkpoints.py", "is corrupt", "is damaged")
-    assert digests() == before
+    assert code_digests(project) == before
 
     edit(project, "learning/training/checkpoints.py", "_NUM_KEPT = 2", "_NUM_KEPT = 3")
-    changed = {module for module, digest in digests().items() if digest != before[module]}
+    after = code_digests(project)
+    changed = {module for module in before if after[module] != before[module]}
     assert {"quorum.steps.train_model", "quorum.learning.training.fit"} <= changed
     assert not {"quorum.steps.make_samples", "quorum.steps.write_report"} & changed
 

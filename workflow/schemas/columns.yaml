@@ -4,12 +4,14 @@
 #     - {name: fold, nullable: true}       # the same column, but values may be missing
 #     - {columns_of: scan_findings}        # all columns of another table, or `only: [rank, side]`
 run: [experiment, fold, seed, data_kind]
-measures:
+common_measures:
   - dice
   - iou
   - hd95_mm
-  - hd95_pooled_mm
   - assd_mm
+measures:
+  - common_measures
+  - hd95_pooled_mm
   - surface_dice_1mm
   - surface_dice_readers
   - center_distance_mm
@@ -42,7 +44,7 @@ volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: Volume of
 absolute_volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: Volume error without its sign}
 volume_error_share: {dtype: number, unit: null, nullable: true, meaning: Volume error divided by the reference's volume; missing if that is empty}
 # Of `quorum compare`.
-pair_measures: [dice, iou, hd95_mm, assd_mm, surface_dice, added_path_length_mm]
+pair_measures: [common_measures, surface_dice, added_path_length_mm]
 lesion_counts: [num_lesions_found, num_lesions_missed, num_lesions_extra]
 intervals: ["*_low", "*_high"]
 "*_low": {dtype: number, nullable: true, meaning: "lower end of that column's 95 % bootstrap interval over patients; missing below 10 patients"}

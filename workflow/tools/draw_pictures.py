@@ -20,6 +20,7 @@ from quorum.agreement.consensus import leave_one_out_mask
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, check_name
+from quorum.core.overlap import dice
 from quorum.core.paths import PROJECT
 from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.samples.shards import open_shards
@@ -186,10 +187,10 @@ class _Nodule:
         return leave_one_out_mask(self.readers, NUM_READERS, left_out)
 
     def model_dice(self) -> list[float]:
-        return [_dice(self.model, self.others(k)) for k in range(NUM_READERS)]
+        return [dice(self.model, self.others(k), if_empty=np.nan) for k in range(NUM_READERS)]
 
     def reader_dice(self) -> list[float]:
-        return [_dice(self.reader(k), self.others(k)) for k in range(NUM_READERS)]
+        return [dice(self.reader(k), self.others(k), if_empty=np.nan) for k in range(NUM_READERS)]
 
 
 def _read_held_out(results: ResultsFolder) -> list[_Nodule]:
@@ -281,10 +282,6 @@ def _add_legend(figure: Figure, more_colors: dict[str, str]) -> None:
         frameon=False,
         labelcolor="white",
     )
-
-
-def _dice(mask: BoolArray, reference: BoolArray) -> float:
-    return float(2 * (mask & reference).sum() / (mask.sum() + reference.sum()))
 
 
 def _take_screenshot(tab: Page, shot: _Screenshot, runs: Path) -> Image.Image:

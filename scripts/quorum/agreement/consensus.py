@@ -30,18 +30,20 @@ STAPLE_RULE = (
 _ROUNDING = 1e-6
 
 
-def dice(mask_a: Array, mask_b: Array) -> float:
-    """Return the Dice coefficient of two masks: 0 if one is empty, nan if both are."""
-    total = np.count_nonzero(mask_a) + np.count_nonzero(mask_b)
-    if not total:
-        return float("nan")
-    return float(2.0 * np.count_nonzero(mask_a & mask_b) / total)
-
-
 def majority_of_votes(votes: IntArray, num_readers: int, ties: Ties = "inside") -> BoolArray:
     """Return the majority's mask, from the number of readers who drew each voxel."""
     half = num_readers / 2
     return votes >= half if ties == "inside" else votes > half
+
+
+def majorities_of_others(masks: BoolArray, ties: Ties = "inside") -> BoolArray:
+    """Return for each of at least two readers the majority's mask of all the others.
+
+    The masks and the result are (readers, ...), over voxels or over patterns of votes.
+    """
+    # ASSUME: by default, half of the others are a majority: 2 of 3 (Dice 0.808 on LIDC-IDRI).
+    votes = masks.sum(axis=0, dtype=np.int16)
+    return majority_of_votes(votes - masks, len(masks) - 1, ties)
 
 
 def reader_indices(reader_bits: SupportsInt) -> list[int]:
@@ -156,7 +158,7 @@ def leave_one_out_mask(readers: ReaderBits, num_readers: int, left_out: int) -> 
     `left_out` counts from 0. `num_readers` includes that reader, and must be at least 2.
     """
     other_readers = readers & ~readers.dtype.type(1 << left_out)
-    return level_mask(other_readers, num_readers - 1, MAJORITY_LEVEL)
+    return majority_of_votes(count_readers(other_readers), num_readers - 1)
 
 
 def staple_probability(readers: ReaderBits, num_readers: int) -> NDArray[np.float64]:

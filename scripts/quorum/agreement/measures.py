@@ -1,7 +1,7 @@
 """Measures that compare two masks.
 
-To add one, write a function of a `MaskPair`, list it in `MEASURES`, and declare its column in
-workflow/schemas/columns.yaml. The summary, the report and the tests follow from that.
+To add one, write a function of a `MaskPair`, list it in `_COMMON_MEASURES`, and declare its column
+in workflow/schemas/columns.yaml. All tables, the pages and the tests follow from that.
 
 Surface voxels are mask voxels with at least one of their 6 neighbours outside the mask, and
 distances are measured between voxel centres, as in MONAI. Only the surface Dice has its own
@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.agreement.consensus import dice
 from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.overlap import dice
 from quorum.core.table_schemas import Column, load_schema
 
 if TYPE_CHECKING:
@@ -162,6 +162,11 @@ class MaskPair:
     """The typical distance between two readers' surfaces, if known."""
 
     @property
+    def swapped(self) -> "MaskPair":
+        """The same masks, with the subject as the reference."""
+        return MaskPair(self.reference, self.subject, self.readers_distance_mm)
+
+    @property
     def num_empty(self) -> int:
         """How many of the two masks are empty."""
         return [self.subject.num_voxels, self.reference.num_voxels].count(0)
@@ -209,6 +214,8 @@ class Measure:
     """Whether subject and reference can be swapped."""
     is_of_surface: bool = False
     """Whether it compares surfaces. These mislead where images end at the readers' contours."""
+    decimals: int = 3
+    """How many decimals the page of `quorum compare` shows."""
 
     @property
     def unit(self) -> str | None:
@@ -219,6 +226,22 @@ class Measure:
     def definition(self) -> str:
         """What it is, in a sentence without a full stop."""
         return self._column.meaning
+
+    def heading(self, length_unit: str) -> str:
+        """Return its label with its unit, for images whose lengths are in `mm` or in `pixels`."""
+        if not self.unit:
+            return self.label
+        is_in_pixels = length_unit != "mm" and self.unit in ("mm", "mm³")
+        return f"{self.label}, {length_unit if is_in_pixels else self.unit}"
+
+    def between_readers(self, pair: MaskPair) -> float:
+        """Return the `value` of two masks of which neither is the reference.
+
+        For a measure that isn't symmetric, this is the mean of both directions.
+        """
+        if self.is_symmetric:
+            return self.value(pair)
+        return (self.value(pair) + self.value(pair.swapped)) / 2
 
     def value(self, pair: MaskPair, penalty_mm: float = np.nan) -> float:
         """Return the measure of a pair.
@@ -303,7 +326,7 @@ def _element_areas(spacing_mm: tuple[float, ...]) -> FloatArray:
 
 
 def _dice(pair: MaskPair) -> float:
-    return dice(pair.subject.mask, pair.reference.mask)
+    return dice(pair.subject.mask, pair.reference.mask, if_empty=np.nan)
 
 
 def _iou(pair: MaskPair) -> float:
@@ -353,15 +376,37 @@ def _volume_error_share(pair: MaskPair) -> float:
     return _volume_error_mm3(pair) / pair.reference.volume_mm3
 
 
-_ALL_MEASURES = (
-    Measure(
-        name="dice",
-        label="Dice",
-        function=_dice,
-        example=2 / 3,
-        larger_is_better=True,
-        is_overlap=True,
-    ),
+DICE = Measure(
+    name="dice",
+    label="Dice",
+    function=_dice,
+    example=2 / 3,
+    larger_is_better=True,
+    is_overlap=True,
+)
+HD95 = Measure(
+    name="hd95_mm",
+    label="HD95",
+    function=_hd95_mm,
+    example=3,
+    larger_is_better=False,
+    is_distance=True,
+    is_of_surface=True,
+    decimals=1,
+)
+ASSD = Measure(
+    name="assd_mm",
+    label="ASSD",
+    function=_assd_mm,
+    example=188 / 244,
+    larger_is_better=False,
+    is_distance=True,
+    is_of_surface=True,
+    decimals=2,
+)
+
+_COMMON_MEASURES = (
+    DICE,
     Measure(
         name="iou",
         label="IoU",
@@ -370,29 +415,16 @@ _ALL_MEASURES = (
         larger_is_better=True,
         is_overlap=True,
     ),
-    Measure(
-        name="hd95_mm",
-        label="HD95",
-        function=_hd95_mm,
-        example=3,
-        larger_is_better=False,
-        is_distance=True,
-        is_of_surface=True,
-    ),
+    HD95,
+    ASSD,
+)
+# Variants of those, and measures that need a reference. Only a study's scores have them.
+_FURTHER_MEASURES = (
     Measure(
         name="hd95_pooled_mm",
         label="HD95 with both directions pooled",
         function=_hd95_pooled_mm,
         example=3,
-        larger_is_better=False,
-        is_distance=True,
-        is_of_surface=True,
-    ),
-    Measure(
-        name="assd_mm",
-        label="ASSD",
-        function=_assd_mm,
-        example=188 / 244,
         larger_is_better=False,
         is_distance=True,
         is_of_surface=True,
@@ -448,5 +480,9 @@ _ALL_MEASURES = (
     ),
 )
 
-MEASURES = {measure.name: measure for measure in _ALL_MEASURES}
+COMMON_MEASURES = {measure.name: measure for measure in _COMMON_MEASURES}
+"""The measures of every table that compares masks, of models or of readers, by name."""
+MEASURES = {measure.name: measure for measure in (*_COMMON_MEASURES, *_FURTHER_MEASURES)}
 """All measures by name, in the order of their columns."""
+STORED_MEASURES = (DICE, HD95, ASSD)
+"""What make_samples measures between readers. A change here retrains every model."""

@@ -8,14 +8,14 @@ import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.lesions import MIN_COVERED_SHARE
-from quorum.agreement.measures import MEASURES, MaskPair, added_path_length_mm, surface_dice
+from quorum.agreement.measures import COMMON_MEASURES, MaskPair, added_path_length_mm, surface_dice
 from quorum.agreement.settings import MeasuringConfig
 from quorum.agreement.structure import DrawnStructure
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
 
-PAIR_MEASURES = ("dice", "iou", "hd95_mm", "assd_mm", "surface_dice", "added_path_length_mm")
+PAIR_MEASURES = (*COMMON_MEASURES, "surface_dice", "added_path_length_mm")
 
 # The negative and the positive end of the axes x, y and z.
 _PATIENT_SIDES = ("right", "left", "anterior", "posterior", "inferior", "superior")
@@ -30,7 +30,7 @@ def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[st
     votes = Votes.count(readers, models, drawn.spacing_mm)
     lesions = _Lesions(drawn)
     return {
-        "pairs": measure_pairs(drawn, config),
+        "pairs": _pair_rows(drawn, config),
         "repeats": _repeat_rows(drawn, config),
         "votes": [votes.as_row()],
         "masks": _mask_rows(votes),
@@ -40,8 +40,7 @@ def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[st
     }
 
 
-def measure_pairs(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
-    """Return only the rows of the table `pairs`."""
+def _pair_rows(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
     return [
         {"reader_a": a, "reader_b": b, "is_model": a in drawn.models, **_mean(pairs, config)}
         for (a, b), pairs in drawn.pairs.items()
@@ -95,12 +94,10 @@ def _mean(pairs: Sequence[MaskPair], config: MeasuringConfig) -> Row:
 
 def _measure(pair: MaskPair, config: MeasuringConfig) -> Row:
     return {
-        **{name: MEASURES[name].value(pair) for name in ("dice", "iou", "hd95_mm", "assd_mm")},
+        **{name: measure.between_readers(pair) for name, measure in COMMON_MEASURES.items()},
         "surface_dice": surface_dice(pair, config.tolerance_mm),
         "added_path_length_mm": added_path_length_mm(pair, config.tolerance_mm),
-        "added_path_length_back_mm": added_path_length_mm(
-            MaskPair(pair.reference, pair.subject), config.tolerance_mm
-        ),
+        "added_path_length_back_mm": added_path_length_mm(pair.swapped, config.tolerance_mm),
         "volume_a_mm3": pair.subject.volume_mm3,
         "volume_b_mm3": pair.reference.volume_mm3,
     }

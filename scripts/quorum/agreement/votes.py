@@ -12,11 +12,12 @@ from typing import Self
 
 import numpy as np
 
-from quorum.agreement.consensus import majority_of_votes
+from quorum.agreement.consensus import majorities_of_others
 from quorum.agreement.lesions import match_lesions, measure_elongation
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.overlap import dice_of_counts
 from quorum.core.tables import Row
 from quorum.pages.formatting import Record
 
@@ -130,7 +131,7 @@ class Votes:
         """Return each mask's Dice with each of (patterns, references); 1 for two empty masks."""
         shared = (self.patterns.T * self.num_voxels) @ references
         totals = self.sizes[:, None] + self.num_voxels @ references
-        return np.where(totals > 0, 2 * shared / np.maximum(totals, 1), 1.0)
+        return dice_of_counts(shared, totals, if_empty=1)
 
     def against_others(self, ties: Sequence[Ties] = BOTH_TIES) -> tuple[FloatArray, FloatArray]:
         """Compare each mask with the majority of the readers, with each reader left out in turn.
@@ -144,11 +145,10 @@ class Votes:
         """
         num_readers = len(self.readers)
         drawn = self.patterns[:, :num_readers]
-        other_votes = drawn.sum(axis=1, keepdims=True) - drawn
         dice = np.zeros((len(self.sizes), num_readers))
         size_error = np.zeros_like(dice)
         for rule in ties:
-            majorities = majority_of_votes(other_votes, num_readers - 1, rule)
+            majorities = majorities_of_others(drawn.T, rule).T
             own, theirs = self.sizes[:, None], self.num_voxels @ majorities
             dice += self.dice_with(majorities) / len(ties)
             # Over the mean of both sizes, too little costs as much as too much.

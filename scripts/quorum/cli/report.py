@@ -58,8 +58,8 @@ def report(
         scans = _CohortScans(results, Path(temporary))
         settings = scans.settings_of(latest_uid)
         read_scan(
-            image=scans.path_of(latest_uid),
-            previous=[scans.path_of(uid) for uid in earlier_uids] if compare else [],
+            image=scans.stage(latest_uid),
+            previous=[scans.stage(uid) for uid in earlier_uids] if compare else [],
             same_patient=same_patient,
             patient=risk_factors,
             models=Path(settings.models) if settings.models else None,
@@ -138,8 +138,8 @@ class _CohortScans:
         settings_file = ShardResults(self._results / "read_scans" / shard).settings
         return CohortReadingConfig.model_validate_json(settings_file.read_bytes())
 
-    def path_of(self, series_uid: str) -> Path:
-        """Return what `quorum read` takes as `--image` to read one series of the cohort.
+    def stage(self, series_uid: str) -> Path:
+        """Make one series of the cohort readable alone; return what `quorum read` takes for it.
 
         For a public series, this is its UID, and for a volume its file. For DICOM files, it is a
         temporary folder with links to them, which is created here.

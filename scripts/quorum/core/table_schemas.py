@@ -138,13 +138,18 @@ def _expand_entry(entry: str | Block, path: Path) -> list[Column]:
         # This raises the error that says what the entry lacks.
         return [Column.parse(stated, origin=f"a column in {path}")]
     shared = _shared_columns()
-    # A shared name stands for a group's list of names, or for the definition of one column.
-    definition = shared.get(str(stated["name"]))
-    names = definition if isinstance(definition, list) else [str(stated["name"])]
     return [
         Column.parse(shared.get(name, {}) | stated | {"name": name}, f"the column {name} in {path}")
-        for name in names
+        for name in _members(str(stated["name"]))
     ]
+
+
+def _members(name: str) -> list[str]:
+    """Return the columns of a group, which may include other groups; or else the name itself."""
+    group = _shared_columns().get(name)
+    if not isinstance(group, list):
+        return [name]
+    return [column for member in group for column in _members(member)]
 
 
 @functools.cache

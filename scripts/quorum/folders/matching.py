@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from quorum.core.errors import InputError
+from quorum.core.overlap import dice_of_counts
 from quorum.folders.names import natural_order
 from quorum.folders.settings import FolderSettings, StructureRule, open_question
 from quorum.folders.structures import BINARY_LABELS
@@ -123,7 +124,7 @@ class Confusion:
         marked = sum(self.mark_vox[name][mark] for mark in marks)
         # Marks may overlap each other.
         shared = min(shared, self.structure_vox[name])
-        return 2 * shared / max(marked + self.structure_vox[name], 1)
+        return float(dice_of_counts(shared, marked + self.structure_vox[name], if_empty=0))
 
 
 def matching_question(

@@ -1,5 +1,6 @@
 """What the numbers in images and masks stand for. Samples and trained models carry this along."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 UNNAMED_STRUCTURE = "roi"
@@ -87,6 +88,18 @@ class Legend:
     def reader_name(self, index: int) -> str:
         """Return the name of a reader, counted from 0; `reader 1` and so on without one."""
         return self.readers[index] if index < len(self.readers) else f"reader {index + 1}"
+
+    def first_readings(self, indices: Iterable[int]) -> list[int]:
+        """Return those of some readings, counted from 0, that are the first of their reader.
+
+        A reader's later readings aren't further opinions, so they don't count as other readers.
+        """
+        first_by_reader: dict[str, int] = {}
+        for index in indices:
+            name = self.reader_name(index)
+            reader = self.repeats[name][0] if name in self.repeats else name
+            first_by_reader.setdefault(reader, index)
+        return list(first_by_reader.values())
 
 
 def format_label(label: int) -> str:

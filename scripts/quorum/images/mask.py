@@ -7,6 +7,7 @@ from typing import Self
 import numpy as np
 
 from quorum.core.arrays import BoolArray
+from quorum.core.overlap import dice_of_counts
 from quorum.images.geometry import joint_box, tight_box
 
 
@@ -68,7 +69,8 @@ class Mask:
 
     def dice(self, other: "Mask") -> float:
         """Return the Dice coefficient with another mask; 0 if both are empty."""
-        return 2 * self.num_shared(other) / max(self.num_voxels + other.num_voxels, 1)
+        num_total = self.num_voxels + other.num_voxels
+        return float(dice_of_counts(self.num_shared(other), num_total, if_empty=0))
 
     def containment(self, other: "Mask") -> float:
         """Return the share of the smaller of two masks that is in the larger; 0 if it is empty."""

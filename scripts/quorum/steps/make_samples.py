@@ -7,8 +7,7 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 from quorum.agreement.consensus import reader_indices
-from quorum.agreement.measuring import measure_pairs
-from quorum.agreement.settings import MeasuringConfig
+from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.structure import DrawnStructure
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped, DropReason
@@ -73,7 +72,7 @@ def make_samples(
         out_structure_agreement: Table `structure_agreement` to write, one row per whole image
             and structure.
         out_dropped: Table `dropped_samples` to write.
-        out_pairs: Table `compared_pairs` to write: the readers of whole images, on their own grids.
+        out_pairs: Table `reader_pairs` to write: the readers of whole images, on their own grids.
         config: The size of samples that are cut out.
 
     Raises:
@@ -115,7 +114,7 @@ def make_samples(
         write_table(tables.agreement, out_structure_agreement, "structure_agreement")
         write_table(tables.dropped, out_dropped, "dropped_samples")
         if out_pairs:
-            write_table(tables.pairs, out_pairs, "compared_pairs")
+            write_table(tables.pairs, out_pairs, "reader_pairs")
 
     reasons = [str(row["reason"]) for row in tables.dropped]
     log_counts("samples", came_in=len(listed), dropped=reasons, went_out=len(tables.samples))
@@ -176,7 +175,7 @@ def _fill_shard(
             stored = replace(stored, labels={PLACES.name: places, **stored.labels})
         masks, grid = writer.add(stored)
         tables.samples.append(_sample_row(stored, entry))
-        tables.agreement.extend(_agreement_rows(native, masks, grid, writer.structures))
+        tables.agreement.extend(_agreement_rows(native, masks, grid, writer))
     return tables
 
 
@@ -216,10 +215,11 @@ def _sample_row(sample: Sample, listed: ListedSample) -> Row:
 
 
 def _agreement_rows(
-    sample: Sample, stored: LabelMap, grid: Geometry, structures: Sequence[str]
+    sample: Sample, stored: LabelMap, grid: Geometry, writer: ShardWriter
 ) -> list[Row]:
     """Return the `structure_agreement` rows of a whole image, given its masks in the shard."""
     masks = sample.masks
+    structures = writer.structures
     if masks is None or sample.num_readers == 0 or not structures:
         return []
     round_trips = measure_round_trip(sample, stored, grid, structures)
@@ -229,17 +229,17 @@ def _agreement_rows(
             "sample_id": sample.sample_id,
             "patient_id": sample.patient_id,
             "structure": structure,
-            "num_readers": drawn_by.bit_count(),
-            **asdict(reader_agreement(masks.table[:, number], masks.counts, drawn_by, voxel_mm3)),
+            "num_readers": len(readers),
+            **asdict(reader_agreement(masks.table[:, number], masks.counts, readers, voxel_mm3)),
             **asdict(round_trips[number]),
         }
         for number, structure in enumerate(structures)
-        if (drawn_by := int(sample.readers_of(number)))
+        if (readers := writer.legend.first_readings(reader_indices(sample.readers_of(number))))
     ]
 
 
 def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterator[Row]:
-    """Yield a whole image's rows of the table `compared_pairs`."""
+    """Yield a whole image's rows of the table `reader_pairs`."""
     if sample.masks is None or sample.num_readers < 2:
         return
     geometry = Geometry.regular(sample.shape_vox, sample.spacing_mm)
@@ -251,5 +251,14 @@ def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterato
             for reader in reader_indices(sample.readers_of(number))
         }
         drawn = DrawnStructure(masks, {}, geometry, coverage=coverage)
-        for row in measure_pairs(drawn, MeasuringConfig()):
-            yield {**row, **key, "structure": structure}
+        for (first, second), (pair,) in drawn.pairs.items():
+            yield {
+                **key,
+                "structure": structure,
+                "reader_a": first,
+                "reader_b": second,
+                "is_model": False,
+                **{measure.name: measure.value(pair) for measure in STORED_MEASURES},
+                "volume_a_mm3": pair.subject.volume_mm3,
+                "volume_b_mm3": pair.reference.volume_mm3,
+            }

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pandas as pd
 
+from quorum.agreement.measures import COMMON_MEASURES
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, write_table
 from quorum.results.evaluation.reader_overlap import (
-    OVERLAP_MEASURES,
     DrawnNodule,
     drawn_nodules,
     overlap_rows,
@@ -54,7 +54,7 @@ def measure_agreement(
         read_table(contours, "contours"),
     )
     agreement = pd.DataFrame(_compare_all(drawn, threads), columns=column_names("agreement"))
-    agreement = agreement.round(dict.fromkeys(OVERLAP_MEASURES, _DECIMALS))
+    agreement = agreement.round(dict.fromkeys(COMMON_MEASURES, _DECIMALS))
     log_counts(
         "nodules compared",
         came_in=len(drawn),
@@ -76,7 +76,7 @@ def _compare_all(nodules: list[DrawnNodule], num_processes: int) -> list[Row]:
 
 
 def _log_means(kind: str, agreement: pd.DataFrame) -> None:
-    means = ", ".join(f"{name} {agreement[name].mean():.3f}" for name in OVERLAP_MEASURES)
+    means = ", ".join(f"{name} {agreement[name].mean():.3f}" for name in COMMON_MEASURES)
     LOG.info("%s: means of %d: %s", kind, len(agreement), means)
     num_both_empty = agreement["dice"].isna().sum()
     num_one_empty = agreement["is_empty_mask"].sum() - num_both_empty

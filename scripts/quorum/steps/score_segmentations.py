@@ -27,7 +27,7 @@ from quorum.results.evaluation.analysis_plan import (
 )
 from quorum.results.evaluation.average_mask import AverageMask
 from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks, model_against
-from quorum.results.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
+from quorum.results.evaluation.distributions import VOXEL_BINS, bin_rows, score_distribution
 from quorum.results.evaluation.fifth_reader import count_votes
 from quorum.results.evaluation.scores import reference_masks, score_structure
 from quorum.results.prediction.prediction_files import Predictions
@@ -107,7 +107,7 @@ def score_segmentations(
     distributions: list[Row] = []
     votes: list[Row] = []
     # Per bin of probability: the voxels, their summed probability and summed share of readers.
-    bins = np.zeros((NUM_BINS, 3))
+    bins = np.zeros((VOXEL_BINS.num_bins, 3))
     for index in progress(indices, "samples"):
         for result in scorer.score_sample(index):
             scores += result.scores
@@ -134,7 +134,7 @@ class _StructureResult(NamedTuple):
     scores: list[Row]
     distribution: Row
     bins: FloatArray
-    """Its sums for the table `calibration`: (`NUM_BINS`, 3), from `score_distribution`."""
+    """Its sums for the table `calibration`: (bins, 3), from `score_distribution`."""
     votes: list[Row]
     """Its row; none if no sample has two readers."""
 
@@ -179,7 +179,7 @@ class _Scorer:
             references = reference_masks(
                 readers,
                 len(drawn_by),
-                reader_indices=drawn_by,
+                reader_indices=samples.legend.first_readings(drawn_by),
                 staple=staple,
                 latent=latent,
                 consensus=self.consensus,

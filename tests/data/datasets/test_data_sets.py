@@ -12,10 +12,10 @@ import torch
 from dicom_factory import SERIES_UID, make_rtstruct, write_series
 from image_folders import write_brain
 from PIL import Image
+from plain_dice import dice
 from sample_steps import make_data_set, split
 
 import quorum
-from quorum.agreement.consensus import dice
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table

@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 from phantom_inputs import write_inputs
+from plain_dice import dice
 from sample_steps import make_cubes
 from scipy import ndimage
 
-from quorum.agreement.consensus import dice
 from quorum.data.samples.alignment import (
     MIN_NODULES,
     alignment_score,

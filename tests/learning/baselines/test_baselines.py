@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from plain_dice import dice
 
-from quorum.agreement.consensus import dice
 from quorum.core.errors import InputError
 from quorum.learning.baselines.rules import (
     FACTORS,

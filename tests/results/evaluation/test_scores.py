@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+from quorum.images.legend import Legend
 from quorum.results.evaluation.scores import reader_comparisons, reference_masks, score_structure
 
 SHAPE = (20, 30, 30)
@@ -195,3 +196,13 @@ def test_scores_do_not_depend_on_where_the_nodule_lies():
             )
         )
     assert rows_by_shift[0] == rows_by_shift[1]
+
+
+def test_a_readers_second_reading_is_not_one_of_the_others():
+    repeats = {"ann, repeat 1": ("ann", "1"), "ann, repeat 2": ("ann", "2")}
+    legend = Legend(readers=(*repeats, "bob"), repeats=repeats)
+    ann, bob = block(2, 2, 2), block(2, 2, 5)
+    readers = legend.first_readings([0, 1, 2])
+    references = reference_masks(as_bits([ann, ann, bob]), 3, reader_indices=readers)
+    assert set(references) == {"consensus", "reader1", "reader3", "others1", "others3"}
+    assert np.array_equal(references["others1"], bob)

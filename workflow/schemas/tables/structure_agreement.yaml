@@ -5,7 +5,7 @@ columns:
   - sample_id
   - patient_id
   - {name: structure, dtype: string, unit: null, nullable: false, meaning: "segmented structure, as named in the data set"}
-  - {name: num_readers, dtype: integer, unit: null, nullable: false, meaning: how many readers drew the structure; if none did it has no row}
+  - {name: num_readers, dtype: integer, unit: null, nullable: false, meaning: "how many readers drew the structure, each counted by their first reading; if none did it has no row"}
   - {name: volume_any_mm3, dtype: number, unit: mm³, nullable: false, meaning: "volume segmented by at least one reader; for photographs, in pixels"}
   - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: false, meaning: volume segmented by at least half of them}
   - {name: volume_all_mm3, dtype: number, unit: mm³, nullable: false, meaning: volume segmented by all of them}

@@ -7,6 +7,7 @@ import pandas as pd
 
 from quorum.agreement.fifth_reader import wording
 from quorum.agreement.fifth_reader.endpoints import combine
+from quorum.agreement.measures import COMMON_MEASURES
 from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
 from quorum.agreement.tables import Comparison
@@ -197,11 +198,12 @@ class StructureSection:
             return []
         units = self.units
         measures = [
-            ("dice", "Dice", 3),
+            *(
+                (name, capitalize(measure.heading(units.length)), measure.decimals)
+                for name, measure in COMMON_MEASURES.items()
+            ),
             ("dice_within", "Dice within a reader", 3),
             ("conformity_index", "Conformity index", 3),
-            ("hd95_mm", f"HD95, {units.length}", 1),
-            ("assd_mm", f"ASSD, {units.length}", 2),
             ("surface_dice", "Surface Dice", 3),
             ("added_path_length_mm", f"Added path length, {units.length}", 0),
             ("volume_icc_2_1", f"ICC(2,1) of {units.size_noun}s", 3),

@@ -4,13 +4,15 @@ A voxel's value is a pattern of readers. So a mask is a set of patterns, and all
 and overlaps follow from one histogram of the voxels.
 """
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
 import numpy as np
 
-from quorum.agreement.consensus import reader_indices
+from quorum.agreement.consensus import majorities_of_others
 from quorum.core.arrays import BoolArray, IntArray, ReaderBits
+from quorum.core.overlap import dice_of_counts
 
 
 @dataclass(frozen=True)
@@ -30,68 +32,37 @@ class ReaderAgreement:
 
 
 def reader_agreement(
-    patterns: ReaderBits, histogram: IntArray, reader_bits: int, voxel_mm3: float
+    patterns: ReaderBits, histogram: IntArray, readers: Sequence[int], voxel_mm3: float
 ) -> ReaderAgreement:
     """Return the volumes at three levels of consensus, and the Dice between the readers.
 
     Args:
         patterns: One structure's column of a `LabelMap.table`, (patterns,).
         histogram: The number of voxels with each pattern.
-        reader_bits: Bit k is set if reader k + 1 looked at the image.
+        readers: The bit of each reader who looked at the image, from 0.
         voxel_mm3: A voxel's volume.
     """
-    # Each reader's mask, as the patterns that belong to it: bool (patterns,).
-    masks = [(patterns >> reader & 1) > 0 for reader in reader_indices(reader_bits)]
+    # Each reader's mask, as the patterns that belong to it: bool (readers, patterns).
+    masks = np.array([(patterns >> reader & 1) > 0 for reader in readers])
+    has_others = len(masks) > 1
 
     def volume_mm3(min_votes: float) -> float:
         """Return the volume that at least so many readers segmented, and at least one."""
-        has_enough_votes = max(min_votes, 1) <= np.bitwise_count(patterns)
+        has_enough_votes = max(min_votes, 1) <= masks.sum(axis=0)
         return float(histogram[has_enough_votes].sum() * voxel_mm3)
 
+    def mean_dice(pairs: Iterable[tuple[BoolArray, BoolArray]]) -> float:
+        """Return the mean Dice of pairs of masks; nan if both masks of any pair are empty."""
+        first, second = np.array(list(pairs)).transpose(1, 0, 2)
+        num_total = first @ histogram + second @ histogram
+        num_shared = (first & second) @ histogram
+        return float(dice_of_counts(num_shared, num_total, if_empty=np.nan).mean())
+
+    with_others = zip(masks, majorities_of_others(masks), strict=True)
     return ReaderAgreement(
         volume_any_mm3=volume_mm3(1),
         volume_majority_mm3=volume_mm3(len(masks) / 2),
         volume_all_mm3=volume_mm3(len(masks)),
-        pairs_dice=_mean_dice_of_pairs(histogram, masks),
-        others_dice=_mean_dice_with_others(histogram, masks),
+        pairs_dice=mean_dice(combinations(masks, 2)) if has_others else np.nan,
+        others_dice=mean_dice(with_others) if has_others else np.nan,
     )
-
-
-def _mean_dice_of_pairs(histogram: IntArray, masks: list[BoolArray]) -> float:
-    """Return the mean `_dice` of all pairs of readers; nan without a pair.
-
-    `histogram` and each reader's entry of `masks` are (patterns,), as `_dice` takes them.
-    """
-    if len(masks) < 2:
-        return np.nan
-    return float(np.mean([_dice(histogram, *pair) for pair in combinations(masks, 2)]))
-
-
-def _mean_dice_with_others(histogram: IntArray, masks: list[BoolArray]) -> float:
-    """Return the mean `_dice` of each reader with the majority of the others; nan for one reader.
-
-    `histogram` and each of `masks` are (patterns,).
-    """
-    num_others = len(masks) - 1
-    if num_others < 1:
-        return np.nan
-    votes = np.sum(masks, axis=0)
-    dices = []
-    for mask in masks:
-        votes_of_others = votes - mask
-        # Half of the others are a majority, as in quorum.agreement.consensus.
-        majority = 2 * votes_of_others >= num_others
-        dices.append(_dice(histogram, mask, majority))
-    return float(np.mean(dices))
-
-
-def _dice(histogram: IntArray, first: BoolArray, second: BoolArray) -> float:
-    """Return the Dice of two masks; nan if both are empty.
-
-    Args:
-        histogram: The number of voxels with each pattern of readers, (patterns,).
-        first: Which patterns belong to one mask, (patterns,).
-        second: Which belong to the other.
-    """
-    total = histogram[first].sum() + histogram[second].sum()
-    return float(2 * histogram[first & second].sum() / total) if total else np.nan

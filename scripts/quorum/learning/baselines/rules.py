@@ -19,9 +19,9 @@ import numpy as np
 from numpy.typing import ArrayLike
 from scipy import ndimage
 
-from quorum.agreement.consensus import dice
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.core.overlap import dice, dice_of_counts
 from quorum.core.settings import Settings
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.shards import SampleSet
@@ -129,7 +129,10 @@ class Baseline(Settings):
 
     def mean_dice(self, cases: Sequence[TrainingCase]) -> float:
         """Return the mean Dice with the references, within the covered voxels."""
-        scores = [dice(self.segment(case) & case.coverage, case.reference) for case in cases]
+        scores = [
+            dice(self.segment(case) & case.coverage, case.reference, if_empty=np.nan)
+            for case in cases
+        ]
         return float(np.nanmean(scores))
 
 
@@ -308,7 +311,7 @@ def ellipsoid_dice(
 
     total_sizes = count_in_masks(slice(None)) + case.reference.sum()
     overlaps = count_in_masks(case.reference[case.coverage])
-    return np.where(total_sizes > 0, 2 * overlaps / np.maximum(total_sizes, 1), np.nan)
+    return dice_of_counts(overlaps, total_sizes, if_empty=np.nan)
 
 
 def _component_at(mask: BoolArray, voxel: IntArray, squared_mm2: FloatArray) -> BoolArray:

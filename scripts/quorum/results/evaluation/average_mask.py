@@ -10,6 +10,7 @@ import numpy as np
 
 from quorum.config.types import Consensus
 from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.shards import SampleSet
 
 # ASSUME: 40 masks at 32,768 points are enough for an average shape (choice).
@@ -65,5 +66,4 @@ def _best_cut(masks: BoolArray) -> BoolArray:
 def _dice(first: BoolArray, second: BoolArray) -> FloatArray:
     """Return the Dice along the last axis; 0 for two empty masks."""
     sizes = first.sum(axis=-1) + second.sum(axis=-1)
-    dice: FloatArray = 2 * (first & second).sum(axis=-1) / np.maximum(sizes, 1)
-    return dice
+    return dice_of_counts((first & second).sum(axis=-1), sizes, if_empty=0)

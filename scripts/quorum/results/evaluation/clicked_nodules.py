@@ -6,11 +6,12 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.consensus import dice, leave_one_out_mask
+from quorum.agreement.consensus import leave_one_out_mask
 from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import paste
 from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import log_counts, progress
+from quorum.core.overlap import dice
 from quorum.core.tables import Row, read_table
 from quorum.data.datasets.node21.cubes import NoduleInCube, open_cube
 from quorum.data.samples.listing import read_listing
@@ -156,7 +157,7 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
         "is_at_wall": is_at_wall(image_hu, readers > 0),
         "has_cavity": has_cavity(image_hu, readers > 0),
         "malignancy": np.nanmedian(nodule.ratings["malignancy"]),
-        "model": np.mean([dice(mask, reference) for reference in others]),
+        "model": np.mean([dice(mask, reference, if_empty=np.nan) for reference in others]),
         "reader": np.mean(list(map(dice, drawn, others))),
         "has_leaked": mask.sum() > _LEAK_RATIO * np.count_nonzero(drawn) / _NUM_READERS,
         "share_suspecting": ratings.share_suspecting if ratings else np.nan,

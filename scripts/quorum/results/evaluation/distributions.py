@@ -13,13 +13,14 @@ from quorum.agreement.consensus import (
     share_of_readers,
 )
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
+from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.tables import Row
 from quorum.images.geometry import tight_box
 
 # ASSUME: calibration is measured inside any reader's mask and within 5 mm of it; farther away,
 # many easy background voxels would hide the errors at the border (choice).
 BAND_MM = 5.0
-NUM_BINS = 10
+VOXEL_BINS = CalibrationBins(10)
 
 _ROUNDING_MM = 1e-6
 
@@ -132,20 +133,18 @@ def measure_calibration(probability: ArrayLike, share: ArrayLike) -> BandCalibra
 def count_bins(probability: FloatArray, share: FloatArray) -> FloatArray:
     """Sort voxels into bins of probability.
 
-    A bin includes its lower limit but not its upper one. A probability of 1 goes into the last bin.
-
     Args:
         probability: The model's, (voxels,).
         share: The fraction of readers who included each voxel.
 
     Returns:
-        (NUM_BINS, 3): the number of voxels, their summed probability, and their summed fraction
+        (bins, 3): the number of voxels, their summed probability, and their summed fraction
         of readers. Those of several samples can be added.
     """
-    bins = np.minimum((probability.astype(float) * NUM_BINS).astype(int), NUM_BINS - 1)
-    num_voxels = np.bincount(bins, minlength=NUM_BINS)
-    summed_probability = np.bincount(bins, weights=probability, minlength=NUM_BINS)
-    summed_share = np.bincount(bins, weights=share, minlength=NUM_BINS)
+    bins = VOXEL_BINS.index_of(probability)
+    num_voxels = np.bincount(bins, minlength=VOXEL_BINS.num_bins)
+    summed_probability = np.bincount(bins, weights=probability, minlength=VOXEL_BINS.num_bins)
+    summed_share = np.bincount(bins, weights=share, minlength=VOXEL_BINS.num_bins)
     return np.stack([num_voxels, summed_probability, summed_share], axis=1, dtype=float)
 
 
@@ -154,8 +153,7 @@ def bin_rows(bins: FloatArray) -> list[Row]:
     return [
         {
             "bin": number,
-            "bin_low": number / NUM_BINS,
-            "bin_high": (number + 1) / NUM_BINS,
+            **VOXEL_BINS.limits(number),
             "num_voxels": int(count),
             "mean_probability": summed_probability / count if count else np.nan,
             "mean_share": summed_share / count if count else np.nan,

@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement import reliability
+from quorum.agreement.measures import COMMON_MEASURES
 from quorum.chest.rating_scales import SCALES
 from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.table_schemas import column_names
@@ -16,7 +17,6 @@ from quorum.core.tables import Row
 from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.datasets.lidc.reader_nodules import ReaderStatus, join_annotations
 from quorum.images.contours import Contour, contours_by_annotation
-from quorum.results.evaluation.reader_overlap import OVERLAP_MEASURES
 
 _NOMINAL_RATINGS = ("internal_structure", "calcification")
 _INVERTED_RATINGS = ("spiculation", "lobulation")
@@ -126,9 +126,9 @@ def extreme_contours(
 
 
 def _mean_overlaps(agreement: pd.DataFrame) -> pd.DataFrame:
-    """Return each nodule's `OVERLAP_MEASURES`, averaged over pairs of readers, by `sample_id`."""
+    """Return each nodule's `COMMON_MEASURES`, averaged over pairs of readers, by `sample_id`."""
     pairs = agreement[agreement["kind"] == "pair"]
-    return pairs.groupby("sample_id")[list(OVERLAP_MEASURES)].mean().astype(float)
+    return pairs.groupby("sample_id")[list(COMMON_MEASURES)].mean().astype(float)
 
 
 def _strata(cohort: pd.DataFrame) -> Iterator[tuple[str, str, pd.DataFrame]]:
@@ -147,7 +147,7 @@ def _strata(cohort: pd.DataFrame) -> Iterator[tuple[str, str, pd.DataFrame]]:
 def _stratum_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
     """Yield the readers' agreement on some nodules: overlap, alpha of ratings, ICC of sizes."""
     patients = nodules["patient_id"].to_numpy(str)
-    for measure in OVERLAP_MEASURES:
+    for measure in COMMON_MEASURES:
         yield _row(measure, bootstrap.mean(nodules[measure], patients))
     yield _row("diversity", bootstrap.mean(1 - nodules["iou"], patients))
     for rating in SCALES:

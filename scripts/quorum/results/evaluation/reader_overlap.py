@@ -6,15 +6,12 @@ from itertools import combinations
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.consensus import majority_of_votes
-from quorum.agreement.measures import MEASURES, GridMask, MaskPair
+from quorum.agreement.consensus import majorities_of_others
+from quorum.agreement.measures import COMMON_MEASURES, MEASURES, GridMask, MaskPair
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
 from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.images.contours import Contour, annotation_mask, contour_box, contours_by_annotation
-
-OVERLAP_MEASURES = ("dice", "iou", "hd95_mm", "assd_mm")
-"""The measures in the table `agreement`."""
 
 
 @dataclass(frozen=True)
@@ -84,21 +81,13 @@ def overlap_rows(nodule: DrawnNodule) -> list[Row]:
     for first, second in combinations(readers, 2):
         overlap = _measure_overlap(MaskPair(readers[first], readers[second]))
         rows.append(overlap | {"kind": "pair", "reader_a": first, "reader_b": second})
-    for number, reader in readers.items():
-        others = on_grid(majority_of_others(masks, number - 1))
-        overlap = _measure_overlap(MaskPair(reader, others))
+    for number, others in enumerate(majorities_of_others(masks), start=1):
+        overlap = _measure_overlap(MaskPair(readers[number], on_grid(others)))
         rows.append(overlap | {"kind": "against_others", "reader_a": number, "reader_b": None})
     return [row | {"sample_id": nodule.sample_id} for row in rows]
 
 
-def majority_of_others(masks: BoolArray, left_out: int) -> BoolArray:
-    """Return the voxels in at least half of the masks (readers, z, y, x) other than `left_out`."""
-    # ASSUME: majority of the others means at least half of them: 2 of 3 (Dice 0.808 on LIDC-IDRI).
-    others = np.delete(masks, left_out, axis=0)
-    return majority_of_votes(others.sum(axis=0), len(others))
-
-
 def _measure_overlap(pair: MaskPair) -> Row:
     """Return the columns of the table `agreement` that compare two masks."""
-    values = {name: MEASURES[name].value(pair) for name in OVERLAP_MEASURES}
+    values = {name: measure.between_readers(pair) for name, measure in COMMON_MEASURES.items()}
     return {**values, "is_empty_mask": pair.num_empty > 0}

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.agreement.consensus import consensus_mask, leave_one_out_mask
+from quorum.agreement.consensus import consensus_mask, majorities_of_others
 from quorum.agreement.measures import MEASURES, GridMask, MaskPair
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
@@ -40,7 +40,7 @@ def reference_masks(
     Args:
         readers: The readers' masks.
         num_readers: How many readers segmented the sample.
-        reader_indices: Which readers did, from 0; by default the first ones.
+        reader_indices: Which of them are compared as readers, from 0; by default the first ones.
         staple: STAPLE's probability, if that is the consensus.
         latent: The simulated true mask.
         consensus: How the readers' masks are combined.
@@ -48,11 +48,12 @@ def reference_masks(
     if reader_indices is None:
         reader_indices = range(num_readers)
     masks = {CONSENSUS: consensus_mask(readers, num_readers, staple, consensus)}
-    for index in reader_indices:
-        masks[f"reader{index + 1}"] = (readers >> index & 1) > 0
-    if num_readers > 1:
-        for index in reader_indices:
-            masks[f"others{index + 1}"] = leave_one_out_mask(readers, num_readers, index)
+    drawn = np.array([(readers >> index & 1) > 0 for index in reader_indices])
+    for index, mask in zip(reader_indices, drawn, strict=True):
+        masks[f"reader{index + 1}"] = mask
+    if len(drawn) > 1:
+        for index, majority in zip(reader_indices, majorities_of_others(drawn), strict=True):
+            masks[f"others{index + 1}"] = majority
     if latent is not None:
         masks[LATENT] = latent > 0
     return masks

@@ -10,10 +10,10 @@ from pathlib import Path
 import numpy as np
 import scipy  # loads its parts on first use
 
-from quorum.agreement.consensus import dice
 from quorum.chest.rating_scales import SCALES
 from quorum.core.arrays import BoolArray
 from quorum.core.files import sha256_file, sha256_text
+from quorum.core.overlap import dice
 from quorum.screening.points import Point
 
 # ASSUME: two runs mean the same lesion if their marks are within 1 cm, as two peaks do (choice).
@@ -25,8 +25,8 @@ def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:
 
     Source: Roy 2019, Bayesian QuickNAT (arXiv 1811.09800); Zenk 2025 (arXiv 2406.03323).
     """
-    values = [dice(first, second) for first, second in itertools.combinations(masks, 2)]
-    return round(float(np.nan_to_num(values, nan=1).mean()), 3) if values else None
+    values = [dice(first, second, if_empty=1) for first, second in itertools.combinations(masks, 2)]
+    return round(float(np.mean(values)), 3) if values else None
 
 
 def share_of_runs_agreeing(calls_by_run: BoolArray, calls: BoolArray) -> float | None:

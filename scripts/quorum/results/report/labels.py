@@ -178,11 +178,7 @@ class Terms:
         """Return a measure's label from labels.yaml, or else from `MEASURES` with its unit."""
         if name in LABELS.codes["measure"]:
             return self.fill(LABELS.codes["measure"][name])
-        measure = MEASURES[name]
-        if not measure.unit:
-            return measure.label
-        units = {"mm": self.length, "mm3": self.volume, "mm³": self.volume}
-        return f"{measure.label}, {units.get(measure.unit, measure.unit)}"
+        return MEASURES[name].heading(self.length)
 
 
 LIDC_TERMS = Terms()

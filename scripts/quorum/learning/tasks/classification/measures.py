@@ -8,13 +8,13 @@ from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
-from numpy.typing import ArrayLike
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
+from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.tables import Row
 
-NUM_BINS = 5
+BINS = CalibrationBins(5)
 """Bins of the probability, for calibration. A fold has only about a hundred nodules."""
 MEASURES = ("auroc", "average_precision", "accuracy", "brier", "calibration_error")
 
@@ -75,12 +75,14 @@ def calibration_bins(scores: pd.DataFrame) -> pd.DataFrame:
     for subject in _subjects_in(scores):
         probabilities = scores[subject.probability]
         binned = scores[["class"]].assign(
-            mean_probability=probabilities, share_true=scores["is_true"], bin=bins_of(probabilities)
+            mean_probability=probabilities,
+            share_true=scores["is_true"],
+            bin=BINS.index_of(probabilities),
         )
         groups = binned.groupby(["class", "bin"], sort=False)
         parts.append(groups.mean().assign(num_scores=groups.size(), subject=subject.name))
     bins = pd.concat(parts).reset_index()
-    return bins.assign(bin_low=bins["bin"] / NUM_BINS, bin_high=(bins["bin"] + 1) / NUM_BINS)
+    return bins.assign(**BINS.limits(bins["bin"]))
 
 
 def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
@@ -135,7 +137,7 @@ def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
 
     Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
     """
-    gaps = pd.Series(probability - is_true).groupby(bins_of(probability))
+    gaps = pd.Series(probability - is_true).groupby(BINS.index_of(probability))
     bins = gaps.agg(["size", "mean", "var"]).query("size > 1")
     if bins.empty:
         return np.nan
@@ -165,12 +167,6 @@ def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntA
         precisions = np.nan_to_num(num_hits / num_called)
         averages: FloatArray = (new_hits * precisions).sum(1) / num_positives
     return averages
-
-
-def bins_of(probability: ArrayLike) -> IntArray:
-    """Return each probability's bin, from 0, among `NUM_BINS` of equal width."""
-    bins: IntArray = np.minimum((np.asarray(probability) * NUM_BINS).astype(int), NUM_BINS - 1)
-    return bins
 
 
 def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:

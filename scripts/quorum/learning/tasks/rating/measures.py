@@ -19,7 +19,7 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
-from quorum.learning.tasks.classification.measures import NUM_BINS, bins_of
+from quorum.learning.tasks.classification.measures import BINS
 
 SUSPICION = "malignancy"
 """The rating that stands for suspicion."""
@@ -86,11 +86,11 @@ def calibration_bins(scores: pd.DataFrame) -> pd.DataFrame:
     scores = scores[scores["rating"] == SUSPICION]
     shares = scores[["mask_source", "share_suspecting"]].assign(
         share_readers=scores["reader_values"].map(_share_over_middle),
-        bin=bins_of(scores["share_suspecting"]),
+        bin=BINS.index_of(scores["share_suspecting"]),
     )
     groups = shares.groupby(["mask_source", "bin"])
     bins = groups.mean().assign(num_scores=groups.size()).reset_index()
-    return bins.assign(bin_low=bins["bin"] / NUM_BINS, bin_high=(bins["bin"] + 1) / NUM_BINS)
+    return bins.assign(**BINS.limits(bins["bin"]))
 
 
 def by_diagnosis(scores: pd.DataFrame, diagnoses: pd.DataFrame) -> list[Row]:

@@ -14,6 +14,7 @@ from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.arrays import IntArray
+from quorum.core.overlap import dice_of_counts
 from quorum.learning.tasks.segmentation.crf import crf_probability
 from quorum.learning.tasks.segmentation.postprocessing import postprocess_mask
 from quorum.learning.training.batches import plain_draw
@@ -52,7 +53,8 @@ class PredictedCrops:
         The result is float64 (batch,), and nan for a nodule whose references are all empty.
         """
         overlaps = _count_voxels(masks[:, None] & self.references)
-        dice = 2 * overlaps / (_count_voxels(masks)[:, None] + self.reference_sizes)
+        totals = _count_voxels(masks)[:, None] + self.reference_sizes
+        dice = torch.from_numpy(dice_of_counts(overlaps.numpy(), totals.numpy(), if_empty=np.nan))
         return torch.where(self.reference_sizes > 0, dice, torch.nan).nanmean(1)
 
     def postprocessed_dice(self, probabilities: Tensor, threshold: float, choice: str) -> Tensor:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pandas as pd
 
+from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
 from quorum.agreement.tables import both_ways, mean_columns
@@ -14,8 +15,6 @@ from quorum.pages.templating import read_style
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 
-_MEASURES = ("dice", "hd95_mm", "assd_mm")
-
 
 @SECTIONS.register
 class ReaderPairs(Section):
@@ -23,11 +22,11 @@ class ReaderPairs(Section):
 
     title = "Agreement between readers"
     pages = {"readers": 10}
-    required_tables = ("compared_pairs",)
+    required_tables = ("reader_pairs",)
 
     def build(self) -> Content | None:
         """Return who differs from whom, and who draws large."""
-        pairs = self.tables["compared_pairs"].dropna(subset="dice")
+        pairs = self.tables["reader_pairs"].dropna(subset="dice")
         if pairs.empty:
             return None
         figures = []
@@ -38,7 +37,7 @@ class ReaderPairs(Section):
                 "structure": self.inputs.structure_label(structure),
                 "readers": readers,
                 "num_samples": rows["case"].nunique(),
-                **mean_columns(rows, _MEASURES),
+                **mean_columns(rows, [measure.name for measure in STORED_MEASURES]),
             }
             for (structure, readers), rows in pairs.groupby(["structure", self._label(pairs)])
         ]

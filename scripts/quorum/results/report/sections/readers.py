@@ -3,13 +3,13 @@
 import pandas as pd
 
 from quorum.agreement.consensus import TIE_RULE
+from quorum.agreement.measures import COMMON_MEASURES
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import capitalize
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 
-_MEASURES = ["dice", "iou", "hd95_mm", "assd_mm"]
 _COMPARISONS = {
     "pair": "two readers of one nodule",
     "against_others": "one reader and the majority of the others",
@@ -64,7 +64,8 @@ class ReaderAgreement(Section):
 
 def _describe(comparisons: pd.DataFrame) -> pd.DataFrame:
     """Return one row per measure, with its mean and quartiles."""
-    statistics = comparisons[_MEASURES].astype(float).describe().T.reset_index(names="measure")
+    values = comparisons[list(COMMON_MEASURES)].astype(float)
+    statistics = values.describe().T.reset_index(names="measure")
     statistics["num_values"] = statistics["count"].astype(int)
     statistics["num_missing"] = len(comparisons) - statistics["num_values"]
     return statistics.rename(columns={"25%": "q25", "50%": "median", "75%": "q75"})

@@ -9,6 +9,7 @@ from scipy import ndimage
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.bootstrap import Bootstrap
+from quorum.core.overlap import dice
 from quorum.data.samples.source import DATASETS
 from quorum.folders.cases import Case
 from quorum.images.image_files import read_image
@@ -67,7 +68,7 @@ def score_pixels(mask: BoolArray, reference: BoolArray) -> PixelScores:
         sensitivity=num_true_positives / reference.sum(),
         specificity=(~mask & ~reference).sum() / (~reference).sum(),
         precision=num_true_positives / mask.sum(),
-        f1=2 * num_true_positives / (mask.sum() + reference.sum()),
+        f1=dice(mask, reference, if_empty=np.nan),
     )
 
 

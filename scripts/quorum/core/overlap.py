@@ -1,0 +1,28 @@
+"""The Dice coefficient (Dice 1945, doi 10.2307/1932409), of masks or of their voxels' counts.
+
+Two empty masks have no Dice, and what stands for it depends on the question. So each caller says
+it: nan leaves them out of a mean, 1 lets them agree, and 0 keeps them from matching.
+"""
+
+import numpy as np
+from numpy.typing import ArrayLike
+
+from quorum.core.arrays import Array, FloatArray
+
+
+def dice(first: Array, second: Array, *, if_empty: float) -> float:
+    """Return the Dice of two binary masks of one shape, or `if_empty` if both are empty."""
+    num_total = np.count_nonzero(first) + np.count_nonzero(second)
+    return float(dice_of_counts(np.count_nonzero(first & second), num_total, if_empty=if_empty))
+
+
+def dice_of_counts(num_shared: ArrayLike, num_total: ArrayLike, *, if_empty: float) -> FloatArray:
+    """Return the Dice of pairs of masks: float64, in the shape that the counts broadcast to.
+
+    Args:
+        num_shared: The number of voxels in both masks.
+        num_total: The sum of both masks' sizes.
+        if_empty: The result where both are empty.
+    """
+    shared, total = np.broadcast_arrays(np.asarray(num_shared, float), np.asarray(num_total, float))
+    return np.divide(2 * shared, total, out=np.full(total.shape, float(if_empty)), where=total > 0)
