@@ -105,6 +105,7 @@ viewer: env  ## download the viewers, if `make env` couldn't
 
 docs: test-env  ## write the reference pages, and build the site in build/site
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/write_reference.py
+	PYTHONPATH=scripts $(BIN)/python workflow/tools/draw_rules.py
 	$(BIN)/python -m mkdocs build
 	@echo 'site: build/site/index.html'
 

@@ -11,8 +11,19 @@ source:
   kind: idc
   disk_budget_gb: 20
 
+# Filter: the nodules that all four readers marked, of all patients.
 select_nodules:
+  min_annotations: 4
+  max_annotations: 4
   num_patients: null
+
+# Cubes of 1 mm voxels around each nodule, along z, y and x.
+make_samples:
+  spacing_mm: [1.0, 1.0, 1.0]
+  shape_vox: [40, 80, 80]
+
+# Consensus: models are scored against what at least two of the four readers drew.
+consensus: majority
 
 plan_shards:
   num_shards: 32
@@ -22,7 +33,7 @@ plan_shards:
 # on only one of two folds (docs/guides/compare-settings.md).
 train_model:
   network: {num_res_units: 2, name: strided_unet, channels: [32, 64, 128, 256], norm: instance}
-  target: soft
+  target: soft  # the share of the readers who drew each voxel
   training_crop_vox: null
   batch_size: 8
   max_steps: 20000

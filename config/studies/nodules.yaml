@@ -10,9 +10,21 @@ source:
   kind: node21
   published_split: true
 
+# Filter: the nodules that all four readers marked, of all patients.
 select_nodules:
+  min_annotations: 4
+  max_annotations: 4
   num_patients: null
 
+# Cubes of 1 mm voxels around each nodule, along z, y and x.
+make_samples:
+  spacing_mm: [1.0, 1.0, 1.0]
+  shape_vox: [40, 80, 80]
+
+# Consensus: models are scored against what at least two of the four readers drew.
+consensus: majority
+
 train_model:
+  target: soft  # the share of the readers who drew each voxel
   max_steps: 2000
   validate_every_steps: 500

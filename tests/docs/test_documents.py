@@ -4,6 +4,7 @@ import re
 import sys
 
 import pytest
+from draw_rules import with_current_picture
 from guides import DOCS
 from workflow_copy import ROOT, call
 
@@ -71,9 +72,17 @@ def test_relative_links_point_to_existing_files(path):
 
 
 @pytest.mark.parametrize(
-    "path", ["README.md", "CONTRIBUTING.md", "docs/explanations/architecture.md"]
+    "path", ["README.md", "Snakefile", "CONTRIBUTING.md", "docs/explanations/architecture.md"]
 )
 def test_files_that_a_document_names_exist(path):
     text = (ROOT / path).read_text(encoding="utf-8")
     for named in re.findall(r"\b(?:config|workflow|scripts|envs|tests)/[\w./-]+\w", text):
         assert (ROOT / named).exists(), named
+
+
+def test_the_readmes_picture_and_the_snakefiles_stages_have_the_real_rules(project):
+    """If this fails, run `make docs`."""
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    (project / "README.md").write_text(readme, encoding="utf-8")
+    assert "select_nodules --> download_images" in readme
+    assert with_current_picture(project) == readme

@@ -2,7 +2,7 @@
 
 
 rule make_samples:
-    """Make one shard's samples: images with their readers' masks and geometry."""
+    """Resample one shard's images and readers' masks, add the consensus, and write them as HDF5."""
     input:
         needed_input(STUDY, NEEDED_FOLDERS),
         folder=IMAGE_FOLDER,

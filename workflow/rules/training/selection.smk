@@ -2,7 +2,7 @@
 
 
 rule select_nodules:
-    """Select the cohort and count the nodules that each criterion drops."""
+    """Keep the nodules that enough readers marked, and count those that each criterion drops."""
     input:
         nodules=rules.group_annotations.output.nodules,
         series=rules.list_series.output.series,
