@@ -7,7 +7,8 @@ make_samples:
   shape_vox: null
 
 # As in nnU-Net, a run trains on all folds but its own, whose score chooses nothing. There is no locked
-# test set, unless the folder has one, or you set test_fraction.
+# test set, unless the folder has one, or you set test_fraction. Fewer than 50 patients are all trained
+# on, unless you set run_folds.
 split_patients:
   test_fraction: 0
 

@@ -113,10 +113,11 @@ class StudyConfig(Settings):
     """
     experiments: Annotated[tuple[str, ...], AfterValidator(unique)] = ("threshold", "ball", "unet")
     """The experiments to run, each a file in config/experiments; none to only make the samples."""
-    run_folds: Annotated[tuple[NonNegativeInt, ...], AfterValidator(unique)] = Field(
-        default=(0,), min_length=1
-    )
-    """The folds to run."""
+    run_folds: Annotated[tuple[NonNegativeInt, ...], AfterValidator(unique)] = (0,)
+    """The folds to hold out and score, one run each; none to train on all patients instead.
+
+    For a folder of your own with fewer than 50 patients to learn from, the default is none.
+    """
     seeds: Seeds = (0,)
     """The seeds; one run each."""
     final_models: Annotated[tuple[str, ...], AfterValidator(unique)] = ()
@@ -152,6 +153,11 @@ class StudyConfig(Settings):
     def results(self) -> Path:
         """The folder of all results."""
         return Path(self.pathvars.resolve("<results>"))
+
+    @property
+    def trained_folds(self) -> tuple[int, ...]:
+        """The fold number of each run. `num_folds`, one past the last fold, holds none out."""
+        return self.run_folds or (self.split_patients.num_folds,)
 
     def experiment_names(self) -> list[str]:
         """Return the experiments to run, with each sweep expanded to its points."""
@@ -189,6 +195,17 @@ class StudyConfig(Settings):
                 f"run_folds is {missing_folds}",
                 f"folds from 0 to {num_folds - 1}",
                 "correct run_folds, or raise split_patients.num_folds",
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _require_folds_for_comparisons(self) -> Self:
+        compares = self.judge_fifth_reader.opens_test_set or self.train_nnunet.schedules
+        if compares and not self.run_folds:
+            raise InputError(
+                "run_folds is empty, as is the default for few patients, so nothing is scored",
+                "held-out folds for judge_fifth_reader.opens_test_set and for train_nnunet",
+                "add --config 'run_folds=[0]', or name all folds",
             )
         return self
 

@@ -105,7 +105,8 @@ def train_on(dataset: Path, num_steps: int) -> Path:
         "validate_every_steps": num_steps,
         "schedule": {"warmup_steps": 1},
     }
-    change(project / "config/folder.yaml", {"train_model": training})
+    held_out = {"run_folds": [0], "split_patients": {"num_folds": 2}}
+    change(project / "config/folder.yaml", {"train_model": training, **held_out})
     call_steps(project, "--data", dataset)
     return project / "results" / "studies" / dataset.name
 

@@ -14,7 +14,12 @@ from workflow_copy import ON_SIMULATED_GPU, assert_trained_on_gpu, failed_logs, 
 
 from quorum.core.tables import read_table
 
-SETTINGS = ("experiments=[unet]", "train_model={max_steps: 60}", "plan_shards={num_shards: 2}")
+SETTINGS = (
+    "experiments=[unet]",
+    "run_folds=[0]",
+    "train_model={max_steps: 60}",
+    "plan_shards={num_shards: 2}",
+)
 
 
 @pytest.mark.slow

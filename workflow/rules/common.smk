@@ -114,7 +114,7 @@ else:
     RESOURCES = JobResources(STUDY, workflow.resource_settings.cores or 1, NUM_GPUS)
 EXPERIMENTS = RUNS.experiments
 SEGMENTATIONS = RUNS.segmentations
-OTHER_TASKS = [name for name in EXPERIMENTS if name not in SEGMENTATIONS]
+OTHER_TASKS = [name for name in RUNS.scored if name not in SEGMENTATIONS]
 BASELINES = [name for name in EXPERIMENTS if RUNS.settings_of(name).method != "network"]
 FINAL_MODELS = STUDY.final_models()
 ACCESS_LOG = resolve("<results>/freeze_plan/test_set_accesses")

@@ -63,8 +63,8 @@ _INPUTS = {
 # By the folder that it writes, each command of `quorum`. No data here may be under CC BY-NC.
 _RUNS = {
     _NODULES: "train --study nodules",
-    _RETINAS: "train --data inputs/chase-db1",
-    _ULTRASOUNDS: "train --data data/busi",
+    _RETINAS: "train --data inputs/chase-db1 --config run_folds=[0]",
+    _ULTRASOUNDS: "train --data data/busi --config run_folds=[0]",
     "results/write_report": "train",
     "results/reproduce_papers": "train reproduce_papers",
     "results/cohort": "cohort inputs/cohort",

@@ -97,7 +97,11 @@ class CohortConfig(Settings):
 
 
 class SplitConfig(Settings):
-    """How patients are divided into a locked test set and cross-validation folds."""
+    """How patients are divided into a locked test set and cross-validation folds.
+
+    Patients keep their parts from run to run. Another seed or number of folds draws the folds
+    again, but the test set stays, and only new patients ever join it.
+    """
 
     test_fraction: float = Field(default=0.2, ge=0, lt=1)
     """Share of the patients in the locked test set."""
@@ -115,6 +119,8 @@ class SplitConfig(Settings):
     """
     seed: NonNegativeInt = 0
     """Seed of the split."""
+    from_file: str | None = None
+    """Another study's `split_patients/assignments.json`, whose patients keep their parts here."""
 
 
 def _check_bounds(quantity: str, low: float | None, high: float | None) -> None:

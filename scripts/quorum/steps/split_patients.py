@@ -1,27 +1,40 @@
 """The step of the rule split_patients."""
 
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pandas as pd
 
 from quorum.config.cohort import SplitConfig
-from quorum.core.errors import check_name
+from quorum.config.types import expand_path
+from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG, log_counts
-from quorum.core.provenance import step
+from quorum.core.provenance import record_inputs, step
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.listing import read_listing
+from quorum.data.samples.sample import ListedSample
+from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.split import TEST_PART, TRAINING_PART
 from quorum.data.splits.stratification import (
-    assign_parts,
     count_strata,
+    extend_split,
     join_copies,
-    part_shares,
     patient_sites,
     published_parts,
 )
 
+_NEW_SPLIT = "remove split_patients/assignments.json from the results to draw a new split"
+
 
 @step
-def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> None:
+def split_patients(
+    *,
+    samples: Path,
+    out_splits: Path,
+    out_assignments: Path | None = None,
+    needs_folds: bool = True,
+    config: SplitConfig,
+) -> None:
     """Split patients into a locked test set and balanced folds.
 
     All scans and samples of a patient are in the same part. If the data set has a published test
@@ -30,28 +43,88 @@ def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> N
     thirds of the diameter, and median malignancy below, at and above 3). With no more patients than
     folds, there is no test set. Patients with copies of one image in your own files stay together.
 
+    Patients keep the parts that earlier runs gave them, and only new patients join the test set.
+    If a patient has to move all the same, a warning says so.
+
     Source: Sechidis et al. 2011, doi 10.1007/978-3-642-23808-6_10 (iterative stratification).
 
     Args:
         samples: Table `listed_samples`, one row per sample.
         out_splits: Table `splits` to write, one row per patient.
+        out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
+            then updated.
+        needs_folds: Whether a run holds out a fold. If not, the patients may be too few for folds.
         config: Sizes of the parts.
 
     Raises:
-        InputError: If there are fewer patients than folds, or a patient is in several parts of the
-            published split.
+        InputError: If there are fewer patients than folds, a patient is in several parts of the
+            published split, or the test set could only be had with patients who were trained on.
     """
+    listed = read_listing(samples)
+    recorded = Assignments(config=config)
+    if out_assignments and out_assignments.is_file():
+        recorded = Assignments.read(out_assignments)
+    binding = recorded.binding_under(config)
+    earlier_parts = binding.parts_of(listed) | _handed_parts(listed, config)
+
     sample_table = read_table(samples, "listed_samples")
+    counts = count_strata(sample_table)
+    part_of = _divide(sample_table, listed, earlier_parts, config, needs_folds=needs_folds)
+    _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
+    _warn_of_moves(part_of, recorded.parts_of(listed))
+
+    splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
+    splits["part"] = splits["patient_id"].map(part_of)
+    splits["site"] = splits["patient_id"].map(_sites(listed, config.site)) if config.site else None
+
+    log_counts("patients", came_in=len(counts), went_out=len(splits))
+    LOG.info("%d of them are new to the split", len(counts) - len(earlier_parts))
+    for part, totals in counts.groupby(pd.Series(part_of)).sum().iterrows():
+        LOG.info("%s: %s", part, ", ".join(f"{name} {count}" for name, count in totals.items()))
+    if out_assignments:
+        binding.with_split(listed, part_of).save(out_assignments)
+    write_table(splits.sort_values("patient_id"), out_splits, "splits")
+
+
+def _handed_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[str, set[str]]:
+    """Return the patients' parts in the file `config.from_file`, if there is one."""
+    if config.from_file is None:
+        return {}
+    path = expand_path(config.from_file, "split_patients.from_file")
+    handed = Assignments.read(path)
+    record_inputs(from_file=path)
+    if handed.config.num_folds != config.num_folds:
+        raise InputError(
+            f"{path} has {handed.config.num_folds} folds",
+            f"{config.num_folds}, as in this study",
+            f"set split_patients.num_folds to {handed.config.num_folds}",
+        )
+    if parts := handed.parts_of(listed):
+        return parts
+    raise InputError(
+        f"{path} has none of this study's patients",
+        "the same IDs, or the same files",
+        "correct split_patients.from_file",
+    )
+
+
+def _divide(
+    sample_table: pd.DataFrame,
+    listed: Sequence[ListedSample],
+    earlier_parts: Mapping[str, set[str]],
+    config: SplitConfig,
+    *,
+    needs_folds: bool,
+) -> dict[str, str]:
+    """Return each patient's part: the published one, an earlier one, or a new one."""
     # Patients are split by their original IDs, since pseudonyms follow a random key.
     original_ids = sample_table["original_patient_id"].fillna(sample_table["patient_id"])
     listed_id_of = dict(zip(original_ids, sample_table["patient_id"], strict=True))
-    sample_table["patient_id"] = original_ids
-    counts = count_strata(sample_table)
+    sample_table = sample_table.assign(patient_id=original_ids)
     part_of = published_parts(sample_table, config.num_folds)
-    unassigned = counts.drop(index=list(part_of))
+    unassigned = count_strata(sample_table).drop(index=list(part_of))
     if len(unassigned):
-        copy_groups = [sample.copy_group for sample in read_listing(samples)]
-        first_of = join_copies(original_ids.tolist(), copy_groups)
+        first_of = join_copies(original_ids.tolist(), [sample.copy_group for sample in listed])
         joined = unassigned.groupby(first_of).sum()
         if num_joined := len(unassigned) - len(joined):
             LOG.warning(
@@ -59,34 +132,81 @@ def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> N
                 "the same fold: %d",
                 num_joined,
             )
-        # If any part is published, no test set is drawn: the other patients all go to folds.
-        test_fraction = 0.0 if part_of else _feasible_test_fraction(config, len(joined))
-        shares = part_shares(test_fraction, config.num_folds)
-        assigned = assign_parts(joined, shares, config.seed)
+        groups: dict[str, list[str]] = {}
+        for patient_id in unassigned.index:
+            groups.setdefault(first_of[patient_id], []).append(listed_id_of[patient_id])
+        earlier_part_of = {
+            first: part
+            for first, members in groups.items()
+            if (part := _shared_part(members, earlier_parts))
+        }
+        if part_of:
+            # If any part is published, no test set is drawn: the other patients all go to folds.
+            config = config.replace(test_fraction=0.0)
+        assigned = extend_split(joined, earlier_part_of, config, needs_folds=needs_folds)
         part_of |= {patient_id: assigned[first_of[patient_id]] for patient_id in unassigned.index}
-
-    splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
-    splits["part"] = splits["patient_id"].map(part_of)
-    splits["patient_id"] = splits["patient_id"].map(listed_id_of)
-    splits["site"] = splits["patient_id"].map(_sites(samples, config.site)) if config.site else None
-
-    log_counts("patients", came_in=len(counts), went_out=len(splits))
-    for part, totals in counts.groupby(pd.Series(part_of)).sum().iterrows():
-        LOG.info("%s: %s", part, ", ".join(f"{name} {count}" for name, count in totals.items()))
-    write_table(splits.sort_values("patient_id"), out_splits, "splits")
+    return {listed_id_of[patient_id]: part for patient_id, part in part_of.items()}
 
 
-def _feasible_test_fraction(config: SplitConfig, num_patients: int) -> float:
-    """Return the share of the test set; 0 if the folds need all patients."""
-    if config.test_fraction and num_patients <= config.num_folds:
-        LOG.info("no test set: only %d patients for %d folds", num_patients, config.num_folds)
-        return 0.0
-    return config.test_fraction
+def _shared_part(linked: Sequence[str], earlier_parts: Mapping[str, set[str]]) -> str | None:
+    """Return the earlier part for patients who must stay together; None if all are new."""
+    known = [patient_id for patient_id in linked if patient_id in earlier_parts]
+    parts = {part for patient_id in known for part in earlier_parts[patient_id]}
+    if TEST_PART in parts and len(parts) > 1:
+        raise InputError(
+            f"a new copy or name links the locked test set to {min(parts - {TEST_PART})}, in the "
+            f"cases of {', '.join(known)}",
+            "test patients who were never trained on",
+            f"remove those of their cases that were in the test set, correct the names, or "
+            f"{_NEW_SPLIT}",
+        )
+    # Any fold comes before `train`.
+    return min(parts, default=None)
 
 
-def _sites(samples: Path, column: str) -> pd.Series:
+def _check_test_fraction(part_of: Mapping[str, str], earlier: float, wanted: float) -> None:
+    """Say if the test set can't follow a changed `test_fraction`; raise if there is none at all."""
+    if wanted == earlier:
+        return
+    num_locked = list(part_of.values()).count(TEST_PART)
+    if wanted > earlier and not num_locked:
+        raise InputError(
+            f"split_patients.test_fraction is now {wanted:g}, but all patients were used for "
+            "training in earlier runs",
+            "new patients for the test set",
+            f"add patients, or {_NEW_SPLIT}",
+        )
+    if num_locked:
+        LOG.warning(
+            "warning: split_patients.test_fraction has changed from %g to %g, but test patients "
+            "stay locked, and only new patients join them: they are %d of %d. Otherwise, %s",
+            *(earlier, wanted, num_locked, len(part_of), _NEW_SPLIT),
+        )
+
+
+def _warn_of_moves(part_of: Mapping[str, str], earlier_parts: Mapping[str, set[str]]) -> None:
+    """Warn of the patients who have another part than before, unless they get their first fold."""
+    moves = [
+        (patient_id, earlier, part_of[patient_id])
+        for patient_id, parts in sorted(earlier_parts.items())
+        for earlier in sorted(parts - {part_of[patient_id]})
+        if earlier != TRAINING_PART or part_of[patient_id] == TEST_PART
+    ]
+    if not moves:
+        return
+    LOG.warning(
+        "warning: changed settings, names, copies or removed cases move %d patients to another "
+        "part of the split, such as %s from %s to %s; %d leave the test set, and %d enter it. "
+        "Scores can't be compared with those of earlier runs",
+        len({patient_id for patient_id, _, _ in moves}),
+        *moves[0],
+        sum(earlier == TEST_PART for _, earlier, _ in moves),
+        sum(part == TEST_PART for _, _, part in moves),
+    )
+
+
+def _sites(listed: Sequence[ListedSample], column: str) -> pd.Series:
     """Return each patient's site, from a column of the listed samples, indexed by patient."""
-    listed = read_listing(samples)
     covariates = pd.DataFrame([sample.covariates for sample in listed])
     check_name(column, sorted(covariates), "column of the samples", "correct split_patients.site")
     return patient_sites(covariates[column], [sample.patient_id for sample in listed])

@@ -53,6 +53,20 @@ def test_a_run_learns_from_every_case_outside_its_fold(data, tmp_path):
     assert len(scored) in (1, 2)
 
 
+@pytest.mark.parametrize(("num_patients", "run_folds"), [(1, ()), (49, ()), (50, (0,))])
+def test_a_fold_is_only_held_out_if_its_patients_give_an_interval(
+    tmp_path, num_patients, run_folds
+):
+    for folder, num_files in (("images", 60), ("masks", num_patients)):
+        (tmp_path / folder).mkdir()
+        for number in range(num_files):
+            for phase in ("ED", "ES"):
+                (tmp_path / folder / f"patient{number}_{phase}.png").touch()
+    patterns = {"images": "images/{patient}_{case}.png", "masks": "masks/{patient}_{case}.png"}
+    study = Study.from_config({"source": {"kind": "folder", "root": str(tmp_path), **patterns}})
+    assert study.config.run_folds == run_folds
+
+
 @pytest.mark.parametrize("folder", ["nnUNet_raw", "nnUNet_preprocessed"])
 def test_nnunets_folds_are_found_and_kept(data, tmp_path, folder):
     path = tmp_path / folder / data.name / "splits_final.json"

@@ -137,9 +137,19 @@ def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
 def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(tables, shortfall):
     (file,) = MainResults(ReportInputs(tables=tables)).build().files
     *warnings, result = file.content.splitlines()
-    assert result.startswith("result: net ")
+    assert result.startswith("result: ")
     assert len(warnings) == bool(shortfall)
     assert all(f"is {shortfall}. What to try" in warning for warning in warnings)
+
+
+def test_a_score_is_printed_with_its_interval_or_not_at_all():
+    def printed(low):
+        (file,) = MainResults(ReportInputs(tables=masks(0.2, low))).build().files
+        return file.content.splitlines()[-1]
+
+    assert "0.40" in printed(0.1)
+    assert "net 0.100 to 0.900" in printed(0.1)
+    assert "0.4" not in printed(np.nan)
 
 
 def test_the_main_result_names_the_marks_in_images_without_a_lesion():

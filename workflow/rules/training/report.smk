@@ -7,8 +7,10 @@ REPORT_DOCUMENTS = []
 if CONFIG.make_samples.shape_vox is None:
     REPORT_TABLES += DATA.all_shards("<results>/make_samples/{shard}.pairs.csv")
 
-if EXPERIMENTS:
+if RUNS.scored:
     REPORT_DOCUMENTS += expand("<results>/write_cards/{file}", file=CARD_FILES)
+
+if EXPERIMENTS:
     REPORT_TABLES += [
         rules.split_patients.output.splits,
         *rules.list_runs.output,

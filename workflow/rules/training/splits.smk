@@ -83,6 +83,7 @@ checkpoint plan_shards:
 rule split_patients:
     """Split patients into a locked test set and balanced folds."""
     input:
+        optional_path(CONFIG.split_patients.from_file, "split_patients.from_file") or [],
         samples=rules.list_samples.output.samples,
     output:
         splits="<results>/split_patients/splits.csv",
@@ -96,10 +97,15 @@ rule split_patients:
     params:
         script=script("split_patients"),
         code=step_code("split_patients"),
+        # It isn't declared as an output, because Snakemake deletes those before each job.
+        assignments=resolve("<results>/split_patients/assignments.json"),
+        folds=untracked_flags(needs_folds=bool(CONFIG.run_folds)),
         flags=as_flags(CONFIG.split_patients),
     shell:
         "python {params.script:q}"
         " --samples {input.samples:q}"
         " --out-splits {output.splits:q}"
+        " --out-assignments {params.assignments:q}"
+        " {params.folds}"
         " {params.flags}"
         " > {log:q} 2>&1"

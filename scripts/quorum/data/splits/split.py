@@ -1,7 +1,8 @@
 """Select the samples that a run trains on, validates on and is scored on, by patient.
 
-The table `splits` puts each patient into one *part*: `test`, `fold0`, `fold1` and so on. A split
-that the user gives can also have the part `train`, which every run trains on.
+The table `splits` puts each patient into one *part*: `test`, `fold0`, `fold1` and so on. Every run
+trains on the part `train`, if there is one: it has the patients who are too few for folds, or whom
+a given split never holds out.
 """
 
 import math
@@ -166,7 +167,9 @@ def run_samples(
 
     score = usable(parts.score, samples_of(samples, splits, parts.score)) if parts.score else []
 
-    validate = samples_of(samples, splits, parts.validate)
+    # The patients of a final model may be too few for any fold.
+    validation_parts = parts.validate if parts.score else [*parts.validate, TRAINING_PART]
+    validate = samples_of(samples, splits, validation_parts)
     if has_validation:
         # If training is restricted, such as to some sites, validation is restricted likewise.
         validate = with_values(samples, validate, settings.training_samples)

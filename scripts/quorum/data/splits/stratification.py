@@ -9,7 +9,9 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 import pandas as pd
 
+from quorum.config.cohort import SplitConfig
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.data.splits.criteria import shuffle_patients
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 
@@ -53,7 +55,12 @@ def part_shares(test_fraction: float, num_folds: int) -> dict[str, float]:
     return shares | {fold_name(k): (1 - test_fraction) / num_folds for k in range(num_folds)}
 
 
-def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -> dict[str, str]:
+def assign_parts(
+    counts: pd.DataFrame,
+    shares: Mapping[str, float],
+    seed: int,
+    kept: Mapping[str, str] | None = None,
+) -> dict[str, str]:
     """Return each patient's part.
 
     Patients with the most samples come first. Each goes to the part where it most reduces the sum
@@ -63,6 +70,7 @@ def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -
         counts: The result of `count_strata`.
         shares: The result of `part_shares`.
         seed: Orders patients with equal numbers of samples.
+        kept: The parts of those patients who have one already. The others are added to them.
 
     Raises:
         InputError: If there are fewer patients than parts.
@@ -73,23 +81,26 @@ def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -
             f"{len(counts)} patients are too few to be split into {len(part_names)} parts "
             f"({', '.join(part_names)})",
             f"at least {len(part_names)} patients",
-            "select more patients, or lower split_patients.num_folds",
+            "add patients, lower split_patients.num_folds, or train on all with run_folds=[]",
         )
     # Both are (parts, columns of `counts`).
     expected = np.outer(list(shares.values()), counts.sum().to_numpy(float))
     assigned = np.zeros_like(expected)
     is_empty = np.ones(len(part_names), bool)
     counts_of = dict(zip(counts.index, counts.to_numpy(float), strict=True))
-    patients = shuffle_patients(counts.index, seed)
-    patients.sort(key=lambda patient_id: -counts["samples"][patient_id])
+    part_of = dict(kept or {})
+    for patient_id, part in part_of.items():
+        assigned[part_names.index(part)] += counts_of[patient_id]
+        is_empty[part_names.index(part)] = False
 
-    part_of: dict[str, str] = {}
+    patients = shuffle_patients(counts_of.keys() - part_of.keys(), seed)
+    patients.sort(key=lambda patient_id: -counts["samples"][patient_id])
     for patient_id in patients:
         added = counts_of[patient_id]
         surplus = assigned - expected
         # (surplus + added)^2 - surplus^2, relative to the expected count
         cost = (added * (2 * surplus + added) / expected).sum(axis=1)
-        num_patients_left = len(patients) - len(part_of)
+        num_patients_left = len(counts) - len(part_of)
         # The last patients must go to the parts that are still empty.
         if num_patients_left <= is_empty.sum():
             cost[~is_empty] = np.inf
@@ -98,6 +109,53 @@ def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -
         is_empty[best] = False
         part_of[patient_id] = part_names[best]
     return part_of
+
+
+def extend_split(
+    counts: pd.DataFrame,
+    earlier_part_of: Mapping[str, str],
+    config: SplitConfig,
+    *,
+    needs_folds: bool,
+) -> dict[str, str]:
+    """Return each patient's part. Earlier parts are kept, and only new patients join the test set.
+
+    If a fold would stay empty, all folds are drawn again.
+
+    Args:
+        counts: The result of `count_strata`.
+        earlier_part_of: The parts of the patients who aren't new. Those in `train` get a fold.
+        config: Sizes of the parts.
+        needs_folds: If not, patients who are too few for the folds get the part `train`.
+
+    Raises:
+        InputError: If the folds are needed, and there are fewer patients than folds.
+    """
+    test_fraction = config.test_fraction
+    if test_fraction and len(counts) <= config.num_folds:
+        LOG.info("no test set: only %d patients for %d folds", len(counts), config.num_folds)
+        test_fraction = 0.0
+    if test_fraction and not earlier_part_of:
+        return assign_parts(counts, part_shares(test_fraction, config.num_folds), config.seed)
+
+    side_of = {
+        patient_id: part if part == TEST_PART else TRAINING_PART
+        for patient_id, part in earlier_part_of.items()
+    }
+    if test_fraction:
+        sides = {TEST_PART: test_fraction, TRAINING_PART: 1 - test_fraction}
+        side_of = assign_parts(counts, sides, config.seed, side_of)
+    test_set = {patient_id: side for patient_id, side in side_of.items() if side == TEST_PART}
+
+    others = counts.drop(index=list(test_set))
+    if len(others) < config.num_folds and not needs_folds:
+        return test_set | dict.fromkeys(others.index, TRAINING_PART)
+    folds = part_shares(0.0, config.num_folds)
+    kept = {patient_id: part for patient_id, part in earlier_part_of.items() if part in folds}
+    num_empty_folds = len(folds) - len(set(kept.values()))
+    if num_empty_folds > len(others) - len(kept):
+        kept = {}
+    return test_set | assign_parts(others, folds, config.seed, kept)
 
 
 def published_parts(samples: pd.DataFrame, num_folds: int) -> dict[str, str]:

@@ -119,7 +119,7 @@ class JobResources:
         config = self.study.config
         experiments = self.study.experiments()
         networks = [one.name for one in experiments if one.settings.method == "network"]
-        num_runs = len(config.run_folds) * sum(len(config.seeds_of(name)) for name in networks)
+        num_runs = len(config.trained_folds) * sum(len(config.seeds_of(name)) for name in networks)
         return max(min(num_runs, self.num_gpus or num_runs), 1)
 
     @property

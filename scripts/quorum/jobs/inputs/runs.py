@@ -21,7 +21,13 @@ _RANKED_TASKS = ("classification", "rating", "detection")
 
 
 class RunInputs:
-    """A study's runs, each of one experiment, fold and seed. In rules, this is `RUNS`."""
+    """A study's runs, each of one experiment, fold and seed. In rules, this is `RUNS`.
+
+    Attributes:
+        experiments: All that are trained.
+        scored: Those that are scored: all, or none if no fold is held out.
+        segmentations: Those of `scored` that predict masks.
+    """
 
     def __init__(self, study: Study) -> None:
         self._study = study
@@ -30,13 +36,14 @@ class RunInputs:
         self._seeds_of = functools.cache(study.config.seeds_of)
         self._sha256_file = functools.cache(sha256_file)
         self.experiments = study.config.experiment_names()
+        self.scored = self.experiments if study.config.run_folds else []
         self.segmentations = [
-            name for name in self.experiments if self.settings_of(name).task.predicts_masks
+            name for name in self.scored if self.settings_of(name).task.predicts_masks
         ]
 
     def encoders(self) -> list[str]:
         """Return the experiments that train an encoder, if there are several to choose from."""
-        names = [name for name in self.experiments if self._is_encoder(name)]
+        names = [name for name in self.scored if self._is_encoder(name)]
         return names if len(names) > 1 else []
 
     def settings_of(self, experiment: str) -> TrainingConfig:
@@ -53,7 +60,7 @@ class RunInputs:
         runs = [
             f"{experiment}/fold{fold}_seed{seed}"
             for experiment in experiments
-            for fold in self._config.run_folds
+            for fold in self._config.trained_folds
             for seed in self._seeds_of(experiment)
         ]
         return expand_paths(pattern, run=runs)
@@ -76,9 +83,7 @@ class RunInputs:
             return []
         # A segmentation's heat maps are of crops, not of whole images.
         experiments = list(self.segmentations) if self._is_cut_out else []
-        experiments += [
-            name for name in self.experiments if self.settings_of(name).task.is_explainable
-        ]
+        experiments += [name for name in self.scored if self.settings_of(name).task.is_explainable]
         networks = [name for name in experiments if self.settings_of(name).method == "network"]
         return self.all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", networks)
 

@@ -3,36 +3,41 @@
 import os
 from pathlib import Path
 
-from quorum.core.files import list_files
+from quorum.config.cohort import SplitConfig
+from quorum.core.bootstrap import MIN_PATIENTS
+from quorum.core.errors import InputError
+from quorum.core.files import list_files, listing_digest, sha256_text, write_text
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder.splits_file import SplitsFile
+from quorum.folders import listing
 from quorum.folders.declarations import read_dataset_json
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
-from quorum.folders.listing import find_roles
-from quorum.folders.names import plain_name
+from quorum.folders.names import plain_name, published_part
 from quorum.folders.settings import FolderSettings, UnclearRolesError, read_settings
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
 _BYTES_PER_SHARD = 2e9
 _BYTES_PER_OPENED_FILE = 2e5
-_MIN_FOLDS = 2
-_MAX_FOLDS = 5
+# ASSUME: a fold is only worth holding out if its score gets an interval (choice).
+_MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * SplitConfig().num_folds
+_COUNTS_FOLDER = Path(".snakemake", "patient_counts")
 
 
 def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFile | None) -> Block:
     """Return default settings for a study of a folder: config/folder.yaml, and some that suit it.
 
     The results folder, the number of shards and the experiments are chosen from its files. The
-    number of folds is that of `splits`, if the user has such a file.
+    number of folds is that of `splits`, if the user has such a file. Without one, a few patients
+    are all trained on.
 
     Raises:
         InputError: If the roles of the folder's files are unclear.
     """
     query = FolderQuery(root, read_settings(root, folder_settings))
     try:
-        table = find_roles(query)
+        table = listing.find_roles(query)
     except UnclearRolesError:
         # This raises the same error, with patterns to paste.
         table = describe_folder(root, folder_settings).files
@@ -45,15 +50,47 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
         "make_samples": {"spacing_mm": None},
     }
     # The browser page writes `start_from` when it saves corrected masks. A pretrained model is then
-    # fine-tuned on them, for which two scans are enough.
+    # fine-tuned on them.
     if read_dataset_json(query.root).get("start_from"):
-        num_cases = len({row.case for row in table.with_role("mask")})
         settings["experiments"] = ["from_pretrained"]
-        settings["split_patients"] = {"num_folds": min(max(num_cases, _MIN_FOLDS), _MAX_FOLDS)}
         settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
     if splits:
         settings["split_patients"] = {"num_folds": splits.num_folds}
+    elif not _has_folds(table) and _has_few_patients(query, has_dicom=table.has_dicom):
+        settings["run_folds"] = []
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
+
+
+def _has_folds(table: FileTable) -> bool:
+    """Return whether the folder's own paths or table put its cases into folds."""
+    return any(row.part == "fold0" for row in table.rows)
+
+
+def _has_few_patients(query: FolderQuery, *, has_dicom: bool) -> bool:
+    """Return whether there are too few patients to hold out a fold.
+
+    This runs whenever Snakemake starts. DICOM's patients are only known from all headers, so the
+    answer is then kept until a file or a setting changes.
+    """
+    if not has_dicom:
+        return _count_patients(query) < _MIN_PATIENTS_TO_HOLD_OUT
+    state = listing_digest(query.root) + query.settings.model_dump_json()
+    cache = _COUNTS_FOLDER / sha256_text(state)
+    if not cache.is_file():
+        write_text(cache, str(_count_patients(query)))
+    return int(cache.read_text(encoding="utf-8")) < _MIN_PATIENTS_TO_HOLD_OUT
+
+
+def _count_patients(query: FolderQuery) -> int:
+    """Return how many patients outside the folder's own test set have a mask or another label."""
+    try:
+        table = listing.list_files(query)
+    except InputError:
+        # This raises the same error, with lines to paste.
+        table = describe_folder(query.root, query.settings).files
+    labelled = [row for row in table.rows if row.role != "unused" and not row.reason]
+    training = [row for row in labelled if published_part(row.part) != "test"]
+    return len({row.patient for row in training or labelled})
 
 
 def _choose_experiments(table: FileTable) -> list[str]:

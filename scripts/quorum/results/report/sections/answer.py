@@ -12,7 +12,7 @@ from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, python_value
 from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
 from quorum.results.report.section import Content, File, Section
-from quorum.results.report.summary import MainResult, ResultRow
+from quorum.results.report.summary import MainResult, ResultRow, describe_interval
 from quorum.results.report.tables import Heading, Table, make_table
 
 _MAX_ROWS = 4
@@ -43,9 +43,24 @@ class Answer:
     warning: str
 
     def console_line(self, tag: str) -> str:
-        """Return the result as one plain line. `tag` marks images that aren't real."""
-        counts = f" (scored on {self.counts})" if self.counts else ""
-        sentence = self.result.answer.replace("**", "") + counts
+        """Return the result as one plain line, in which no score lacks its interval.
+
+        `tag` marks images that aren't real.
+        """
+        result = self.result
+        scored = f"scored on {self.counts}; " if self.counts else ""
+        if math.isnan(result.rows[0].estimate.low):
+            sentence = (
+                f"no score is given for {result.experiment} ({scored}an interval needs at least "
+                f"{MIN_PATIENTS} held-out patients). Hold out more with run_folds, or add patients"
+            )
+        else:
+            intervals = [
+                describe_interval(row.name, row.estimate, is_share=result.is_share)
+                for row in result.rows[:_MAX_ROWS]
+            ]
+            listed = ", ".join(filter(None, [*intervals, *result.other_intervals]))
+            sentence = f"{result.answer.replace('**', '')} ({scored}95 % intervals: {listed})"
         return f"result: {tag}: {sentence}" if tag else f"result: {sentence}"
 
 

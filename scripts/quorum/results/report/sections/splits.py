@@ -29,6 +29,7 @@ class Splits(Section):
             gist=f"{format_count(len(splits), self.terms.patient)} in {len(counts)} parts",
             tables=tables,
             values={
+                "is_scored": bool(self.inputs.study.run_folds),
                 "has_test_set": TEST_PART in set(splits["part"]),
                 "is_test_set_open": self.inputs.study.judge_fifth_reader.opens_test_set,
             },

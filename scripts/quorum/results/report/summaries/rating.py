@@ -9,6 +9,7 @@ from quorum.results.report.summary import (
     MainResult,
     ResultRow,
     Summary,
+    describe_interval,
     estimate_in,
     other_experiments,
 )
@@ -57,6 +58,7 @@ class RatingSummary(Summary):
                 *(ResultRow(_BASELINES[name], scores[name], gain) for name, gain in gains.items()),
                 *other_experiments(aurocs[aurocs["subject"] == "model"], experiment),
             ],
+            other_intervals=[describe_interval("the gain", gains[best_size])],
             note=_note(results[results["experiment"] == experiment], experiment),
             num_samples=by_subject["num_samples"].max(),
             num_patients=by_subject["num_patients"].max(),

@@ -15,6 +15,7 @@ from quorum.results.report.summary import (
     MainResult,
     ResultRow,
     Summary,
+    describe_interval,
     estimate_in,
     other_experiments,
 )
@@ -53,6 +54,11 @@ class SegmentationSummary(Summary):
             result,
             answer=result.answer + self._false_positives(by_measure),
             baseline=baseline or _best_rule(result),
+            other_intervals=[
+                describe_interval("false marks", estimate_in(row), is_share=True)
+                for measure, row in by_measure.iterrows()
+                if measure == FALSE_POSITIVE_RATE
+            ],
         )
 
     def _false_positives(self, by_measure: pd.DataFrame) -> str:

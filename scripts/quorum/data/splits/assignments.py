@@ -1,0 +1,107 @@
+"""The record of a split, by which each patient keeps their part when the data set changes."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Annotated, NamedTuple
+
+from pydantic import BaseModel, StringConstraints
+
+from quorum.config.cohort import SplitConfig
+from quorum.core.errors import reading
+from quorum.core.files import write_text
+from quorum.data.samples.sample import ListedSample
+from quorum.data.splits.split import TEST_PART, TRAINING_PART
+
+_Part = Annotated[str, StringConstraints(pattern=r"^(test|train|fold\d+)$")]
+
+
+class RecordedCase(NamedTuple):
+    """A sample from the user's own files, by which its patient is known under another name."""
+
+    patient_id: str
+    files_digest: str
+
+
+class Assignments(BaseModel):
+    """The content of `assignments.json`. The IDs are those of the table `splits`.
+
+    Attributes:
+        config: The settings of the latest split.
+        parts: The part of every patient so far. Removed patients stay, since they may return.
+        published_test: The patients who are in the test set because the data set says so.
+        cases: The samples from the user's own files, by their IDs.
+    """
+
+    config: SplitConfig
+    parts: dict[str, _Part] = {}
+    published_test: list[str] = []
+    cases: dict[str, RecordedCase] = {}
+
+    @classmethod
+    def read(cls, path: Path) -> "Assignments":
+        """Read a file.
+
+        Raises:
+            InputError: If it is missing or damaged.
+        """
+        expected = "the assignments.json that split_patients writes"
+        with reading(path, expected, "restore it, or go without it to draw a new split"):
+            return cls.model_validate_json(path.read_bytes())
+
+    def save(self, path: Path) -> None:
+        """Write the file."""
+        write_text(path, self.model_dump_json(indent=1) + "\n")
+
+    def parts_of(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
+        """Return the recorded parts of each known patient, by the ID that the samples give them.
+
+        A patient is known by their ID, by a case's name, or by the content of a renamed case's
+        files. They have several parts if they were several patients before.
+        """
+        owners_by_digest = defaultdict(set)
+        for case in self.cases.values():
+            owners_by_digest[case.files_digest].add(case.patient_id)
+        parts: dict[str, set[str]] = {}
+        for sample in samples:
+            earlier_ids = {sample.patient_id}
+            if sample.sample_id in self.cases:
+                earlier_ids.add(self.cases[sample.sample_id].patient_id)
+            elif sample.files_digest:
+                earlier_ids |= owners_by_digest[sample.files_digest]
+            for patient_id in earlier_ids & self.parts.keys():
+                parts.setdefault(sample.patient_id, set()).add(self.parts[patient_id])
+        return parts
+
+    def binding_under(self, config: SplitConfig) -> "Assignments":
+        """Return what still binds a split with these settings.
+
+        Another seed or number of folds dissolves the folds, but never the test set. A published
+        test set only holds as long as the data set names it.
+        """
+        published = set(self.published_test)
+        parts = {patient: part for patient, part in self.parts.items() if patient not in published}
+        if (config.seed, config.num_folds) != (self.config.seed, self.config.num_folds):
+            parts = {
+                patient: part if part == TEST_PART else TRAINING_PART
+                for patient, part in parts.items()
+            }
+        return Assignments(config=config, parts=parts, cases=self.cases)
+
+    def with_split(
+        self, samples: Sequence[ListedSample], part_of: Mapping[str, str]
+    ) -> "Assignments":
+        """Return the record with the samples' patients in these parts."""
+        cases = {
+            sample.sample_id: RecordedCase(sample.patient_id, sample.files_digest)
+            for sample in samples
+            if sample.files_digest
+        }
+        published = {sample.patient_id for sample in samples if sample.published_part == TEST_PART}
+        return Assignments(
+            # The file is handed on, so it names no path.
+            config=self.config.replace(from_file=None),
+            parts=dict(sorted({**self.parts, **part_of}.items())),
+            published_test=sorted(published),
+            cases=dict(sorted((self.cases | cases).items())),
+        )

@@ -1,0 +1,44 @@
+"""What takes the place of the main results if no fold was held out."""
+
+from quorum.core import advice
+from quorum.core.bootstrap import MIN_PATIENTS
+from quorum.data.splits.split import TEST_PART
+from quorum.pages.formatting import format_count
+from quorum.results.report import RESULT_LINES, SECTIONS
+from quorum.results.report.section import Content, File, Section
+
+
+@SECTIONS.register
+class NoScore(Section):
+    """Why a study that trains on all patients has no score, and how to get one."""
+
+    title = "A model from all drawn cases"
+    pages = {"index": 10}
+    required_tables = ("splits", "runs")
+
+    def build(self) -> Content | None:
+        """Return the sentences, which also end the run; None if the study holds out folds."""
+        study = self.inputs.study
+        if study.run_folds:
+            return None
+        splits = self.tables["splits"]
+        num_patients = int((splits["part"] != TEST_PART).sum())
+        num_folds = study.split_patients.num_folds
+        outcome = (
+            f"The model learned from every {self.terms.patient} ({num_patients}) outside any test "
+            "set, so it has no score."
+        )
+        if num_patients < MIN_PATIENTS * num_folds:
+            outcome += (
+                f" One of {num_folds} folds would have had fewer than the "
+                f"{format_count(MIN_PATIENTS, self.terms.patient)} that an interval needs."
+            )
+        lead = "For a cross-validated score"
+        if num_patients < MIN_PATIENTS:
+            lead += f", once {MIN_PATIENTS} {self.terms.patients} are drawn"
+        remedy = f"{lead}, add this to the same command:"
+        flags = advice.flags(f"--config 'run_folds={list(range(num_folds))}'")
+        return Content(
+            files=[File(RESULT_LINES, f"{remedy} {flags}\nresult: {outcome}\n")],
+            values={"outcome": outcome, "remedy": remedy, "flags": flags},
+        )

@@ -1,0 +1,142 @@
+"""A patient keeps their part of the split while a data set grows, shrinks and is renamed."""
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from quorum.config.cohort import SplitConfig
+from quorum.core.errors import InputError
+from quorum.core.pseudonyms import Pseudonyms
+from quorum.core.tables import read_table
+from quorum.data.samples.listing import write_listing
+from quorum.data.samples.pseudonyms import pseudonymize
+from quorum.data.samples.sample import ListedSample
+from quorum.steps.split_patients import split_patients
+
+
+def cases(numbers) -> list[ListedSample]:
+    return [ListedSample(f"case{k}", f"p{k}", {}, files_digest=f"digest{k}") for k in numbers]
+
+
+def split(results, samples, needs_folds=True, **settings) -> dict[str, str]:
+    """Split the samples once more in a results folder, and return each patient's part."""
+    write_listing(samples, results / "samples.parquet")
+    split_patients(
+        samples=results / "samples.parquet",
+        out_splits=results / "splits.csv",
+        out_assignments=results / "assignments.json",
+        needs_folds=needs_folds,
+        config=SplitConfig(**settings),
+    )
+    return read_table(results / "splits.csv", "splits").set_index("patient_id")["part"].to_dict()
+
+
+def locked(parts) -> set[str]:
+    return {patient for patient, part in parts.items() if part == "test"}
+
+
+def number_in(parts, part: str) -> int:
+    """Return the number of a patient of this part."""
+    return min(int(patient[1:]) for patient in parts if parts[patient] == part)
+
+
+def test_added_patients_move_nobody_and_keep_the_parts_balanced(tmp_path, caplog):
+    parts = split(tmp_path, cases(range(20)))
+    for num_patients in (23, 50):
+        earlier, parts = parts, split(tmp_path, cases(range(num_patients)))
+        assert earlier.items() <= parts.items()
+    assert sorted(Counter(parts.values()).values()) == [8, 8, 8, 8, 8, 10]
+    assert "warning" not in caplog.text
+
+
+def test_removed_patients_leave_the_split_and_return_to_their_part(tmp_path):
+    first = split(tmp_path, cases(range(40)))
+    fewer = split(tmp_path, cases(range(8, 40)))
+    assert fewer == {f"p{k}": first[f"p{k}"] for k in range(8, 40)}
+    assert first.items() <= split(tmp_path, cases(range(60))).items()
+
+
+def test_a_few_patients_are_trained_on_and_later_get_folds_but_never_enter_the_test_set(tmp_path):
+    few = split(tmp_path, cases(range(4)), needs_folds=False, test_fraction=0.5)
+    assert set(few.values()) == {"train"}
+    grown = split(tmp_path, cases(range(10)), test_fraction=0.5)
+    assert len(locked(grown)) == 5
+    assert all(grown[patient].startswith("fold") for patient in few)
+
+
+@pytest.mark.parametrize("setting", [{"seed": 1}, {"num_folds": 3}])
+def test_a_changed_setting_draws_new_folds_with_a_warning_and_keeps_the_test_set(
+    tmp_path, caplog, setting
+):
+    first = split(tmp_path, cases(range(30)))
+    second = split(tmp_path, cases(range(30)), **setting)
+    assert locked(second) == locked(first)
+    num_moved = sum(first[patient] != second[patient] for patient in first)
+    assert f"move {num_moved} patients" in caplog.text
+
+
+def test_an_emptied_fold_is_filled_with_a_warning(tmp_path, caplog):
+    first = split(tmp_path, cases(range(6)), test_fraction=0)
+    alone = min(set(first.values()), key=list(first.values()).count)
+    remaining = cases(set(range(6)) - {number_in(first, alone)})
+    assert len(set(split(tmp_path, remaining, test_fraction=0).values())) == 5
+    assert "to another part" in caplog.text
+
+
+def test_a_forgotten_test_fraction_releases_nobody(tmp_path, caplog):
+    first = split(tmp_path, cases(range(20)))
+    assert split(tmp_path, cases(range(20)), test_fraction=0) == first
+    assert "stay locked" in caplog.text
+
+
+def test_a_test_set_of_patients_who_were_trained_on_is_refused(tmp_path):
+    split(tmp_path, cases(range(20)), test_fraction=0)
+    with pytest.raises(InputError, match=r"remove split_patients/assignments\.json"):
+        split(tmp_path, cases(range(20)), test_fraction=0.2)
+
+
+@pytest.mark.parametrize("link", [{"copy_group": 0}, {"patient_id": "both"}])
+def test_a_link_between_parts_stops_for_the_test_set_and_warns_for_folds(tmp_path, caplog, link):
+    first = split(tmp_path, cases(range(20)))
+
+    def linked(*parts):
+        numbers = [number_in(first, part) for part in parts]
+        samples = enumerate(cases(range(20)))
+        return [replace(sample, **link) if k in numbers else sample for k, sample in samples]
+
+    with pytest.raises(InputError, match="links the locked test set to fold1"):
+        split(tmp_path, linked("test", "fold1"))
+    split(tmp_path, linked("fold0", "fold1"))
+    assert "from fold1 to fold0" in caplog.text
+
+
+def test_renamed_files_keep_their_parts(tmp_path):
+    first = split(tmp_path, cases(range(20)))
+    renamed = [
+        replace(sample, sample_id=f"new{sample.sample_id}", patient_id=f"new{sample.patient_id}")
+        for sample in cases(range(20))
+    ]
+    assert split(tmp_path, renamed) == {f"new{patient}": part for patient, part in first.items()}
+
+
+def test_a_patient_who_leaves_the_folders_own_test_set_is_announced(tmp_path, caplog):
+    published = [replace(sample, published_part="test") for sample in cases(range(2))]
+    split(tmp_path, published + cases(range(2, 10)))
+    assert locked(split(tmp_path, published[:1] + cases(range(1, 10)))) == {"p0"}
+    assert "1 leave the test set" in caplog.text
+
+
+def test_a_colleague_with_other_pseudonyms_gets_the_same_split_from_the_file(tmp_path):
+    def parts_in(folder, numbers, **settings):
+        private = [replace(sample, is_private=True) for sample in cases(numbers)]
+        listed, _ = pseudonymize(private, Pseudonyms(folder / "key"))
+        parts = split(folder, listed, **settings)
+        return {sample.original_patient_id: parts[sample.patient_id] for sample in listed}
+
+    parts_in(tmp_path / "mine", range(20))
+    mine = parts_in(tmp_path / "mine", range(30))
+    file = tmp_path / "mine/assignments.json"
+    assert '"p1"' not in file.read_text()
+    assert parts_in(tmp_path / "theirs", range(30), from_file=str(file)) == mine
+    assert parts_in(tmp_path / "without", range(30)) != mine
