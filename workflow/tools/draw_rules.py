@@ -18,6 +18,9 @@ _Graph: TypeAlias = dict[str, set[str]]
 
 _STAGE = re.compile(r"^# +\d\. (?P<stage>.+?)  +(?P<rules>\w+(?:, \w+)*)$", re.MULTILINE)
 _PICTURE = re.compile(r"```mermaid\n.*?```", re.DOTALL)
+_COMPACT_LAYOUT = (
+    '%%{init: {"flowchart": {"rankSpacing": 18, "padding": 6, "wrappingWidth": 500}}}%%'
+)
 
 
 def with_current_picture(project: Path) -> str:
@@ -30,7 +33,7 @@ def with_current_picture(project: Path) -> str:
     ancestors = _ancestors(_rule_graph(project))
     shown = {rule: ancestors[rule] & stages_by_rule.keys() for rule in stages_by_rule}
 
-    lines = ["```mermaid", "flowchart TD"]
+    lines = ["```mermaid", _COMPACT_LAYOUT, "flowchart TD"]
     for rule, stages in stages_by_rule.items():
         lines.append(f'  {rule}["<b>{", ".join(stages)}</b>: {rule}"]')
     for rule, needed in shown.items():
