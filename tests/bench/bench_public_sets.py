@@ -17,6 +17,13 @@ the mean over cases of the mean Dice over structures.
 The hippocampus and ACDC have nnU-Net's folds. The other sets are split by nnU-Net's rule, with the
 copies of an image in one fold. Develop on fold 0, and report fold 2; for DRIVE, fold 2 stands for
 its test set, which is scored against the first observer.
+
+ACDC's published headers have no direction. With `--headers`, its voxels get others, drawn for each
+patient, and every patient's axes are stored in a random order and direction:
+
+    sagittal  the slices are sagittal
+    oblique   they have the heart's short axis, tilted by up to 25 degrees about each axis
+    random    any rotation, so that the header says nothing about the anatomy within a slice
 """
 
 import argparse
@@ -35,6 +42,7 @@ import nibabel
 import numpy as np
 import pandas as pd
 from PIL import Image
+from scipy.spatial.transform import Rotation
 from sklearn.model_selection import KFold
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -45,6 +53,10 @@ from quorum.folders.copies import find_copies, fingerprint  # noqa: E402
 NUM_FOLDS = 5
 REPORTED_FOLD = 2
 ACDC_PATIENTS = 100
+# Where a file's first, second and third axis point, as columns in NIfTI's RAS.
+SAGITTAL = np.array([[0, 0, 1], [-1, 0, 0], [0, -1, 0]])
+SHORT_AXIS = Rotation.from_euler("yz", [-25, -45], degrees=True).as_matrix() @ SAGITTAL
+MAX_TILT_DEG = 25
 
 
 @dataclass(frozen=True)
@@ -145,6 +157,32 @@ SETS = {
 }
 
 
+def draw_direction(headers: str, random: np.random.Generator) -> np.ndarray:
+    """Return the direction of one patient's axes, for a choice of --headers."""
+    if headers == "sagittal":
+        return SAGITTAL
+    if headers == "random":
+        return Rotation.from_quat(random.normal(size=4)).as_matrix()
+    angles_deg = random.uniform(-MAX_TILT_DEG, MAX_TILT_DEG, 3)
+    return Rotation.from_euler("xyz", angles_deg, degrees=True).as_matrix() @ SHORT_AXIS
+
+
+def copy_with_headers(root: Path, headers: str, out: Path) -> Path:
+    """Copy ACDC's images and masks with other headers and stored axes, and return the copy."""
+    for case in acdc_cases(root):
+        random = np.random.default_rng(int(case.image.parent.name))
+        affine = np.eye(4)
+        spacing_mm = nibabel.load(case.image).header.get_zooms()
+        affine[:3, :3] = draw_direction(headers, random) * spacing_mm
+        stored_axes = np.column_stack([random.permutation(3), random.choice([-1, 1], 3)])
+        for path in (case.image, *case.masks):
+            values = np.asarray(nibabel.load(path).dataobj)
+            copy = out / path.relative_to(root)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            nibabel.save(nibabel.Nifti1Image(values, affine).as_reoriented(stored_axes), copy)
+    return out
+
+
 def split(public_set: PublicSet, root: Path, fold: int, path: Path) -> list[Case]:
     """Write a splits_final.json with one fold, unless it exists, and return the held-out cases."""
     cases = public_set.list_cases(root)
@@ -234,6 +272,10 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     root = options.sets_folder.resolve() / name
     splits = work / f"{name}_fold{options.fold}.json"
     folder = work / f"{name}_fold{options.fold}_budget{options.budget:g}"
+    has_other_headers = name == "acdc" and options.headers != "own"
+    if has_other_headers:
+        folder = folder.with_name(f"{folder.name}_{options.headers}")
+        root = copy_with_headers(root, options.headers, folder / name)
     results = folder / "results" / "studies" / name
     is_resumed = results.exists()
     folder.mkdir(parents=True, exist_ok=True)
@@ -246,7 +288,8 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     cpu_s = quorum(folder, "train", "--data", root, *flags)
     cpu_s /= len(list(results.glob("train_model/*/*/model.pt")))
 
-    row = {"set": name, **score(held_out, predict(held_out, results, folder))}
+    label = f"{name}, {options.headers}" if has_other_headers else name
+    row = {"set": label, **score(held_out, predict(held_out, results, folder))}
     row["CPU s per model"] = f"{cpu_s:.0f}{' (resumed)' if is_resumed else ''}"
     if options.make_run_s and not is_resumed:
         row["over make run"] = f"{cpu_s / options.make_run_s:.2f}"
@@ -262,6 +305,9 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--sets", nargs="+", choices=list(SETS), default=list(SETS))
     parser.add_argument("--fold", type=int, choices=range(NUM_FOLDS), default=REPORTED_FOLD)
     parser.add_argument("--budget", type=float, default=1)
+    parser.add_argument(
+        "--headers", choices=["own", "sagittal", "oblique", "random"], default="own", help="ACDC's"
+    )
     parser.add_argument("--cores", default="1")
     parser.add_argument("--work", type=Path, help="keep the runs here; one that exists is resumed")
     parser.add_argument("--config", nargs="+", default=[], help="more settings, for experiments")

@@ -35,6 +35,7 @@ from quorum.folders.settings import (
 from quorum.folders.survey import CaseSurvey, MaskSurveyor, MaskValues, survey_cases
 from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import Channel, Legend, Structure
+from quorum.images.orientation import find_planes
 
 _SETTINGS = "your settings"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
@@ -246,6 +247,7 @@ class _Draft:
         self.decide_channels()
         self.decide_masks()
         self.decide_spacing()
+        self.decide_planes()
 
     def described_cases(self) -> tuple[Case, ...]:
         return tuple(replace(case, legend=self.legend) for case in self.cases)
@@ -319,6 +321,13 @@ class _Draft:
         self._refine(require_usual_unit)
         self.legend = replace(self.legend, has_spacing=not unknown)
         self.origins["spacing"] = _SETTINGS if self.settings.spacing_mm else "the files' headers"
+
+    def decide_planes(self) -> None:
+        if not self.legend.has_spacing:
+            return
+        planes = find_planes([self.surveys[case.name].geometry for case in self.cases])
+        self.legend = replace(self.legend, planes=planes)
+        self.surveys = {name: survey.turned_to(planes) for name, survey in self.surveys.items()}
 
     def finish(self, warnings: Sequence[str]) -> FolderDescription:
         return FolderDescription(

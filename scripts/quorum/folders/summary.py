@@ -16,6 +16,7 @@ from quorum.folders.readers import UNMATCHED
 from quorum.folders.settings import SETTINGS_FILE, pattern_lines
 from quorum.folders.structures import yaml_label
 from quorum.images.legend import Structure, format_label
+from quorum.images.orientation import plane_name, slice_axis
 
 _GIVEN_KEYS = {"files", "patient", "spacing_mm", "joins_copies", "structures_of", "scale_of"}
 
@@ -41,6 +42,8 @@ def list_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("channels", units, "; ".join(evidence)))
     if cases:
         facts.append(Fact("spacing", _spacing(description), origins["spacing"]))
+    if description.legend.planes:
+        facts.append(Fact("slices", _slices(description), "the files' headers"))
     if description.structures:
         facts += _mask_facts(description)
     if copies := description.copies:
@@ -171,6 +174,18 @@ def _spacing(description: FolderDescription) -> str:
     ends = (spacings_mm.min(axis=0), spacings_mm.max(axis=0))
     texts = dict.fromkeys(" x ".join(f"{step:.3g}" for step in end) for end in ends)
     return f"{' to '.join(texts)} mm"
+
+
+def _slices(description: FolderDescription) -> str:
+    geometries = [survey.geometry for survey in description.surveys.values()]
+    planes = Counter(
+        "nearly isotropic" if slice_axis(one) is None else plane_name(one.vector(0))
+        for one in geometries
+    )
+    text = counted(planes) if len(planes) > 1 else joined(planes)
+    if len(description.legend.planes) > 1:
+        return f"{text}; the planes differ, so masks are learned slice by slice"
+    return text
 
 
 def _labels(values: Sequence[int]) -> str:

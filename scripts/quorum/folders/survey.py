@@ -11,7 +11,7 @@ from typing import Self, TypeVar
 
 import numpy as np
 
-from quorum.core.arrays import Array, distinct_values
+from quorum.core.arrays import Array, FloatArray, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import progress
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
@@ -22,18 +22,18 @@ from quorum.folders.grids import (
     Placement,
     has_spacing,
     labels_on_grid,
-    to_canonical,
 )
 from quorum.folders.label_files import LabelFile, NeedsCut, read_labels
 from quorum.folders.outlines import NamedLabel
 from quorum.folders.reading import open_scans, read_grid, read_mask_headers
 from quorum.folders.settings import open_question
-from quorum.images.legend import FIRST_COLOUR
+from quorum.images.geometry import Geometry
+from quorum.images.legend import FIRST_COLOUR, Plane
 from quorum.images.mask import Mask
+from quorum.images.orientation import find_orientation, upright_orientation
 from quorum.images.scans import Scan
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
-from quorum.images.whole_series import axial_geometry
 
 _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
@@ -127,14 +127,28 @@ class CaseSurvey:
     """What a case's files hold."""
 
     shape_vox: tuple[int, ...]
-    """Along the patient's z, y and x, like `spacing_mm`."""
+    """Along the axes z, y and x that a network gets, like `spacing_mm`."""
     spacing_mm: tuple[float, ...]
+    direction: FloatArray
+    """Where these axes point, as in `Geometry`."""
     has_spacing: bool
     channels: tuple[ChannelValues, ...]
     """Empty without an image. Of a DICOM series, only the central slices are decoded."""
     fingerprint: Fingerprint | None
     masks: dict[str, MaskValues] = field(default_factory=dict)
     """By path, for all usable files but DICOM's."""
+
+    @property
+    def geometry(self) -> Geometry:
+        """The image's grid, without its position."""
+        return Geometry.regular(self.shape_vox, self.spacing_mm, direction=self.direction)
+
+    def turned_to(self, planes: Sequence[Plane]) -> Self:
+        """Return it with the axes that it has in a data set with these planes."""
+        grid = find_orientation(self.geometry, planes).apply_to_geometry(self.geometry)
+        return replace(
+            self, shape_vox=grid.shape, spacing_mm=grid.spacing_mm, direction=grid.direction
+        )
 
 
 @dataclass(frozen=True, eq=False)
@@ -314,14 +328,15 @@ def _survey_image(case: Case, scans: Sequence[Scan], grid: CaseGrid) -> CaseSurv
             values, geometry = read_usable_image(path)
             channels += map(ChannelValues.of, values)
             if path == case.images[0]:
-                upright = to_canonical(values, geometry)
+                upright = upright_orientation(geometry).apply(values)
                 slab = upright[:, central_slices(upright.shape[1])]
                 image_print = fingerprint(slab, whole=upright[0])
 
-    axial = axial_geometry(grid.geometry)
+    turned = upright_orientation(grid.geometry).apply_to_geometry(grid.geometry)
     return CaseSurvey(
-        shape_vox=axial.shape,
-        spacing_mm=axial.spacing_mm,
+        shape_vox=turned.shape,
+        spacing_mm=turned.spacing_mm,
+        direction=turned.direction,
         has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
         channels=tuple(channels),
         fingerprint=image_print,

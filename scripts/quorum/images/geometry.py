@@ -284,6 +284,11 @@ class Geometry:
         cosines_zyx = self.direction.diagonal()[::-1]
         return _triple(bool(cosine < 0) for cosine in cosines_zyx)
 
+    def transposed(self, order: Sequence[int]) -> "Geometry":
+        """Return the geometry of the array whose axes z, y and x are these axes of this one."""
+        direction = np.column_stack([self.vector(axis) for axis in reversed(order)])
+        return Geometry(_triple(self.axes[axis] for axis in order), self.origin_lps_mm, direction)
+
     def flipped(self, flips: Flips) -> "Geometry":
         """Return the geometry of the array with these axes reversed; see `flip_array`."""
         axes = list(self.axes)

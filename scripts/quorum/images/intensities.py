@@ -6,13 +6,16 @@ import numpy as np
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import Dropped
+from quorum.images.geometry import tight_box
 from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel
 
-# ASSUME: values without a unit, such as those of MR, are only comparable within an image. These
-# percentiles of each image and channel are scaled to 0 and `FULL_SCALE` (nnU-Net,
-# doi 10.1038/s41592-020-01008-z, also normalises each such image by itself).
+# ASSUME: values without a unit, such as those of MR, are only comparable within an image. In each
+# channel, the first percentile is scaled to 0, and the second, of the body, to `FULL_SCALE`
+# (nnU-Net, doi 10.1038/s41592-020-01008-z, also normalises each such image by itself).
 SCALING_PERCENTILES = (0.5, 99.5)
 FULL_SCALE = 1000
+# ASSUME: the darkest tenth of an image's range is background, such as air (choice).
+_BACKGROUND_SHARE = 0.1
 # All channels share one window. So a physical unit's magnitude becomes that of soft tissue in HU.
 PHYSICAL_SCALE = 100
 # ASSUME: a channel loses its values if fewer than 32 levels are left of twice as many, or if a
@@ -25,8 +28,9 @@ _NUM_COMPARED_VOXELS = 100_000
 def to_network_scale(image: Array, coverage: BoolArray, channels: Sequence[Channel]) -> Array:
     """Return an image (channel, z, y, x) as it is stored in a sample.
 
-    HU and bytes keep their values. Relative values are scaled to `FULL_SCALE` by their covered
-    voxels (z, y, x). A physical unit is multiplied by a power of ten, the same for all images.
+    HU and bytes keep their values. Relative values are scaled to `FULL_SCALE` by the
+    `body_values` of their covered voxels (z, y, x). A physical unit is multiplied by a power of
+    ten, the same for all images.
 
     Returns:
         uint8 if all channels have 8 bits, float32 if any has a physical unit, and otherwise int16.
@@ -50,27 +54,50 @@ def to_network_scale(image: Array, coverage: BoolArray, channels: Sequence[Chann
     return rounded
 
 
+def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float, Array]:
+    """Return a channel's darkest value, and its values that aren't dark background.
+
+    An empty border changes neither, and the amount of air in view hardly does.
+
+    Args:
+        values: (z, y, x).
+        coverage: The voxels that count, (z, y, x); None for all.
+    """
+    is_covered = np.ones(values.shape, bool) if coverage is None else coverage
+    box = tight_box(is_covered & (values != values.flat[0]), margin=0)
+    inside = values[box][is_covered[box]]
+    # In a drawing of a few flat shades, the border is one of them.
+    if _count_levels(inside) < _MIN_LEVELS:
+        inside = values[is_covered]
+    low, high = map(float, np.percentile(inside, SCALING_PERCENTILES))
+    return low, inside[inside >= low + _BACKGROUND_SHARE * (high - low)]
+
+
 def loses_values(read: Array, stored: Array, is_segmented: BoolArray) -> bool:
     """Return whether `to_network_scale` has rounded or clipped much of a channel (z, y, x) away."""
     if stored.dtype.kind == "f" or read.dtype == np.uint8:
         return False
-    some = np.linspace(0, read.size - 1, min(read.size, _NUM_COMPARED_VOXELS)).astype(int)
-    num_levels = len(np.unique(stored.flat[some]))
-    if num_levels < _MIN_LEVELS and 2 * num_levels < len(np.unique(read.flat[some])):
+    num_levels = _count_levels(stored)
+    if num_levels < _MIN_LEVELS and 2 * num_levels < _count_levels(read):
         return True
     clipped = read[is_segmented & (stored == np.iinfo(stored.dtype).max)]
     return bool(clipped.size > _MAX_CLIPPED_SHARE * is_segmented.sum() and np.ptp(clipped) > 0)
 
 
+def _count_levels(values: Array) -> int:
+    some = np.linspace(0, values.size - 1, min(values.size, _NUM_COMPARED_VOXELS)).astype(int)
+    return len(np.unique(values.flat[some]))
+
+
 def _scale(values: Array, coverage: BoolArray, channel: Channel) -> Array:
-    covered = values
     if not coverage.all():
-        covered = values[coverage]
         # Padding and voxels without a value are raised to the lowest covered value.
-        values = np.where(np.isfinite(values), np.maximum(values, covered.min()), covered.min())
+        lowest = values[coverage].min()
+        values = np.where(np.isfinite(values), np.maximum(values, lowest), lowest)
     if channel.unit == RELATIVE:
-        low, high = np.percentile(covered, SCALING_PERCENTILES)
-        values = (values - low) * (FULL_SCALE / max(high - low, 1e-9))
+        low, body = body_values(values, coverage)
+        high = float(np.percentile(body, SCALING_PERCENTILES[1]))
+        values = (values.astype(np.float64) - low) * (FULL_SCALE / max(high - low, 1e-9))
     elif channel.is_physical:
         values = values * (PHYSICAL_SCALE / channel.magnitude)
     return values.astype(np.float32)

@@ -2,6 +2,11 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from typing import TypeAlias
+
+_Vector: TypeAlias = tuple[float, float, float]
+Plane: TypeAlias = tuple[_Vector, _Vector, _Vector]
+"""Where the axes z, y and x of some slices point, each as an LPS vector; z runs across them."""
 
 UNNAMED_STRUCTURE = "roi"
 """The name of the only structure of a data set that doesn't name it."""
@@ -68,6 +73,8 @@ class Legend:
     """The masks' values where nothing is known."""
     has_spacing: bool | None = None
     """Whether the size of the images' pixels is known."""
+    planes: tuple[Plane, ...] = ()
+    """The typical planes of the images' slices; none if they are nearly isotropic volumes."""
     common_size_px: tuple[int, int] | None = None
     """For pictures that are all resized alike: the height and width that each is taken to have."""
     repeats: dict[str, tuple[str, str]] = field(default_factory=dict)

@@ -72,12 +72,8 @@ def axial_geometry(geometry: Geometry) -> Geometry:
 
     Axes are swapped, never resampled; each can still point backwards (`canonical_flips`).
     """
-    z, y, x = geometry.axial_order()
-    if (z, y, x) == (0, 1, 2):
-        return geometry
-    axes = (geometry.axes[z], geometry.axes[y], geometry.axes[x])
-    direction = np.column_stack([geometry.vector(x), geometry.vector(y), geometry.vector(z)])
-    return Geometry(axes, geometry.origin_lps_mm, direction)
+    order = geometry.axial_order()
+    return geometry if order == (0, 1, 2) else geometry.transposed(order)
 
 
 def axial_array(array: NDArray[_Scalar], geometry: Geometry) -> NDArray[_Scalar]:

@@ -7,6 +7,7 @@ from pydantic import Field, PositiveFloat, PositiveInt, model_validator
 
 from quorum.core.settings import Settings
 from quorum.images.legend import Legend
+from quorum.inference.domain import TrainingDomain
 
 # Far beyond any real model: the limits for files of unknown origin.
 _MAX_CHANNELS = 64
@@ -32,6 +33,8 @@ class ModelDescription(Settings):
     """The size of the voxels that the network sees, along z, y and x [mm]."""
     crop_vox: tuple[PositiveInt, PositiveInt, PositiveInt]
     """The size of the network's input along z, y and x [voxels]."""
+    domain: TrainingDomain | None = None
+    """What the training images were like; None if that isn't known."""
     clinical: dict[str, tuple[str, ...]]
     """The categories of each clinical column that it needs; none for a column of numbers."""
 

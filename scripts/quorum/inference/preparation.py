@@ -9,23 +9,29 @@ import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
-from quorum.data.datasets.folder.samples import image_sample
-from quorum.data.samples.grid import as_stored, nominal_geometry, to_grid
-from quorum.data.samples.sample import Sample
 from quorum.folders.cases import Case
 from quorum.folders.channels import require_like
-from quorum.folders.grids import from_canonical, has_spacing
+from quorum.folders.grids import has_spacing
 from quorum.folders.reading import CaseImage, open_scans, read_channels
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.survey import ChannelValues
-from quorum.images.geometry import Geometry, flip_array
+from quorum.images.geometry import Geometry
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, SUFFIXES
+from quorum.images.intensities import to_network_scale
 from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
+from quorum.images.orientation import Orientation, find_orientation
 from quorum.images.resampling import resample_all
+from quorum.images.sample_grid import (
+    as_stored,
+    coverage_to_grid,
+    image_to_grid,
+    nominal_geometry,
+    sample_grid,
+)
 from quorum.images.scans import Scan
-from quorum.images.whole_series import axial_geometry
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import ModelDescription
+from quorum.inference.domain import domain_warnings
 
 # ASSUME: voxels that are 30 times larger or smaller are in another unit of length (choice).
 _MAX_SPACING_RATIO = 30
@@ -43,6 +49,10 @@ class NewImage:
     prepared_grid: Geometry
     upright_grid: Geometry
     """The original voxels, in the orientation and the unit of length of `prepared_grid`."""
+    orientation: Orientation
+    """How the original was turned to `upright_grid`."""
+    warnings: tuple[str, ...]
+    """The ways in which it is far from the model's training images."""
 
     @property
     def suffix(self) -> str:
@@ -61,7 +71,7 @@ class NewImage:
     def to_own_grid(self, values: FloatArray) -> FloatArray:
         """Return values (.., z, y, x) of the prepared grid on the original; 0 without coverage."""
         upright = resample_all(values, self.prepared_grid, self.upright_grid)
-        return np.where(self.original.coverage, from_canonical(upright, self.original.geometry), 0)
+        return np.where(self.original.coverage, self.orientation.undo(upright), 0)
 
 
 def read_new_image(case: Case, root: Path, model: ModelDescription) -> NewImage:
@@ -101,8 +111,8 @@ def check_and_prepare(
     modalities = case.channel_names if len(scans) == model.num_channels else ()
     for channel, values, modality in zip_longest(case.legend.channels, original.values, modalities):
         require_like(channel, ChannelValues.of(values), modality)
-    geometry = _as_trained(original.geometry, model)
-    _require_like_spacing(case, geometry, model)
+    _, geometry = _as_trained(original.geometry, model)
+    _require_like_spacing(case, original.geometry, geometry, model)
     if 1 in geometry.shape and 1 not in model.crop_vox:
         raise Dropped("single slice", "the model was trained on volumes")
 
@@ -113,11 +123,24 @@ def prepare_image(
     case: Case, original: CaseImage, scan: Scan | None, model: ModelDescription
 ) -> NewImage:
     """Return an image that suits a model, with the scale and the grid of its training."""
-    geometry = _as_trained(original.geometry, model)
-    sample = image_sample(replace(case, labels={}), original._replace(geometry=geometry))
-    prepared, prepared_grid = _flipped(to_grid(sample, model.spacing_zyx_mm))
-    upright_grid = as_stored(axial_geometry(geometry).canonical(), prepared_grid)
-    return NewImage(case, original, scan, prepared, prepared_grid, upright_grid)
+    orientation, native = _as_trained(original.geometry, model)
+    scaled = to_network_scale(original.values, original.coverage, case.legend.channels)
+    grid = sample_grid(native, model.spacing_zyx_mm)
+    image = image_to_grid(orientation.apply(scaled), native, grid)
+    coverage = coverage_to_grid(orientation.apply(original.coverage), native, grid)
+    warnings: tuple[str, ...] = ()
+    if model.domain:
+        warnings = domain_warnings(model.domain, model.legend, image, grid, native)
+    return NewImage(
+        case=case,
+        original=original,
+        scan=scan,
+        prepared=NetworkImage(image, coverage),
+        prepared_grid=grid,
+        upright_grid=as_stored(native, grid),
+        orientation=orientation,
+        warnings=warnings,
+    )
 
 
 def _is_spacing_known(case: Case, geometry: Geometry) -> bool:
@@ -129,28 +152,21 @@ def _plain_channels(model: ModelDescription, other_unit: str) -> tuple[Channel, 
     return (Channel("image", model.image_unit or other_unit),) * model.num_channels
 
 
-def _as_trained(geometry: Geometry, model: ModelDescription) -> Geometry:
-    """Return a geometry in pixels if the training images had no spacing, and otherwise as it is."""
+def _as_trained(stored: Geometry, model: ModelDescription) -> tuple[Orientation, Geometry]:
+    """Return how to turn an image, and its geometry then, in the model's unit of length."""
     if model.legend.has_spacing is False:
-        geometry = Geometry.regular(geometry.shape, (1, 1, 1), direction=geometry.direction)
-    return nominal_geometry(geometry, model.legend)
+        stored = Geometry.regular(stored.shape, (1, 1, 1), direction=stored.direction)
+    orientation = find_orientation(stored, model.legend.planes, model.spacing_zyx_mm)
+    return orientation, nominal_geometry(orientation.apply_to_geometry(stored), model.legend)
 
 
-def _require_like_spacing(case: Case, geometry: Geometry, model: ModelDescription) -> None:
+def _require_like_spacing(
+    case: Case, stored: Geometry, turned: Geometry, model: ModelDescription
+) -> None:
     trained = f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
-    if model.legend.has_spacing and not _is_spacing_known(case, geometry):
+    if model.legend.has_spacing and not _is_spacing_known(case, stored):
         remedy = f"add the line `spacing_mm: [z, y, x]` to {SETTINGS_FILE} in the folder"
         raise Dropped("no spacing", f"{trained}; {remedy}")
-    axial = axial_geometry(geometry)
-    ratios = np.divide(axial.spacing_mm, model.spacing_zyx_mm)[np.greater(axial.shape, 1)]
+    ratios = np.divide(turned.spacing_mm, model.spacing_zyx_mm)[np.greater(turned.shape, 1)]
     if (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any():
-        raise Dropped("other spacing", f"its voxels have {axial.spacing_mm} mm, but {trained}")
-
-
-def _flipped(sample: Sample) -> tuple[NetworkImage, Geometry]:
-    """Return a sample from `to_grid` flipped as in a shard, and its geometry then."""
-    assert sample.geometry is not None
-    flips = sample.geometry.canonical_flips()
-    coverage = np.ones(sample.shape_vox, bool) if sample.coverage is None else sample.coverage
-    image = NetworkImage(flip_array(sample.image, flips), flip_array(coverage, flips))
-    return image, sample.geometry.flipped(flips)
+        raise Dropped("other spacing", f"its voxels have {turned.spacing_mm} mm, but {trained}")

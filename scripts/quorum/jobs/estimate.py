@@ -18,10 +18,10 @@ from quorum.core.paths import CONFIG
 from quorum.data.download.catalog import IdcCollection, read_catalog
 from quorum.data.download.disk_space import CUBE_VOXELS
 from quorum.data.samples.expected_size import stored_mb
-from quorum.data.samples.grid import shape_on_grid
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.measuring import measure_listed
 from quorum.data.samples.sample import ListedSample
+from quorum.images.sample_grid import shape_on_grid
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted

@@ -104,18 +104,15 @@ def check_samples(
         results += checks.check_volumes(volumes)
         results += _check_alignment(all_samples)
 
+    structure_table = read_tables(structure_agreement, "structure_agreement")
     write_table([check._asdict() for check in results], out_checks, "checks")
     write_table(volumes, out_volumes, "volumes")
-    write_table(_grid_rows(sample_table, described), out_grid, "grid")
+    write_table(_grid_rows(sample_table, structure_table, described), out_grid, "grid")
     write_table(_by_sample_id(sample_table), out_samples, "samples")
-    write_table(
-        _by_sample_id(read_tables(structure_agreement, "structure_agreement")),
-        out_structure_agreement,
-        "structure_agreement",
-    )
+    write_table(_by_sample_id(structure_table), out_structure_agreement, "structure_agreement")
     write_table(_by_sample_id(all_dropped), out_dropped, "dropped_samples")
     if out_fingerprint:
-        _write_fingerprint(all_samples, sample_table, splits, out_fingerprint)
+        _write_fingerprint(all_samples, sample_table, structure_table, splits, out_fingerprint)
     _log_results(results, len(all_samples))
 
 
@@ -191,8 +188,10 @@ def _check_alignment(cubes: SampleSet) -> list[Check]:
     )
 
 
-def _grid_rows(samples: pd.DataFrame, description: DataSetDescription) -> list[Row]:
-    """Return the rows of the table `grid`, from the table `samples`."""
+def _grid_rows(
+    samples: pd.DataFrame, structures: pd.DataFrame, description: DataSetDescription
+) -> list[Row]:
+    """Return the rows of the table `grid`, from `samples` and `structure_agreement`."""
 
     def row(name: str, values: object, why: str) -> Row:
         return {"property": name, "values": np.asarray(values).tolist(), "why": why}
@@ -200,17 +199,21 @@ def _grid_rows(samples: pd.DataFrame, description: DataSetDescription) -> list[R
     rows = [row("spacing_mm", description.spacing_mm, description.spacing_reason)]
     if len(samples):
         sizes_vox = np.array(samples["size_vox"].tolist())
-        window = np.median(samples["window"].tolist(), axis=0)
+        window = _window(samples, structures)
         rows += [
             row("shape_vox", sizes_vox.max(axis=0), "size of the largest image"),
             row("median_vox", np.median(sizes_vox, axis=0), "median size of the images"),
-            row("window", window, "intensities inside the masks, median over the images"),
+            row("window", window, "intensities inside every structure, median over the images"),
         ]
     return rows
 
 
 def _write_fingerprint(
-    samples: SampleSet, sample_table: pd.DataFrame, splits: Path | None, path: Path
+    samples: SampleSet,
+    sample_table: pd.DataFrame,
+    structure_table: pd.DataFrame,
+    splits: Path | None,
+    path: Path,
 ) -> None:
     """Write the fingerprint of the samples that runs train on, or an empty file without any."""
     rows = _by_sample_id(sample_table)
@@ -223,10 +226,20 @@ def _write_fingerprint(
         return
     index_of = {sample_id: index for index, sample_id in enumerate(samples.sample_id)}
     indices = [index_of[sample_id] for sample_id in rows["sample_id"]]
-    fingerprint = extract_fingerprint(samples, indices, np.median(rows["window"].tolist(), axis=0))
+    fingerprint = extract_fingerprint(samples, indices, _window(rows, structure_table))
     write_text(
         path, yaml.safe_dump(fingerprint.to_dict(), sort_keys=False, default_flow_style=None)
     )
+
+
+def _window(samples: pd.DataFrame, structures: pd.DataFrame) -> tuple[float, float]:
+    """Return the range that holds the median window of some samples, and that of each structure."""
+    measured = structures[structures["sample_id"].isin(samples["sample_id"])].dropna(
+        subset="window"
+    )
+    groups = [samples, *(rows for _, rows in measured.groupby("structure"))]
+    lows, highs = np.transpose([np.median(rows["window"].tolist(), axis=0) for rows in groups])
+    return float(lows.min()), float(highs.max())
 
 
 def _by_sample_id(table: pd.DataFrame) -> pd.DataFrame:

@@ -22,8 +22,9 @@ from quorum.data.samples.grid import (
     PLACES,
     intensity_window,
     marked_places,
-    nominal_geometry,
+    structure_window,
     to_grid,
+    turn,
 )
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.pseudonyms import dropped_row
@@ -35,6 +36,8 @@ from quorum.data.samples.source import SourceConfig
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.orientation import find_orientation
+from quorum.images.sample_grid import nominal_geometry
 from quorum.images.scans import ScanIndex
 
 
@@ -57,8 +60,9 @@ def make_samples(
     """Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
 
     With `shape_vox`, the data set cuts samples out around their places, such as nodules. Otherwise
-    whole images are resampled to the common voxel size, and so is each reader's mask of each
-    structure, as in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z). Memory holds one image.
+    whole images are turned alike, with thick slices in their own plane. They are resampled to the
+    common voxel size, and so is each reader's mask of each structure, as in nnU-Net (Isensee 2021,
+    doi 10.1038/s41592-020-01008-z). Memory holds one image.
 
     Args:
         assignment: Table `listed_samples` with the shard's samples.
@@ -151,7 +155,7 @@ def _fill_shard(
 ) -> _ShardTables:
     """Read samples and add them to a shard; return the rows of its samples, drops and agreement.
 
-    If the shard has no fixed size, each sample is resampled to the shard's spacing.
+    If the shard has no fixed size, each sample is turned, and resampled to the shard's spacing.
     """
     tables = _ShardTables()
     # Samples of the same series follow each other, so that a data set reads it only once.
@@ -161,13 +165,15 @@ def _fill_shard(
         except Dropped as dropped:
             tables.dropped.append(dropped_row(entry, dropped, source))
             continue
+        if writer.shape_vox is None:
+            orientation = find_orientation(native.grid, writer.legend.planes, writer.spacing_mm)
+            native = turn(native, orientation, writer.fields.values())
         is_in_pixels = _is_photograph(native) or writer.legend.has_spacing is False
         if is_in_pixels:
             writer.set_length_unit(PIXEL)
         tables.pairs.extend(_pair_rows(native, writer, PIXEL if is_in_pixels else MM))
         if writer.legend.common_size_px:
-            geometry = native.geometry or Geometry.regular(native.shape_vox, (1, 1, 1))
-            native = replace(native, geometry=nominal_geometry(geometry, writer.legend))
+            native = replace(native, geometry=nominal_geometry(native.grid, writer.legend))
         stored = native
         if writer.shape_vox is None:
             stored = to_grid(native, writer.spacing_mm, writer.fields.values())
@@ -232,6 +238,7 @@ def _agreement_rows(
             "num_readers": len(readers),
             **asdict(reader_agreement(masks.table[:, number], masks.counts, readers, voxel_mm3)),
             **asdict(round_trips[number]),
+            "window": structure_window(sample, number),
         }
         for number, structure in enumerate(structures)
         if (readers := writer.legend.first_readings(reader_indices(sample.readers_of(number))))

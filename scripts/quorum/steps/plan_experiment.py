@@ -53,6 +53,12 @@ def plan_experiment(
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
+    if samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:
+        LOG.warning(
+            "warning: the images' slices are in different planes, but %s can't learn them slice by "
+            "slice, as its task or network needs volumes; consider a folder for each plane",
+            complete.name,
+        )
     for choice in complete.plan.choices if complete.plan else ():
         LOG.info("%s: %s", json.dumps(choice.values), choice.reason)
     write_text(out_experiment, yaml.safe_dump(complete.to_dict(), sort_keys=True))

@@ -2,10 +2,11 @@
 
 from pathlib import Path
 
+from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table
 from quorum.data.samples.description import read_description
-from quorum.data.samples.round_trip import require_no_losses
+from quorum.data.samples.round_trip import poor_cases, require_no_losses
 from quorum.images.exclusions import no_samples_error
 
 
@@ -28,12 +29,18 @@ def require_samples(
         out_dropped: Table `dropped_samples` to write, with all excluded cases.
 
     Raises:
-        InputError: If there is no sample, or many lose a structure or a channel.
+        InputError: If there is no sample, or many lose a channel or much of their masks.
     """
     dropped_table = read_tables(dropped, "dropped_samples")
     sample_table = read_tables(samples, "samples")
     if sample_table.empty:
         raise no_samples_error(dropped_table)
     if read_description(description).source.refuses_losses:
-        require_no_losses(sample_table, read_tables(structure_agreement, "structure_agreement"))
+        masks = read_tables(structure_agreement, "structure_agreement")
+        require_no_losses(sample_table, masks)
+        for sample_id, dice in poor_cases(masks).itertuples(index=False):
+            message = (
+                "warning: after resampling, the masks of %s have a Dice of %.2f with its files"
+            )
+            LOG.warning(message, sample_id, dice)
     write_table(dropped_table, out_dropped, "dropped_samples")

@@ -5,12 +5,13 @@ import pytest
 import torch
 
 from quorum.config.network import NETWORKS
-from quorum.data.samples.grid import intensity_window, nominal_geometry, shape_on_grid
+from quorum.data.samples.grid import intensity_window
 from quorum.data.samples.measuring import measure_listed
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
+from quorum.images.sample_grid import nominal_geometry, shape_on_grid
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.planning.costs import count_cost, expected_voxels
 from quorum.learning.planning.fingerprint import measure_structures

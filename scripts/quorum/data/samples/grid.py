@@ -1,4 +1,4 @@
-"""Resample whole images to the common grid, and note where their structures are."""
+"""Turn and resample whole images to the common grid, and note where their structures are."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -8,11 +8,11 @@ import numpy as np
 from quorum.core.arrays import FloatArray
 from quorum.data.samples.fields import BOXES, SampleField
 from quorum.data.samples.sample import Sample
-from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import Legend
 from quorum.images.mask import Mask
+from quorum.images.orientation import Orientation
 from quorum.images.resampling import resample_all
+from quorum.images.sample_grid import coverage_to_grid, image_to_grid, keeps_voxels, sample_grid
 
 PLACES = SampleField(
     "places", "float64", BOXES, "voxel", "some segmented voxels, equally many per structure"
@@ -22,35 +22,29 @@ PLACES = SampleField(
 # ASSUME: this many segmented voxels per structure are enough to centre crops on (choice).
 PLACES_PER_STRUCTURE = 32
 
-# ASSUME: a spacing within 1 % of the grid's needs no resampling (choice).
-SPACING_TOLERANCE = 0.01
 # ASSUME: intensities inside the masks matter (nnU-Net clips CT to these percentiles of them).
 _WINDOW_PERCENTILES = (0.5, 99.5)
 _MIN_SHARE_INSIDE = 0.5
 
 
-def nominal_geometry(geometry: Geometry, legend: Legend) -> Geometry:
-    """Return a picture's geometry with pixels so large that it has the data set's common size.
-
-    Resampling to the samples' spacing then makes all pictures equally large. Without a common size,
-    the geometry is returned as it is.
-    """
-    if legend.common_size_px is None:
-        return geometry
-    pixel_size = np.divide(legend.common_size_px, geometry.shape[1:])
-    return Geometry.regular(geometry.shape, (1, *pixel_size), direction=geometry.direction)
-
-
-def shape_on_grid(
-    shape_vox: Sequence[int], native_spacing_mm: Sequence[float], spacing_mm: Sequence[float]
-) -> tuple[int, ...]:
-    """Return an image's size at another spacing; all three arguments are (z, y, x).
-
-    An axis whose spacing hardly changes keeps its length.
-    """
-    ratio = np.array(native_spacing_mm, float) / np.array(spacing_mm, float)
-    scale = np.where(np.abs(ratio - 1) <= SPACING_TOLERANCE, 1.0, ratio)
-    return tuple(max(1, int(side)) for side in np.rint(np.array(shape_vox) * scale))
+def turn(sample: Sample, orientation: Orientation, fields: Iterable[SampleField] = ()) -> Sample:
+    """Return a sample with turned axes; of its labels' `fields`, arrays and boxes turn along."""
+    labels = dict(sample.labels)
+    for field in fields:
+        if field.name in labels and field.is_array:
+            labels[field.name] = orientation.apply(np.asarray(labels[field.name]))
+        elif field.name in labels and field.shape == BOXES:
+            labels[field.name] = orientation.apply_to_boxes(labels[field.name], sample.shape_vox)
+    masks = sample.masks
+    return replace(
+        sample,
+        image=orientation.apply(sample.image),
+        masks=None if masks is None else LabelMap(orientation.apply(masks.values), masks.table),
+        coverage=None if sample.coverage is None else orientation.apply(sample.coverage),
+        ignored=None if sample.ignored is None else orientation.apply(sample.ignored),
+        geometry=orientation.apply_to_geometry(sample.grid),
+        labels=labels,
+    )
 
 
 def to_grid(
@@ -67,54 +61,35 @@ def to_grid(
         spacing_mm: The new spacing along z, y, x.
         fields: The fields of its labels. Those that are boxes are scaled.
     """
-    native = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
-    shape_vox = shape_on_grid(sample.shape_vox, native.spacing_mm, spacing_mm)
-    # Both grids fill the same box, so the corners of their first voxels coincide. The new origin
-    # is half a native voxel back to that corner, and then half a new voxel on.
-    new_voxel_in_native_vox = np.array(spacing_mm) / native.spacing_mm
-    origin_lps_mm = native.index_to_lps((new_voxel_in_native_vox - 1) / 2)
-    grid = Geometry.regular(shape_vox, spacing_mm, origin_lps_mm, native.direction)
-
-    if _keeps_voxels(native, spacing_mm):
+    native = sample.grid
+    grid = sample_grid(native, spacing_mm)
+    if keeps_voxels(native, grid):
         return replace(sample, geometry=grid)
 
-    image = resample_all(sample.image, native, grid)
-    if np.issubdtype(sample.image.dtype, np.integer):
-        np.rint(image, out=image)
-    image = image.astype(sample.image.dtype)
     masks = None if sample.masks is None else sample.masks.resampled(native, grid)
     coverage = None
-    if sample.coverage is not None and not sample.coverage.all():
-        coverage = resample_all(sample.coverage, native, grid) >= _MIN_SHARE_INSIDE
+    if sample.coverage is not None:
+        coverage = coverage_to_grid(sample.coverage, native, grid)
     ignored = None
     if sample.ignored is not None:
         ignored = resample_all(sample.ignored, native, grid) > _MIN_SHARE_INSIDE
 
     labels = dict(sample.labels)
     # A box is two corners (z, y, x), so the three factors are needed twice.
-    box_scale = np.tile(np.array(shape_vox) / sample.shape_vox, 2)
+    box_scale = np.tile(np.divide(grid.shape, sample.shape_vox), 2)
     for field in fields:
         if field.shape == BOXES and field.name in labels:
             labels[field.name] = np.asarray(labels[field.name]) * box_scale
 
     return replace(
         sample,
-        image=image,
+        image=image_to_grid(sample.image, native, grid),
         masks=masks,
         coverage=coverage,
         ignored=ignored,
         geometry=grid,
         labels=labels,
     )
-
-
-def as_stored(own: Geometry, stored: Geometry) -> Geometry:
-    """Return the geometry to which a sample from `to_grid` is resampled to get its own voxels back.
-
-    That is the image's `own`, unless it has kept its voxels. Both are in canonical orientation.
-    """
-    is_unchanged = own.shape == stored.shape and _keeps_voxels(own, stored.spacing_mm)
-    return stored if is_unchanged else own
 
 
 def marked_places(masks: LabelMap | None) -> FloatArray:
@@ -151,10 +126,16 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
     return low, low + 1.0
 
 
-def _keeps_voxels(native: Geometry, spacing_mm: Sequence[float]) -> bool:
-    deviation = np.abs(np.divide(native.spacing_mm, spacing_mm) - 1)
-    is_flat_axis = np.array(native.shape) == 1
-    return bool((deviation[~is_flat_axis] <= SPACING_TOLERANCE).all())
+def structure_window(sample: Sample, structure: int) -> list[float] | None:
+    """Return the range that holds a structure's `_WINDOW_PERCENTILES` in every channel, if any."""
+    if sample.masks is None:
+        return None
+    mask = sample.masks.mask(structure)
+    if not mask.num_voxels:
+        return None
+    intensities = sample.image[:, *mask.box][:, mask.inside]
+    lows, highs = np.percentile(intensities, _WINDOW_PERCENTILES, axis=1)
+    return [float(lows.min()), float(highs.max())]
 
 
 def _spread_voxels(mask: Mask) -> FloatArray:

@@ -12,16 +12,19 @@ import scipy  # Loads its parts on first use.
 from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
 from quorum.core.errors import InputError
-from quorum.data.samples.grid import as_stored
 from quorum.data.samples.sample import Sample
-from quorum.images.geometry import Geometry, flip_array
+from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.resampling import resample_all
+from quorum.images.sample_grid import as_stored
 
 # ASSUME: a structure has vanished below a Dice of 0.25 with its file, and two have merged if less
 # than a tenth of their difference is left (choice).
 _MIN_DICE = 0.25
 _MIN_KEPT_DIFFERENCE = 0.1
+# ASSUME: a case is poor below this mean Dice over its structures, which a model could then hardly
+# exceed (choice).
+_MIN_CASE_DICE = 0.7
 # ASSUME: a loss is systematic from two cases on, if these are a tenth of all (choice).
 _MIN_CASES = 2
 _MIN_SHARE_OF_CASES = 0.1
@@ -44,17 +47,15 @@ def measure_round_trip(
     """Compare each structure's masks in a shard with those that were read from the files.
 
     Args:
-        native: The sample as it was read.
+        native: The sample before resampling, with the axes of the stored one.
         stored: Its masks in the shard.
         grid: Their geometry in the shard.
         structures: Their names.
     """
     if native.masks is None:
         return []
-    geometry = native.geometry or Geometry.regular(native.shape_vox, (1, 1, 1))
-    values = flip_array(native.masks.values, geometry.canonical_flips())
-    original = LabelMap(values, native.masks.table)
-    geometry = as_stored(geometry.canonical(), grid)
+    original = native.masks
+    geometry = as_stored(native.grid, grid)
     voxel_ratio = math.prod(grid.spacing_mm) / math.prod(geometry.spacing_mm)
     merged = _find_merged(original, stored, voxel_ratio, structures)
     # Only the boxes around the masks are resampled, with room for the kernel.
@@ -73,14 +74,14 @@ def measure_round_trip(
 
 
 def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
-    """Check that no channel or structure is lost in many samples.
+    """Check that no channel or structure is lost in many samples, and that few are `poor_cases`.
 
     Args:
         samples: Table `samples`.
         masks: Table `structure_agreement`.
 
     Raises:
-        InputError: If one is.
+        InputError: If many are.
     """
     damaged = samples.dropna(subset="lost_channels")
     if _are_many(len(damaged), len(samples)):
@@ -100,6 +101,30 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
                     "voxels that are small enough for every structure",
                     f"set a smaller make_samples.spacing_mm, {_ALLOW}",
                 )
+    cases = _case_dice(masks)
+    poor = poor_cases(masks)
+    if _are_many(len(poor), len(cases)):
+        raise InputError(
+            f"after resampling, the masks have a Dice below {_MIN_CASE_DICE} with their files in "
+            f"{_some_of(poor, cases)} with {poor['round_trip_dice'].iloc[0]:.2f}",
+            "voxels that are small enough for every case",
+            f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+        )
+
+
+def poor_cases(masks: pd.DataFrame) -> pd.DataFrame:
+    """Return `sample_id` and mean `round_trip_dice` of the samples that lose much, the worst first.
+
+    `masks` is the table `structure_agreement`.
+    """
+    cases = _case_dice(masks)
+    poor = cases[cases["round_trip_dice"] < _MIN_CASE_DICE]
+    return poor.sort_values("round_trip_dice", kind="stable")
+
+
+def _case_dice(masks: pd.DataFrame) -> pd.DataFrame:
+    measured = masks.dropna(subset="round_trip_dice")
+    return measured.groupby("sample_id")["round_trip_dice"].mean().reset_index()
 
 
 def _compare(

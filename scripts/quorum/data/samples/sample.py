@@ -156,6 +156,13 @@ class Sample:
         return tuple(self.image.shape[1:])
 
     @property
+    def grid(self) -> Geometry:
+        """Its `geometry` or, for a photograph, that of pixels of size 1."""
+        from quorum.images.geometry import Geometry
+
+        return self.geometry or Geometry.regular(self.shape_vox, (1, 1, 1))
+
+    @property
     def spacing_mm(self) -> tuple[float, ...]:
         """The voxels' spacing along z, y, x; 1 if pixels have no physical size."""
         if self.geometry is None:

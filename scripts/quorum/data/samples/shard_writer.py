@@ -24,11 +24,13 @@ from quorum.data.samples.fields import (
     SampleField,
     structure_fields,
 )
+from quorum.data.samples.grid import turn
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
 from quorum.data.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, padding_value
-from quorum.images.geometry import Geometry, flip_array, tight_box
+from quorum.images.geometry import Geometry, tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
+from quorum.images.orientation import find_orientation
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
@@ -122,7 +124,9 @@ class ShardWriter:
         self._file.attrs["length_unit"] = unit
 
     def add(self, sample: Sample) -> tuple[LabelMap, Geometry]:
-        """Append a sample, flipped so that its axes point towards +z, +y and +x.
+        """Append a sample.
+
+        A whole image keeps its axes. One that is cut out is turned towards +z, +y and +x.
 
         Returns:
             Its masks as they are stored, and their geometry.
@@ -132,18 +136,19 @@ class ShardWriter:
             OSError: If the disk is full.
         """
         self._require_fit(sample)
-        geometry = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
+        if self.shape_vox:
+            sample = turn(sample, find_orientation(sample.grid, planes=()), self.fields.values())
+        geometry = sample.grid
         if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
             raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
 
         given = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
-        arrays = self._stored_arrays(sample, given, geometry)
+        arrays = self._stored_arrays(sample, given)
         masks = LabelMap(arrays["label_map"], given.table)
         # The box holds ignored voxels too, since networks only see the image within it.
         coverage_box = covered_box(arrays["coverage"])
         if sample.ignored is not None:
-            ignored = flip_array(sample.ignored, geometry.canonical_flips())
-            ignored = _pad_around(ignored, self._stored_size(sample), repeats_edge=False)
+            ignored = _pad_around(sample.ignored, self._stored_size(sample), repeats_edge=False)
             arrays["coverage"] = arrays["coverage"] * ~ignored
         for name, array in arrays.items():
             self._append_array(sample, self.fields[name], array)
@@ -179,10 +184,8 @@ class ShardWriter:
         """Return the size (z, y, x) in which a sample is stored: the shard's, or else its own."""
         return self.shape_vox or sample.shape_vox
 
-    def _stored_arrays(
-        self, sample: Sample, masks: LabelMap, geometry: Geometry
-    ) -> dict[str, Array]:
-        """Return a sample's arrays by name, flipped and centred."""
+    def _stored_arrays(self, sample: Sample, masks: LabelMap) -> dict[str, Array]:
+        """Return a sample's arrays by name, centred."""
         coverage = sample.coverage
         if coverage is None:
             coverage = np.ones(sample.shape_vox, np.uint8)
@@ -193,7 +196,6 @@ class ShardWriter:
             "coverage": np.asarray(coverage, np.uint8),
         }
 
-        flips = geometry.canonical_flips()
         arrays = {}
         for name, field in self.fields.items():
             if not field.is_array:
@@ -202,7 +204,7 @@ class ShardWriter:
             if array.shape[-3:] != sample.shape_vox:
                 raise _misfit(sample, f"{name} of {array.shape}", sample.shape_vox)
             arrays[name] = _pad_around(
-                flip_array(array, flips), self._stored_size(sample), repeats_edge=name == "image"
+                array, self._stored_size(sample), repeats_edge=name == "image"
             )
         return arrays
 
@@ -217,7 +219,6 @@ class ShardWriter:
 
     def _column_values(self, sample: Sample, geometry: Geometry) -> dict[str, ArrayLike]:
         """Return a sample's value for each column, with positions that match its stored arrays."""
-        flips = geometry.canonical_flips()
         size_vox = self._stored_size(sample)
         # Where `_pad_around` has put the first voxel of the sample. Boxes and origin move with it.
         offset_vox = np.subtract(size_vox, sample.shape_vox) // 2
@@ -225,15 +226,13 @@ class ShardWriter:
         labels = dict(sample.labels)
         for name, field in self.fields.items():
             if field.shape == BOXES:
-                boxes = _flip_boxes(labels[name], flips, sample.shape_vox)
-                labels[name] = boxes + np.tile(offset_vox, 2)
+                labels[name] = np.reshape(labels[name], (-1, 6)) + np.tile(offset_vox, 2)
 
-        stored_geometry = geometry.flipped(flips)
         return {
             **labels,
             "size_vox": size_vox,
-            "origin_lps_mm": stored_geometry.index_to_lps(-offset_vox),
-            "direction": np.ravel(stored_geometry.direction),
+            "origin_lps_mm": geometry.index_to_lps(-offset_vox),
+            "direction": np.ravel(geometry.direction),
             "num_readers": sample.num_readers,
             "reader_bits": sample.reader_bits,
             "drawn_by": [sample.readers_of(k) for k in range(len(self.structures))],
@@ -357,16 +356,6 @@ def _misfit(sample: Sample, actual: str, expected: object) -> InputError:
     """Return the error for a sample that has `actual` where the shard needs `expected`."""
     what = f"the sample {sample.sample_id} has {actual}"
     return InputError(what, str(expected), "correct its data set's file")
-
-
-def _flip_boxes(boxes: ArrayLike, flips: ArrayLike, shape_vox: tuple[int, ...]) -> Array:
-    """Return where boxes (n, 6) lie once their array is flipped along some axes."""
-    corners = np.reshape(boxes, (-1, 6))
-    start = corners[:, :3]
-    stop = corners[:, 3:]
-    flipped_start = np.where(flips, np.subtract(shape_vox, stop), start)
-    flipped_stop = np.where(flips, np.subtract(shape_vox, start), stop)
-    return np.hstack([flipped_start, flipped_stop])
 
 
 def _corners(box: tuple[slice, ...]) -> list[int]:

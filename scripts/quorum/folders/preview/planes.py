@@ -10,17 +10,15 @@ from PIL import Image
 
 from quorum.core.arrays import Array
 from quorum.folders.cases import Case
-from quorum.folders.grids import to_canonical
 from quorum.folders.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, Legend
 from quorum.images.mask import Mask
-from quorum.images.whole_series import axial_geometry
+from quorum.images.orientation import plane_name, upright_orientation
 from quorum.pages.pictures import Contour, Picture, View, contour_path, display_levels
 
 _SIDE_PX = 320
 _VIEW = View((0, 0, 0), (0, 0, 0), _SIDE_PX, is_2d=True)
-_PLANES = ("axial", "coronal", "sagittal")
 # contours.css has so many colours.
 _NUM_COLOURS = 8
 _IGNORED = "ignored"
@@ -44,6 +42,8 @@ def contour_classes(legend: Legend) -> dict[str, str]:
 def draw_case(case: Case, root: Path) -> list[Markup]:
     """Return a 2D image with its contours as SVG, or three planes through a volume's smallest mask.
 
+    The first plane is that of the volume's slices, if they are thick.
+
     Raises:
         Dropped: If a file is unusable.
     """
@@ -61,9 +61,10 @@ def central_slices(masks: Iterable[Mask], geometry: Geometry) -> list[int]:
     """Return the upright slices (z, y, x) in which the smallest of some masks is largest."""
     filled = (mask for mask in masks if mask.num_voxels)
     smallest = min(filled, key=lambda mask: mask.num_voxels, default=None)
+    orientation = upright_orientation(geometry)
     if smallest is None:
-        return [length // 2 for length in axial_geometry(geometry).shape]
-    voxels = np.nonzero(to_canonical(smallest.to_array(), geometry))
+        return [geometry.shape[axis] // 2 for axis in orientation.order]
+    voxels = np.nonzero(orientation.apply(smallest.to_array()))
     return [int(np.bincount(indices).argmax()) for indices in voxels]
 
 
@@ -71,32 +72,41 @@ def draw_planes(
     case: Case, image: Array, geometry: Geometry, outlines: Iterable[Outline], center: Sequence[int]
 ) -> list[Markup]:
     """Return the pictures of `draw_case` for an image (channel, z, y, x), at `central_slices`."""
-    image = to_canonical(image, geometry)
-    upright = axial_geometry(geometry)
+    orientation = upright_orientation(geometry)
+    image = orientation.apply(image)
+    upright = orientation.apply_to_geometry(geometry)
     axes = [upright.shape.index(1)] if 1 in upright.shape else [0, 1, 2]
     extent_mm = np.multiply(upright.shape, upright.spacing_mm)
+    views = {axis: upright_orientation(_one_plane(upright, axis)) for axis in axes}
+    sides_mm = {axis: extent_mm[list(view.order[1:])] for axis, view in views.items()}
 
     def cut(volume: Array, axis: int) -> Array:
-        plane: Array = np.moveaxis(volume, axis - 3, 0)[center[axis]]
-        # The head is at the top.
-        return plane[..., ::-1, :] if axis else plane
+        """Return a plane as radiologists view it, with the front or the head at the top."""
+        in_plane = np.take(volume, [center[axis]], axis - 3)
+        return views[axis].apply(in_plane)[..., 0, :, :]
 
     contours: dict[int, list[Contour]] = {axis: [] for axis in axes}
     for name, label, mask in outlines:
-        volume = to_canonical(mask, geometry)
+        volume = orientation.apply(mask)
         for axis in axes:
             plane = cut(volume, axis).astype(np.float32)
-            path = contour_path(_fit(plane, np.delete(extent_mm, axis))[None], _VIEW)
+            path = contour_path(_fit(plane, sides_mm[axis])[None], _VIEW)
             contours[axis].append(Contour(contour_classes(case.legend)[name], label, path))
 
     is_hu = any(channel.unit == HU for channel in case.legend.channels[:1])
     pictures = []
     for axis in axes:
         levels = display_levels(np.nan_to_num(cut(image, axis))[:, None], is_hu=is_hu)[0]
-        colours = [_fit(plane, np.delete(extent_mm, axis)) for plane in np.moveaxis(levels, -1, 0)]
-        title = f"{case.name}, {_PLANES[axis]}" if len(axes) > 1 else case.name
+        colours = [_fit(plane, sides_mm[axis]) for plane in np.moveaxis(levels, -1, 0)]
+        title = f"{case.name}, {plane_name(upright.vector(axis))}" if len(axes) > 1 else case.name
         pictures.append(Picture(title, np.dstack(colours), contours[axis]).inline())
     return pictures
+
+
+def _one_plane(geometry: Geometry, axis: int) -> Geometry:
+    box = [(0, length) for length in geometry.shape]
+    box[axis] = (0, 1)
+    return geometry.part(box)
 
 
 def _outlines(case: Case, masks: CaseMasks) -> Iterator[Outline]:

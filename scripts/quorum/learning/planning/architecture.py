@@ -6,6 +6,8 @@ To segment, there are three recipes:
 - nnU-Net's U-Net, for a budget that only a GPU affords;
 - otherwise the compact U-Net, in 2D for thick slices.
 
+A data set that mixes planes is always segmented slice by slice.
+
 To classify, 2D images get DINOv2 too, and volumes and thumbnails a small network.
 """
 
@@ -20,7 +22,9 @@ from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
+from quorum.core.errors import InputError
 from quorum.core.yaml_files import Block
+from quorum.images.orientation import are_slices_thick
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
 from quorum.learning.planning.costs import (
     GROWTH_EXPONENT,
@@ -30,7 +34,6 @@ from quorum.learning.planning.costs import (
 )
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
-from quorum.learning.planning.resolution import are_slices_thick
 from quorum.learning.planning.topology import (
     MIN_SIDE_VOX,
     Levels,
@@ -75,7 +78,13 @@ _MAX_SIDE_OVER_MEDIAN = 2
 
 
 def choose_architecture(draft: Draft) -> None:
-    """Choose `network`, `start_from`, `crop_vox` and what follows from them."""
+    """Choose `network`, `start_from`, `crop_vox` and what follows from them.
+
+    Raises:
+        InputError: If the data set mixes planes, but its slices alone can't be segmented.
+    """
+    if draft.is_open("network") and draft.settings.task.predicts_masks:
+        _require_known_sides(draft.data)
     if isinstance(draft.settings.task, ImageLevelTaskConfig):
         _plan_classifier(draft)
     elif _suits_pretrained_segmenter(draft):
@@ -103,6 +112,17 @@ def fits_gpu(draft: Draft, cost: NetworkCost, batch_size: int) -> bool:
     """Return whether a batch fits into the GPU's memory, and leaves the budget for enough steps."""
     fits_memory = cost.memory_gb(batch_size) <= draft.settings.gpu_memory_gb
     return fits_memory and cost.work(batch_size) * _MIN_GPU_STEPS <= draft.total_work
+
+
+def _require_known_sides(data: Fingerprint) -> None:
+    if data.mixes_planes and data.left_right_pair and "z" in data.left_right_axes:
+        first, second = data.left_right_pair
+        raise InputError(
+            "the images' slices are in different planes, so they are learned one by one, but a "
+            f"sagittal slice doesn't show whether it has {first} or {second}",
+            "one plane, or structures that differ in more than their side",
+            "train on each plane in a folder of its own, or join the two in `structures`",
+        )
 
 
 def _may_start_from_dinov2(draft: Draft) -> bool:
@@ -224,10 +244,11 @@ def _nnunet_crops(draft: Draft) -> list[Shape]:
     The first has equal sides in mm, but is cut off at the borders of the median image.
     """
     data = draft.data
-    num_dimensions = 2 if data.is_2d else 3
-    aspect = np.where(np.greater(data.median_vox, 1), np.reciprocal(data.spacing_mm), 1)
+    num_dimensions = 2 if data.is_2d or data.mixes_planes else 3
+    median_vox = (1, *data.median_vox[1:]) if data.mixes_planes else data.median_vox
+    aspect = np.where(np.greater(median_vox, 1), np.reciprocal(data.spacing_mm), 1)
     scale = (_NNUNET_FIRST_CROP_VOXELS[num_dimensions] / aspect.prod()) ** (1 / num_dimensions)
-    wanted_vox = np.minimum(np.rint(aspect * scale), data.median_vox)
+    wanted_vox = np.minimum(np.rint(aspect * scale), median_vox)
     crops_vox: list[Shape] = []
     while True:
         levels = plan_levels(wanted_vox, data.spacing_mm)
@@ -267,9 +288,10 @@ def _plan_unet(draft: Draft) -> None:
     """Plan the compact U-Net, or the crops of a network that the user has chosen."""
     data = draft.data
     settings = draft.settings
-    has_thick_slices = are_slices_thick(data.spacing_mm)
     may_take_slices = draft.is_open("network") and settings.task.predicts_masks
-    is_2d = data.is_2d or (has_thick_slices and may_take_slices) or settings.network.dimensions == 2
+    is_2d = (
+        data.is_2d or (_suits_slices(data) and may_take_slices) or settings.network.dimensions == 2
+    )
 
     crop_voxels = affordable_crop_voxels(draft.budget, is_2d=is_2d)
     wanted_vox: ArrayLike
@@ -305,6 +327,13 @@ def _plan_unet(draft: Draft) -> None:
     draft.choose({"crop_vox": crop_vox}, reason)
 
 
+def _suits_slices(data: Fingerprint) -> bool:
+    """Return whether volumes are best seen slice by slice."""
+    # A sagittal slice doesn't show on which side it is.
+    needs_side = data.left_right_pair is not None and data.left_right_axes == ("z",)
+    return data.mixes_planes or (are_slices_thick(data.spacing_mm) and not needs_side)
+
+
 def _needs_full_resolution(data: Fingerprint) -> bool:
     """Return whether convolutions at full resolution are worth their cost. In volumes, never."""
     return data.is_2d and _has_thin_structures(data)
@@ -318,9 +347,13 @@ def _choose_compact_unet(draft: Draft, strides: list[Shape], *, is_2d: bool) -> 
         widths = _CHANNELS_FOR_THIN
         strides = [(1, 1, 1), *strides]
         reason += "; its first level has the full resolution, for the thin structures"
-    if is_2d and not data.is_2d:
+    if is_2d and data.mixes_planes:
+        reason += "; in 2D, as the images' slices are in different planes"
+    elif is_2d and not data.is_2d:
         ratio = data.spacing_mm[0] / max(data.spacing_mm[1:])
         reason += f"; in 2D, as slices are {ratio:.1f} times as thick as their pixels are wide"
+    elif not is_2d and are_slices_thick(data.spacing_mm) and data.left_right_pair:
+        reason += "; in 3D, as a sagittal slice can't tell {} from {}".format(*data.left_right_pair)
 
     num_levels = min(len(widths), len(strides))
     grown = np.array(widths[:num_levels]) * draft.budget**GROWTH_EXPONENT

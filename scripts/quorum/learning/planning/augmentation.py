@@ -41,7 +41,7 @@ def choose_intensities(draft: Draft) -> None:
     data = draft.data
     if data.is_scaled_per_image:
         draft.choose(
-            {"intensity_window": (0, FULL_SCALE)},
+            {"intensity_window": (min(data.window[0], 0), max(data.window[1], FULL_SCALE))},
             "the intensities have no unit, so each image is scaled by its own percentiles",
         )
     is_picture = data.window == _EIGHT_BIT_WINDOW
@@ -94,7 +94,9 @@ def choose_spatial_augmentation(draft: Draft) -> None:
 def _choose_flips(draft: Draft) -> None:
     data = draft.data
     if not data.structures:
-        draft.choose({"flip_axes": ["x"]}, "without masks, only left and right are taken as alike")
+        shared_axes = () if len(data.left_right_axes) > 1 else data.left_right_axes
+        reason = "without masks, only the patient's left and right are taken as alike"
+        draft.choose({"flip_axes": shared_axes}, reason)
         return
     axes = [axis for axis in range(3) if draft.settings.train_crop_vox[axis] > 1]
     objections = {_AXES[axis]: _why_not_flipped(data, axis) for axis in axes}
@@ -107,6 +109,8 @@ def _choose_flips(draft: Draft) -> None:
 
 def _why_not_flipped(data: Fingerprint, axis: int) -> str | None:
     """Return why a flip along an axis would give images that contradict their labels, if so."""
+    if data.left_right_pair and _AXES[axis] in data.left_right_axes:
+        return "a flip would make {} look like {}".format(*data.left_right_pair)
     for first, second in itertools.combinations(data.structures, 2):
         if _could_be_mirror_images(first, second, axis):
             return f"a flip would make {first.name} look like {second.name}"

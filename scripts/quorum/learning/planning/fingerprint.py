@@ -1,19 +1,21 @@
 """The fingerprint of a data set: what the planner knows of its training cases."""
 
 from collections.abc import Iterable, Sequence
+from itertools import combinations
 from typing import NamedTuple, TypeAlias, TypeVar
 
 import numpy as np
 import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike
 
-from quorum.config.types import Shape, Spacing
+from quorum.config.types import Axis, Shape, Spacing
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
 from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE
 from quorum.images.mask import Mask
+from quorum.images.orientation import AXIAL
 
 Triple: TypeAlias = tuple[float, float, float]
 """Values along z, y and x."""
@@ -30,6 +32,9 @@ _MIN_ORGAN_CASES = 10
 _MIN_SHARE_IN_ONE_PIECE = 0.95
 _MIN_ORGAN_COMPACTNESS = 0.1
 _MAX_ORGAN_SPREAD = 0.1
+# ASSUME: the halves of a pair differ by less than this in width, and are further apart than they
+# are wide (choice).
+_MAX_PAIR_WIDTH_RATIO = 1.5
 _LARGE_IMAGE_PERCENTILE = 90
 _DECIMALS = 4
 
@@ -87,12 +92,18 @@ class Fingerprint(Settings):
     largest_vox: Shape
     """Size of the largest image, held-out or not, which training must be able to read."""
     window: tuple[float, float]
-    """Range of the intensities inside the masks, as the median over the images."""
+    """Range of intensities that holds every structure, each by its median over the images."""
     num_channels: int = 1
     is_scaled_per_image: bool = False
     """Whether the intensities have no unit, as in MR, and were scaled in each image."""
     are_cubes: bool = False
     """Whether the samples are cut out around nodules, and so aren't whole images."""
+    mixes_planes: bool = False
+    """Whether many images have thick slices in another plane than the others."""
+    left_right_axes: tuple[Axis, ...] = ("x",)
+    """The axis that is closest to the patient's left and right; with mixed planes, each one's."""
+    left_right_pair: tuple[str, str] | None = None
+    """Two structures of like size on either side of the patient, such as the kidneys."""
     num_structures: int = 1
     has_exclusive_labels: bool = True
     """Whether no reader put a voxel into two structures."""
@@ -128,6 +139,7 @@ def extract_fingerprint(
     segmented = [index for index in indices if samples.is_whole and samples.num_readers[index]]
     masks = ((samples.label_map(index), samples.spacing_zyx_mm) for index in spread_out(segmented))
     channels = samples.legend.channels
+    planes = samples.legend.planes or (AXIAL,)
     return Fingerprint(
         num_cases=len(indices),
         spacing_mm=samples.spacing_zyx_mm,
@@ -138,6 +150,9 @@ def extract_fingerprint(
         num_channels=samples.arrays["image"][0],
         is_scaled_per_image=bool(channels) and all(one.unit == RELATIVE for one in channels),
         are_cubes=not samples.is_whole,
+        mixes_planes=len(planes) > 1,
+        left_right_axes=sorted({"zyx"[np.abs(plane)[:, 0].argmax()] for plane in planes}),
+        left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
         has_exclusive_labels=samples.has_exclusive_labels,
         structures=measure_structures(masks, samples.structures),
@@ -170,6 +185,29 @@ def measure_structures(
                 mask = label_map.mask(structure, first_reader)
                 measurements[name].append(_measure(mask, np.array(spacing_mm)))
     return tuple(_summarize(name, rows) for name, rows in measurements.items() if rows)
+
+
+def _find_left_right_pair(samples: SampleSet, indices: Sequence[int]) -> tuple[str, str] | None:
+    """Return the first two structures that only their side of the patient may tell apart."""
+    if not indices:
+        return None
+    spacing_mm = np.array(samples.spacing_zyx_mm)
+    # `widths_mm` and `left_mm` are (case, structure). A width is that of a cube, or of a square.
+    is_long = np.greater(samples.shape_vox, 1)
+    sizes = samples.columns["structure_vox"][indices] * spacing_mm[is_long].prod()
+    widths_mm = sizes ** (1 / is_long.sum())
+    boxes = samples.columns["structure_box"][indices]
+    leftwards = samples.direction[indices, 2::-1]
+    left_mm = np.einsum("csa,ca->cs", (boxes[..., :3] + boxes[..., 3:]) / 2 * spacing_mm, leftwards)
+    for pair in map(list, combinations(range(widths_mm.shape[1]), 2)):
+        has_both = widths_mm[:, pair].all(axis=1)
+        if not has_both.any():
+            continue
+        narrow_mm, wide_mm = sorted(np.median(widths_mm[has_both][:, pair], axis=0))
+        apart_mm = abs(np.median(np.diff(left_mm[has_both][:, pair])))
+        if wide_mm < _MAX_PAIR_WIDTH_RATIO * narrow_mm and apart_mm > wide_mm:
+            return samples.structures[pair[0]], samples.structures[pair[1]]
+    return None
 
 
 def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:

@@ -11,10 +11,12 @@ from quorum.config.training import GPU_BUDGET
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.data.samples.context import ReadContext
+from quorum.data.samples.grid import turn
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import never_trained_parts
 from quorum.images.label_map import LabelMap
+from quorum.images.orientation import THICK_SLICES_RATIO, are_slices_thick, find_orientation
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels
 from quorum.learning.planning.fingerprint import (
@@ -23,8 +25,6 @@ from quorum.learning.planning.fingerprint import (
     spread_out,
 )
 
-# ASSUME: slices are thick if they are this many times as thick as their pixels are wide (nnU-Net).
-_ANISOTROPY = 3
 # ASSUME: across thick slices, the spacing is this percentile of the images' (nnU-Net).
 _THICK_SLICES_PERCENTILE = 10
 # ASSUME: a structure must stay this many voxels thick to be outlined well.
@@ -143,12 +143,6 @@ def choose_resolution(
     return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
 
 
-def are_slices_thick(spacing_mm: ArrayLike) -> bool:
-    """Return whether a spacing (z, y, x) is so coarse along z that slices are best seen alone."""
-    z_mm, *in_plane_mm = np.asarray(spacing_mm)
-    return bool(z_mm >= _ANISOTROPY * max(in_plane_mm))
-
-
 def _spacing_for_context(
     structures: Sequence[StructureFingerprint], spacing_mm: FloatArray, budget: float
 ) -> float:
@@ -170,12 +164,14 @@ def _read_masks(
     source: SourceConfig, listed: Sequence[ListedSample]
 ) -> Iterator[tuple[LabelMap, Sequence[float]]]:
     """Yield the masks of samples with their spacing, one at a time."""
+    planes = source.legend().planes
     for entry in listed:
         try:
             sample = source.read_sample(entry, ReadContext())
         except Dropped:
             # The rule make_samples counts it, with its reason.
             continue
+        sample = turn(sample, find_orientation(sample.grid, planes))
         if sample.masks is not None:
             yield sample.masks, sample.spacing_mm
 
@@ -190,8 +186,8 @@ def _with_thinner_slices(
     shape_vox = np.median(shapes_vox, axis=0)
     coarsest = int(np.argmax(median_mm))
     in_plane_mm = np.delete(median_mm, coarsest).max()
-    has_thick_slices = median_mm[coarsest] > _ANISOTROPY * in_plane_mm
-    has_few_slices = shape_vox[coarsest] * _ANISOTROPY < np.delete(shape_vox, coarsest).min()
+    has_thick_slices = median_mm[coarsest] > THICK_SLICES_RATIO * in_plane_mm
+    has_few_slices = shape_vox[coarsest] * THICK_SLICES_RATIO < np.delete(shape_vox, coarsest).min()
     spacing_mm = median_mm.copy()
     if has_thick_slices and has_few_slices:
         thin_slices_mm = np.percentile(spacings_mm[:, coarsest], _THICK_SLICES_PERCENTILE)

@@ -20,6 +20,7 @@ from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 from quorum.images.legend import Legend
+from quorum.inference.domain import TrainingDomain
 from quorum.learning.networks import FeatureSourceConfig
 
 # More channels than any imaging modality has: the limit for model files of unknown origin.
@@ -88,6 +89,8 @@ class RunSpec(Settings):
     """Number of the data set's readers; 0 if it doesn't name them."""
     legend: Legend = Legend()
     """The channels' units and the structures' labels in the user's files, if known."""
+    domain: TrainingDomain | None = None
+    """What its training images were like; None for cubes around nodules."""
     classes: tuple[str, ...] = ()
     """Names of a classifier's outputs; `Task.select` fills them in."""
     clinical: dict[str, ClinicalColumn] = Field(default_factory=dict)

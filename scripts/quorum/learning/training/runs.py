@@ -1,6 +1,7 @@
 """What comes before and after the training of a run: choose its samples, and write its files."""
 
 import dataclasses
+from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
@@ -16,6 +17,8 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
+from quorum.inference.domain import Intensities, TrainingDomain
+from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.added_inputs import add_clinical, add_positions, fit_clinical
 from quorum.learning.training.checkpoints import remove_folder
 from quorum.learning.training.fit import TrainingData, TrainingResult
@@ -24,6 +27,8 @@ from quorum.learning.training.records import RunRecord
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import AnyTask, create_task
 from quorum.learning.training.transfer import check_unseen, inspect_start
+
+_NUM_MEASURED_IMAGES = 40
 
 
 def prepare_run(
@@ -84,7 +89,7 @@ def prepare_run(
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
-    task.run = task.run.replace(clinical=clinical)
+    task.run = task.run.replace(clinical=clinical, domain=_measure_domain(samples, parts.train))
     return task, TrainingData(samples, parts)
 
 
@@ -125,6 +130,18 @@ def write_run(
     replace(result.model, run=run).save(out_model)
     if result.checkpoint_folder is not None:
         remove_folder(result.checkpoint_folder)
+
+
+def _measure_domain(samples: SampleSet, indices: Iterable[int]) -> TrainingDomain | None:
+    if not samples.is_whole:
+        return None
+    ordered = sorted(indices, key=samples.stable_id)
+    grids = map(samples.geometry, ordered)
+    images = [
+        [Intensities.of(channel) for channel in samples.image(index)]
+        for index in spread_out(ordered, _NUM_MEASURED_IMAGES)
+    ]
+    return TrainingDomain.of(grids, images, samples.legend)
 
 
 def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:

@@ -15,20 +15,19 @@ from quorum.core.logs import progress
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.datasets.folder.samples import to_label_map
 from quorum.data.samples.description import read_description
-from quorum.data.samples.grid import as_stored, nominal_geometry
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.source import SourceConfig
 from quorum.folders.cases import Case
-from quorum.folders.grids import from_canonical
 from quorum.folders.reading import CaseMasks, read_masks
 from quorum.folders.writing import MaskWriter, NewMask
 from quorum.images.dicom_masks.sources import series_headers
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
+from quorum.images.orientation import Orientation, orientation_to
 from quorum.images.resampling import resample_all
+from quorum.images.sample_grid import as_stored, nominal_geometry
 from quorum.images.series_masks import scan_around
-from quorum.images.whole_series import axial_geometry
 from quorum.results.export.run_masks import RunMasks
 
 # ASSUME: steps between slices may differ by 0.01 mm, the precision of their positions.
@@ -62,8 +61,7 @@ def export_cases(
         with reading(sample_id, "the files that the study used", "put them back", Dropped):
             masks = read_masks(case, source.root_folder or Path())
         writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
-        grid = nominal_geometry(masks.geometry, run.cubes.legend)
-        predicted = _predicted(run, sample_id, case.legend.structures, grid)
+        predicted = _predicted(run, sample_id, case.legend.structures, masks.geometry)
         writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)
         if agreed := list(_agreed(case, masks, consensus)):
             writer.write_masks(folder / "consensus", agreed, f"consensus {consensus}")
@@ -103,7 +101,9 @@ def export_stored(
         raise InputError(f"{sample_id} isn't one series", "a series' grid", fix)
 
     structures = tuple(map(Structure, samples.structures))
-    references = _resampled(structures, samples.consensus_map(index, consensus), stored_grid, grid)
+    references = _resampled(
+        run, sample_id, structures, samples.consensus_map(index, consensus), grid
+    )
     masks_by_name = {
         "prediction": list(_predicted(run, sample_id, structures, grid)),
         "consensus": list(itertools.compress(references, samples.drawn_by[index])),
@@ -142,11 +142,11 @@ def _predicted(
     stored_grid = run.cubes.geometry(run.index_of[sample_id])
     # Of large images, only the masks are stored.
     if "probability" not in predictions.arrays:
-        yield from _resampled(structures, predictions.label_map(sample_id), stored_grid, grid)
+        yield from _resampled(run, sample_id, structures, predictions.label_map(sample_id), grid)
         return
-    upright = as_stored(axial_geometry(grid).canonical(), stored_grid)
+    orientation, upright = _turned_as_sample(run, stored_grid, grid)
     stored = predictions.probability(sample_id)
-    probabilities = from_canonical(resample_all(stored, stored_grid, upright), grid)
+    probabilities = orientation.undo(resample_all(stored, stored_grid, upright))
     are_inside = probabilities >= predictions.thresholds[:, None, None, None]
     if predictions.is_argmax:
         is_highest = np.arange(len(stored))[:, None, None, None] == probabilities.argmax(axis=0)
@@ -155,13 +155,22 @@ def _predicted(
 
 
 def _resampled(
-    structures: Sequence[Structure], stored: LabelMap, stored_grid: Geometry, grid: Geometry
+    run: RunMasks, sample_id: str, structures: Sequence[Structure], stored: LabelMap, grid: Geometry
 ) -> Iterator[NewMask]:
-    upright = stored.resampled(
-        stored_grid, as_stored(axial_geometry(grid).canonical(), stored_grid)
-    )
-    masks = LabelMap(from_canonical(upright.values, grid), upright.table)
+    stored_grid = run.cubes.geometry(run.index_of[sample_id])
+    orientation, upright = _turned_as_sample(run, stored_grid, grid)
+    turned = stored.resampled(stored_grid, upright)
+    masks = LabelMap(orientation.undo(turned.values), turned.table)
     return (NewMask.of(structure, masks.mask(k)) for k, structure in enumerate(structures))
+
+
+def _turned_as_sample(
+    run: RunMasks, stored_grid: Geometry, grid: Geometry
+) -> tuple[Orientation, Geometry]:
+    """Return how an image's grid is turned to its sample's, and what to resample the sample to."""
+    orientation = orientation_to(grid, stored_grid)
+    turned = nominal_geometry(orientation.apply_to_geometry(grid), run.cubes.legend)
+    return orientation, as_stored(turned, stored_grid)
 
 
 def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:

@@ -14,8 +14,8 @@ from torch import Tensor, nn
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
-from quorum.data.samples.grid import SPACING_TOLERANCE
 from quorum.images.intensities import FULL_SCALE, SCALING_PERCENTILES
+from quorum.images.sample_grid import SPACING_TOLERANCE
 from quorum.learning.networks.local_detector import LocalDetectorConfig
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.learning.tasks.masses.segmentation import predict_masses, side_divisor

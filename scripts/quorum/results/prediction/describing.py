@@ -26,6 +26,7 @@ def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
         image_unit=run.image_unit,
         spacing_zyx_mm=run.spacing_zyx_mm,
         crop_vox=run.settings.crop_vox,
+        domain=run.domain,
         clinical={name: _known_categories(runs, name) for name in run.clinical},
     )
 

@@ -35,10 +35,11 @@ class CaseSource(SourceConfig):
         """Return an image's size and spacing, from its headers."""
         from quorum.folders.cases import Case
         from quorum.folders.reading import open_scans, read_grid
-        from quorum.images.whole_series import axial_geometry
+        from quorum.images.orientation import find_orientation
 
         case = listed.recipe_as(Case)
-        grid = axial_geometry(read_grid(case, open_scans(case, self._series_root)).geometry)
+        stored = read_grid(case, open_scans(case, self._series_root)).geometry
+        grid = find_orientation(stored, self.legend().planes).apply_to_geometry(stored)
         return ImageSize(grid.shape, grid.spacing_mm)
 
     def private_files(self, listed: ListedSample) -> list[str]:

@@ -18,7 +18,6 @@ from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
-from quorum.images.whole_series import axial_array, axial_geometry
 
 # ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
 _MAX_SHARE_WITHOUT_IMAGE = 0.01
@@ -78,7 +77,7 @@ def case_fields(case: Case) -> tuple[SampleField, ...]:
 
 
 def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
-    """Return a case's image with every reader's structures, with axes as in an axial scan.
+    """Return a case's image with every reader's structures, on the grid of its files.
 
     Args:
         case: What to read.
@@ -93,12 +92,10 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
     masks = read_masks(case, root, scans)
     label_map = to_label_map(masks, case.legend)
     _require_values(image.values, label_map.values > 0)
-    ignored = None
     if masks.ignored is not None:
         if masks.ignored[image.coverage].all():
             raise Dropped("no mask", "all of its voxels are ignored")
         label_map = label_map.without(masks.ignored)
-        ignored = axial_array(masks.ignored, image.geometry)
 
     def bits_of(names: Iterable[str]) -> int:
         return sum(1 << case.legend.readers.index(name) for name in names)
@@ -106,11 +103,8 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
     for file in masks.unusable:
         LOG.warning("warning: a mask of %s counts as not drawn: %s", case.name, file.reason)
     present = {reader for drawn in masks.drawn.values() for reader in drawn}
-    sample = image_sample(case, image)
-    label_map = replace(label_map, values=axial_array(label_map.values, image.geometry))
-    channels = zip(
-        case.legend.channels, axial_array(image.values, image.geometry), sample.image, strict=True
-    )
+    sample = _image_sample(case, image)
+    channels = zip(case.legend.channels, image.values, sample.image, strict=True)
     is_segmented = label_map.values > 0
     return replace(
         sample,
@@ -118,35 +112,13 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         num_readers=len(present),
         reader_bits=bits_of(present),
         drawn_by=tuple(map(bits_of, masks.drawn.values())),
-        ignored=ignored,
+        ignored=masks.ignored,
         lost_channels=tuple(
             channel.name
             for channel, read, stored in channels
             if loses_values(read, stored, is_segmented)
         ),
         repairs="; ".join(scan.repairs for scan in scans if scan.repairs) or None,
-    )
-
-
-def image_sample(case: Case, image: CaseImage) -> Sample:
-    """Return a case's sample without masks, with the values of `to_network_scale`.
-
-    Raises:
-        Dropped: If the image has no values.
-    """
-    values = to_network_scale(image.values, image.coverage, case.legend.channels)
-    return Sample(
-        sample_id=case.name,
-        patient_id=case.patient,
-        image=axial_array(values, image.geometry),
-        coverage=axial_array(image.coverage, image.geometry),
-        geometry=axial_geometry(image.geometry),
-        data_kind=case.data_kind,
-        labels={
-            # A list holds boxes, which need the shape (n, 6) even if there are none.
-            name: np.reshape(value, (-1, 6)) if isinstance(value, list) else value
-            for name, value in case.labels.items()
-        },
     )
 
 
@@ -159,6 +131,28 @@ def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
         for reader, mask in drawn.items():
             builder.add(mask, structure, legend.readers.index(reader))
     return builder.build()
+
+
+def _image_sample(case: Case, image: CaseImage) -> Sample:
+    """Return a case's sample without masks, with the values of `to_network_scale`.
+
+    Raises:
+        Dropped: If the image has no values.
+    """
+    values = to_network_scale(image.values, image.coverage, case.legend.channels)
+    return Sample(
+        sample_id=case.name,
+        patient_id=case.patient,
+        image=values,
+        coverage=image.coverage,
+        geometry=image.geometry,
+        data_kind=case.data_kind,
+        labels={
+            # A list holds boxes, which need the shape (n, 6) even if there are none.
+            name: np.reshape(value, (-1, 6)) if isinstance(value, list) else value
+            for name, value in case.labels.items()
+        },
+    )
 
 
 def _require_values(image: Array, is_segmented: BoolArray) -> None:

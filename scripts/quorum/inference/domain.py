@@ -1,0 +1,180 @@
+"""What a model's training images were like, and warnings for a new image that is far from them."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple, Self, TypeAlias
+
+import numpy as np
+from pydantic import NonNegativeFloat, PositiveFloat
+
+from quorum.core.arrays import Array
+from quorum.core.settings import Settings
+from quorum.images.geometry import Geometry
+from quorum.images.intensities import body_values
+from quorum.images.legend import Legend, Plane
+from quorum.images.orientation import AXIAL, angle_deg
+
+# ASSUME: an image is far from the training images if its field of view is twice as long as the
+# longest, or half as long as the shortest. Without a spacing, size is scale, so less is (choice).
+_MAX_EXTENT_RATIO = 2
+_MAX_PICTURE_RATIO = 1.5
+# ASSUME: or if its voxels are three times as coarse as the network's, if it is tilted by 30 degrees
+# more than any training image, or if its intensities are off by 0.3 of their range (choice).
+_MAX_SPACING_RATIO = 3
+_MAX_EXTRA_TILT_DEG = 30
+_MAX_INTENSITY_SHIFT = 0.3
+_MAX_MEASURED_VOXELS = 1 << 18
+_AXES = ("across its slices", "from top to bottom", "from side to side")
+
+_Lengths: TypeAlias = tuple[PositiveFloat, PositiveFloat, PositiveFloat]
+
+
+class Intensities(NamedTuple):
+    """One channel of one image, on the network's scale."""
+
+    darkest: float
+    median: float
+    """Of what isn't dark background."""
+    brightest: float
+
+    @classmethod
+    def of(cls, values: Array) -> Self:
+        """Summarise a channel (z, y, x)."""
+        step = int(np.cbrt(values.size / _MAX_MEASURED_VOXELS)) + 1
+        darkest, body = body_values(values[::step, ::step, ::step])
+        median, brightest = np.percentile(body, [50, 99.5])
+        return cls(darkest, float(median), float(brightest))
+
+
+class ChannelDomain(Settings):
+    """One channel's `Intensities` over the training images."""
+
+    darkest: tuple[float, float]
+    """Lowest and highest."""
+    median: tuple[float, float]
+    """Lowest and highest."""
+    width: NonNegativeFloat
+    """The usual distance from the darkest to the brightest value."""
+
+    @classmethod
+    def of(cls, images: Sequence[Intensities]) -> Self:
+        """Summarise one channel of several images."""
+        darkest, median, brightest = np.array(images).T
+        return cls(
+            darkest=_rounded([darkest.min(), darkest.max()]),
+            median=_rounded([median.min(), median.max()]),
+            width=_rounded([np.median(brightest - darkest)])[0],
+        )
+
+
+class TrainingDomain(Settings):
+    """The range of a model's training images, on its grid. It names none of them."""
+
+    min_extent_mm: _Lengths
+    """The shortest field of view along z, y and x [mm]."""
+    max_extent_mm: _Lengths
+    """The longest."""
+    max_tilt_deg: NonNegativeFloat
+    """The largest angle between an image's axes and those of the data set's planes."""
+    channels: tuple[ChannelDomain, ...]
+    """The intensities of each channel."""
+
+    @classmethod
+    def of(
+        cls, grids: Iterable[Geometry], images: Sequence[Sequence[Intensities]], legend: Legend
+    ) -> Self:
+        """Summarise the grids of the training samples, and each channel of some of their images."""
+        measured = [(*_extent_mm(grid), _tilt_deg(grid, legend.planes)) for grid in grids]
+        extents_mm, tilts_deg = np.hsplit(np.array(measured), [3])
+        return cls(
+            min_extent_mm=_rounded(extents_mm.min(axis=0)),
+            max_extent_mm=_rounded(extents_mm.max(axis=0)),
+            max_tilt_deg=round(float(tilts_deg.max()), 1),
+            channels=[ChannelDomain.of(channel) for channel in zip(*images, strict=True)],
+        )
+
+
+def domain_warnings(
+    domain: TrainingDomain, legend: Legend, image: Array, grid: Geometry, native: Geometry
+) -> tuple[str, ...]:
+    """Return a sentence for each way in which an image is far from a model's training images.
+
+    Args:
+        domain: What those were like.
+        legend: The model's.
+        image: As the network sees it, (channel, z, y, x).
+        grid: Its geometry.
+        native: Its geometry before resampling, in the same orientation.
+    """
+    return (
+        *_tilt_warnings(domain, legend, grid),
+        *_extent_warnings(domain, legend, grid),
+        *_spacing_warnings(grid, native),
+        *_intensity_warnings(domain, legend, image),
+    )
+
+
+def _tilt_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> Iterator[str]:
+    tilt_deg = _tilt_deg(grid, legend.planes)
+    if legend.has_spacing is not False and tilt_deg > domain.max_tilt_deg + _MAX_EXTRA_TILT_DEG:
+        yield (
+            f"its axes are tilted by {tilt_deg:.0f} degrees against the model's, but those of the "
+            f"training images by at most {domain.max_tilt_deg:.0f}"
+        )
+
+
+def _extent_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> Iterator[str]:
+    is_picture = legend.has_spacing is False
+    unit, max_ratio = ("pixels", _MAX_PICTURE_RATIO) if is_picture else ("mm", _MAX_EXTENT_RATIO)
+    sides = zip(_AXES, _extent_mm(grid), domain.min_extent_mm, domain.max_extent_mm, strict=True)
+    for axis, length, shortest, longest in sides:
+        if not shortest / max_ratio < length < longest * max_ratio:
+            yield (
+                f"it measures {length:.0f} {unit} {axis}, but the training images "
+                f"{_format_range(shortest, longest)}"
+            )
+
+
+def _spacing_warnings(grid: Geometry, native: Geometry) -> Iterator[str]:
+    ratios = np.where(np.greater(native.shape, 1), np.divide(native.spacing_mm, grid.spacing_mm), 0)
+    if ratios.max() >= _MAX_SPACING_RATIO:
+        axis = _AXES[ratios.argmax()]
+        yield f"its resolution {axis} is {ratios.max():.1f} times as coarse as the model's"
+
+
+def _intensity_warnings(domain: TrainingDomain, legend: Legend, image: Array) -> Iterator[str]:
+    for number, (trained, values) in enumerate(zip(domain.channels, image, strict=False)):
+        found = Intensities.of(values)
+        margin = _MAX_INTENSITY_SHIFT * trained.width
+        name = legend.channels[number].name if number < len(legend.channels) else number
+        where = f" in the channel {name}" if len(image) > 1 else ""
+        compared = {
+            "darkest": (found.darkest, trained.darkest),
+            "typical": (found.median, trained.median),
+        }
+        for kind, (value, (lowest, highest)) in compared.items():
+            if not lowest - margin <= value <= highest + margin:
+                yield (
+                    f"its {kind} intensity{where} is {value:.0f} on the model's scale, but that of "
+                    f"the training images {_format_range(lowest, highest)}"
+                )
+
+
+def _tilt_deg(grid: Geometry, planes: Sequence[Plane]) -> float:
+    """Return the largest angle between an axis of a grid and that of the nearest plane."""
+    return min(
+        max(angle_deg(grid.vector(axis), vector) for axis, vector in enumerate(plane))
+        for plane in planes or [AXIAL]
+    )
+
+
+def _extent_mm(grid: Geometry) -> Array:
+    extent_mm: Array = np.multiply(grid.shape, grid.spacing_mm)
+    return extent_mm
+
+
+def _format_range(low: float, high: float) -> str:
+    return " to ".join(dict.fromkeys([f"{low:.0f}", f"{high:.0f}"]))
+
+
+def _rounded(values: Sequence[float] | Array) -> list[float]:
+    return [float(f"{value:.4g}") for value in values]
