@@ -234,9 +234,8 @@ def _write_fingerprint(
 
 def _window(samples: pd.DataFrame, structures: pd.DataFrame) -> tuple[float, float]:
     """Return the range that holds the median window of some samples, and that of each structure."""
-    measured = structures[structures["sample_id"].isin(samples["sample_id"])].dropna(
-        subset="window"
-    )
+    is_measured = structures["sample_id"].isin(samples["sample_id"])
+    measured = structures[is_measured & structures["window"].map(len).astype(bool)]
     groups = [samples, *(rows for _, rows in measured.groupby("structure"))]
     lows, highs = np.transpose([np.median(rows["window"].tolist(), axis=0) for rows in groups])
     return float(lows.min()), float(highs.max())

@@ -67,7 +67,7 @@ def test_a_single_lost_speck_is_listed_and_the_cost_is_measured(data):
 def test_the_round_trip_notices_masks_that_are_stored_mirrored(data, monkeypatch):
     save_pairs(data, [LESION] * 2)
     monkeypatch.setattr(
-        "quorum.data.samples.shard_writer.flip_array", lambda array, _: array[..., ::-1]
+        "quorum.data.samples.shard_writer._pad_around", lambda array, *_, **__: array[..., ::-1]
     )
     with pytest.raises(InputError, match="vanishes"):
         make(data)

@@ -126,13 +126,13 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
     return low, low + 1.0
 
 
-def structure_window(sample: Sample, structure: int) -> list[float] | None:
+def structure_window(sample: Sample, structure: int) -> list[float]:
     """Return the range that holds a structure's `_WINDOW_PERCENTILES` in every channel, if any."""
     if sample.masks is None:
-        return None
+        return []
     mask = sample.masks.mask(structure)
     if not mask.num_voxels:
-        return None
+        return []
     intensities = sample.image[:, *mask.box][:, mask.inside]
     lows, highs = np.percentile(intensities, _WINDOW_PERCENTILES, axis=1)
     return [float(lows.min()), float(highs.max())]
