@@ -19,7 +19,10 @@ from quorum.folders.listing import NO_ROLE
 from quorum.folders.names import group_like_paths, image_stem
 from quorum.folders.patients import ASSUMED, patients_in_names
 from quorum.folders.reading import read_masks
+from quorum.folders.settings import open_question
+from quorum.folders.survey import CaseSurvey
 from quorum.images.mask import Mask
+from quorum.images.sparse_masks import skipped_slices
 
 # ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
 _MIN_READERS_DICE = 0.3
@@ -38,6 +41,10 @@ _MIN_CASES_OF_HABIT = 3
 _MAX_READ_GROUPS = 10
 # ASSUME: at most a tenth of a mask is outside the field of view (choice).
 _MAX_SHARE_OUT_OF_VIEW = 0.1
+# ASSUME: skipping slices is a habit if a quarter of the cases show it. A single case may have two
+# flat lesions, one above the other (choice).
+_MIN_SKIPPING_SHARE = 0.25
+_CASES_FOR_SKIPPING = 8
 _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 
 _Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
@@ -71,6 +78,27 @@ def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str
     if any(row.structure and not row.segment for row in table.rows):
         warnings += _coinciding_structures([read(case) for case in _spread(cases)])
     return warnings
+
+
+def refuse_skipped_slices(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
+) -> None:
+    """Check on a few volumes that the empty slices of their masks may be taken as background.
+
+    Raises:
+        InputError: If masks are on every few slices only, and the others are simply empty.
+    """
+    volumes = [case for case in cases if case.masks and min(surveys[case.name].shape_vox) > 1]
+    examined = _spread(volumes, _CASES_FOR_SKIPPING)
+    skipping = [case for case in examined if _skips_slices(case, root)]
+    if skipping and len(skipping) >= _MIN_SKIPPING_SHARE * len(examined):
+        raise open_question(
+            f"the masks have empty slices between drawn ones in {len(skipping)} of "
+            f"{len(examined)} examined cases, so a model would learn structures that are too small",
+            "to be told whether these slices were skipped",
+            "empty_slices: not_drawn",
+            "empty_slices: background",
+        )
 
 
 def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
@@ -115,8 +143,21 @@ def _read_drawn(case: Case, root: Path) -> _Drawn:
     return drawn
 
 
-def _spread(cases: Sequence[Case]) -> Sequence[Case]:
-    return cases[:: max(1, len(cases) // _CASES_PER_SOURCE)][:_CASES_PER_SOURCE]
+def _skips_slices(case: Case, root: Path) -> bool:
+    """Return whether a reader skipped slices of a case, without marking them as ignored."""
+    try:
+        masks = read_masks(case, root)
+    except Dropped:
+        return False
+    for reader in case.legend.readers:
+        skipped = skipped_slices(masks.of_reader(reader))
+        if skipped and (masks.ignored is None or not masks.ignored[skipped.to_array()].any()):
+            return True
+    return False
+
+
+def _spread(cases: Sequence[Case], count: int = _CASES_PER_SOURCE) -> Sequence[Case]:
+    return cases[:: max(1, len(cases) // count)][:count]
 
 
 def _cases_by_reader(cases: Sequence[Case]) -> dict[str, list[Case]]:

@@ -168,6 +168,8 @@ def _describe(query: FolderQuery, threads: int) -> FolderDescription:
     if warnings and table.is_guessed:
         guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
         raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
+    if draft.needs_images and not query.settings.empty_slices:
+        checks.refuse_skipped_slices(draft.described_cases(), draft.surveys, query.root)
     return draft.finish([*warnings, *checks.shared_patients(table)])
 
 
@@ -234,6 +236,7 @@ class _Draft:
             background=self.settings.background or declared.background,
             ignored=self.settings.ignore or declared.ignored,
             image_patterns=reusable_patterns(self.settings.images or ()),
+            has_skipped_slices=self.settings.empty_slices == "not_drawn",
         )
         self.origins = {
             "cases": self.table.origin,

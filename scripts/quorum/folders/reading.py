@@ -30,6 +30,7 @@ from quorum.images.legend import COLOURS, HU, Legend, format_label
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
+from quorum.images.sparse_masks import skipped_slices
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
 from quorum.images.whole_series import even_geometry, read_series
 
@@ -68,6 +69,11 @@ class CaseMasks:
     """The DICOM series that they were drawn on, if any."""
     unusable: tuple[UnusableMask, ...] = ()
     """The files that couldn't be used. What they hold counts as not drawn."""
+
+    def of_reader(self, reader: str) -> Mask:
+        """Return the voxels that a reader put into any structure."""
+        own = (masks[reader] for masks in self.drawn.values() if reader in masks)
+        return Mask.merge(self.geometry.shape, own)
 
     def why_missing(self, reader: str, structure: str) -> DropReason:
         """Return why `drawn` lacks a reader's or model's mask of a structure."""
@@ -215,7 +221,7 @@ def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
     if case.field_of_view:
         ignored_parts.append(_outside(case.field_of_view, grid))
     ignored = Mask.merge(shape, ignored_parts)
-    return CaseMasks(
+    case_masks = CaseMasks(
         geometry=grid.geometry,
         drawn=drawn,
         ignored=ignored.to_array() if ignored.num_voxels else None,
@@ -223,6 +229,9 @@ def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
         scan=scans[0] if scans else None,
         unusable=case.unusable,
     )
+    if case.legend.has_skipped_slices:
+        return _with_skipped_slices_ignored(case_masks, case)
+    return case_masks
 
 
 def known_labels(legend: Legend) -> set[int]:
@@ -239,6 +248,14 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
         found = ", ".join(unknown[:_MAX_NAMED_LABELS])
         expected = ", ".join(map(format_label, sorted(known)))
         raise Dropped("unknown labels", f"{path} has [{found}]; known are [{expected}] ({names})")
+
+
+def _with_skipped_slices_ignored(masks: CaseMasks, case: Case) -> CaseMasks:
+    ignored = masks.ignored
+    for reader in {source.reader for source in case.masks if not source.is_model}:
+        if skipped := skipped_slices(masks.of_reader(reader)):
+            ignored = skipped.to_array() if ignored is None else ignored | skipped.to_array()
+    return replace(masks, ignored=ignored)
 
 
 def _read_mask_header(path: str) -> Geometry:

@@ -119,6 +119,12 @@ class FolderSettings(Settings):
 
     By default, a missing label is `absent`, and a missing segment or file is `not_drawn`.
     """
+    empty_slices: Literal["background", "not_drawn"] | None = None
+    """What the empty slices between drawn ones mean, if masks are on every few slices only.
+
+    Such masks stop the run until this is set. With `not_drawn`, the skipped slices count in neither
+    the loss nor the scores. Further than the widest gap beyond a mask, slices are background.
+    """
     spacing_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat] | None = None
     """The spacing along z, y and x of images whose files have none, such as PNGs [mm]."""
     joins_copies: bool | None = None

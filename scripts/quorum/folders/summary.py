@@ -18,7 +18,15 @@ from quorum.folders.structures import yaml_label
 from quorum.images.legend import Structure, format_label
 from quorum.images.orientation import plane_name, slice_axis
 
-_GIVEN_KEYS = {"files", "patient", "spacing_mm", "joins_copies", "structures_of", "scale_of"}
+_GIVEN_KEYS = {
+    "files",
+    "patient",
+    "spacing_mm",
+    "joins_copies",
+    "structures_of",
+    "scale_of",
+    "empty_slices",
+}
 
 
 def list_facts(description: FolderDescription) -> list[Fact]:
@@ -147,6 +155,8 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
         facts.insert(1, Fact("repeats", joined(names), origins["readers"]))
     if ignored := description.legend.ignored:
         facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
+    if description.legend.has_skipped_slices:
+        facts.append(Fact("skipped slices", "not drawn", "see `empty_slices`"))
     meaning = "absent" if description.is_missing_absent else "not drawn, neither learned nor scored"
     facts.append(Fact("missing structures", meaning, origins["missing"]))
     files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}

@@ -71,6 +71,8 @@ class Legend:
     """The masks' values outside of all structures."""
     ignored: tuple[int, ...] = ()
     """The masks' values where nothing is known."""
+    has_skipped_slices: bool = False
+    """Whether the empty slices between drawn ones aren't drawn, rather than background."""
     has_spacing: bool | None = None
     """Whether the size of the images' pixels is known."""
     planes: tuple[Plane, ...] = ()

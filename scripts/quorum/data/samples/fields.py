@@ -89,10 +89,11 @@ CUBE_FIELDS = (
 
 
 def structure_fields(num_structures: int) -> tuple[SampleField, ...]:
-    """Return the fields that describe each structure of a whole image, without its arrays."""
+    """Return the fields that describe the masks of a whole image, without its arrays."""
     return (
         SampleField("structure_vox", "int64", (num_structures,), "", "voxels that any reader drew"),
         SampleField(
             "structure_box", "int32", (num_structures, 6), "voxel", "their box; zeros if empty"
         ),
+        SampleField("is_sparse", "bool", (), "", "its masks are scribbles, or on every few slices"),
     )

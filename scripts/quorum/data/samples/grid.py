@@ -5,9 +5,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from quorum.core.arrays import FloatArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.data.samples.fields import BOXES, SampleField
 from quorum.data.samples.sample import Sample
+from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.mask import Mask
 from quorum.images.orientation import Orientation
@@ -66,13 +67,10 @@ def to_grid(
     if keeps_voxels(native, grid):
         return replace(sample, geometry=grid)
 
-    masks = None if sample.masks is None else sample.masks.resampled(native, grid)
+    masks, ignored = _masks_on_grid(sample, native, grid)
     coverage = None
     if sample.coverage is not None:
         coverage = coverage_to_grid(sample.coverage, native, grid)
-    ignored = None
-    if sample.ignored is not None:
-        ignored = resample_all(sample.ignored, native, grid) > _MIN_SHARE_INSIDE
 
     labels = dict(sample.labels)
     # A box is two corners (z, y, x), so the three factors are needed twice.
@@ -136,6 +134,18 @@ def structure_window(sample: Sample, structure: int) -> list[float]:
     intensities = sample.image[:, *mask.box][:, mask.inside]
     lows, highs = np.percentile(intensities, _WINDOW_PERCENTILES, axis=1)
     return [float(lows.min()), float(highs.max())]
+
+
+def _masks_on_grid(
+    sample: Sample, native: Geometry, grid: Geometry
+) -> tuple[LabelMap | None, BoolArray | None]:
+    """Return a sample's `masks` and `ignored` on another grid."""
+    if sparse_masks := sample.sparse_masks:
+        return sparse_masks.resampled(native, grid)
+    masks = None if sample.masks is None else sample.masks.resampled(native, grid)
+    if sample.ignored is None:
+        return masks, None
+    return masks, resample_all(sample.ignored, native, grid) > _MIN_SHARE_INSIDE
 
 
 def _spread_voxels(mask: Mask) -> FloatArray:

@@ -54,6 +54,9 @@ def measure_round_trip(
     """
     if native.masks is None:
         return []
+    if native.is_sparse:
+        # A scribble has no outline to lose, and resampling keeps a label wherever one was drawn.
+        return [RoundTrip()] * len(structures)
     original = native.masks
     geometry = as_stored(native.grid, grid)
     voxel_ratio = math.prod(grid.spacing_mm) / math.prod(geometry.spacing_mm)

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from quorum.core.arrays import Array, BoolArray, ReaderBits
     from quorum.images.geometry import Geometry
     from quorum.images.label_map import LabelMap
+from quorum.images.sparse_masks import SparseMasks
 
 MAX_READERS = 8
 """Of a data set whose legend names no readers, such as LIDC-IDRI."""
@@ -132,6 +133,8 @@ class Sample:
     """Like `reader_bits`, for each structure: 0 if nobody drew it. By default, all drew all."""
     ignored: BoolArray | None = None
     """Voxels (z, y, x) that a network may see, but that count in neither loss nor scores."""
+    is_sparse: bool = False
+    """Whether its masks are scribbles, or on every few slices. The other voxels are `ignored`."""
     lost_channels: tuple[str, ...] = ()
     """The channels that lost the values of their files, by rounding or clipping."""
     repairs: str | None = None
@@ -149,6 +152,13 @@ class Sample:
     def readers(self) -> ReaderBits | None:
         """The `masks` as one array (structure, z, y, x). That suits few structures."""
         return None if self.masks is None else self.masks.to_readers()
+
+    @property
+    def sparse_masks(self) -> SparseMasks | None:
+        """The `masks` with their undrawn voxels; None unless they are sparse."""
+        if not self.is_sparse or self.masks is None or self.ignored is None:
+            return None
+        return SparseMasks(self.masks, self.ignored)
 
     @property
     def shape_vox(self) -> tuple[int, ...]:

@@ -234,6 +234,7 @@ class ShardWriter:
             "origin_lps_mm": geometry.index_to_lps(-offset_vox),
             "direction": np.ravel(geometry.direction),
             "num_readers": sample.num_readers,
+            "is_sparse": sample.is_sparse,
             "reader_bits": sample.reader_bits,
             "drawn_by": [sample.readers_of(k) for k in range(len(self.structures))],
             "sample_id": sample.sample_id,

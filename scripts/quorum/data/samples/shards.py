@@ -172,6 +172,11 @@ class SampleSet:
         return self.columns.get("drawn_by", self.reader_bits[:, None])
 
     @property
+    def is_sparse(self) -> BoolArray:
+        """Whether each sample's masks are scribbles, or on every few slices: (n,)."""
+        return self.columns.get("is_sparse", np.zeros(len(self), bool))
+
+    @property
     def size_vox(self) -> IntArray:
         """Each sample's own size along z, y, x: (n, 3)."""
         return self.columns["size_vox"]

@@ -16,6 +16,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
+from quorum.images.sparse_masks import SparseMasks
 
 Triple: TypeAlias = tuple[float, float, float]
 """Values along z, y and x."""
@@ -84,6 +85,10 @@ class Fingerprint(Settings):
     """The training cases of a data set, on the samples' grid. Triples are along z, y and x."""
 
     num_cases: int
+    num_patients: int | None = None
+    """Number of patients with a mask; None if no case has one."""
+    has_only_sparse_masks: bool = False
+    """Whether all masks are scribbles, or on every few slices."""
     spacing_mm: Spacing
     median_vox: Shape
     """Median size of the images."""
@@ -137,11 +142,15 @@ def extract_fingerprint(
     """
     sizes_vox = samples.size_vox[list(indices)]
     segmented = [index for index in indices if samples.is_whole and samples.num_readers[index]]
-    masks = ((samples.label_map(index), samples.spacing_zyx_mm) for index in spread_out(segmented))
+    masks = (
+        (_filled_in(samples, index), samples.spacing_zyx_mm) for index in spread_out(segmented)
+    )
     channels = samples.legend.channels
     planes = samples.legend.planes or (AXIAL,)
     return Fingerprint(
         num_cases=len(indices),
+        num_patients=len(set(samples.patient_id[segmented])) or None,
+        has_only_sparse_masks=bool(segmented) and bool(samples.is_sparse[segmented].all()),
         spacing_mm=samples.spacing_zyx_mm,
         median_vox=np.ceil(np.median(sizes_vox, axis=0)).tolist(),
         large_vox=np.ceil(np.percentile(sizes_vox, _LARGE_IMAGE_PERCENTILE, axis=0)).tolist(),
@@ -208,6 +217,14 @@ def _find_left_right_pair(samples: SampleSet, indices: Sequence[int]) -> tuple[s
         if wide_mm < _MAX_PAIR_WIDTH_RATIO * narrow_mm and apart_mm > wide_mm:
             return samples.structures[pair[0]], samples.structures[pair[1]]
     return None
+
+
+def _filled_in(samples: SampleSet, index: int) -> LabelMap:
+    """Return a sample's masks. Sparse ones are completed, or they would seem thin and in pieces."""
+    label_map = samples.label_map(index)
+    if not samples.is_sparse[index]:
+        return label_map
+    return SparseMasks(label_map, samples.coverage(index) == 0).completed(samples.spacing_zyx_mm)
 
 
 def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:

@@ -172,7 +172,9 @@ def _read_masks(
             # The rule make_samples counts it, with its reason.
             continue
         sample = turn(sample, find_orientation(sample.grid, planes))
-        if sample.masks is not None:
+        if sparse_masks := sample.sparse_masks:
+            yield sparse_masks.completed(sample.spacing_mm), sample.spacing_mm
+        elif sample.masks is not None:
             yield sample.masks, sample.spacing_mm
 
 

@@ -18,6 +18,7 @@ from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
+from quorum.images.sparse_masks import is_sparse
 
 # ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
 _MAX_SHARE_WITHOUT_IMAGE = 0.01
@@ -113,6 +114,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         reader_bits=bits_of(present),
         drawn_by=tuple(map(bits_of, masks.drawn.values())),
         ignored=masks.ignored,
+        is_sparse=masks.ignored is not None and is_sparse(label_map.values > 0, masks.ignored),
         lost_channels=tuple(
             channel.name
             for channel, read, stored in channels

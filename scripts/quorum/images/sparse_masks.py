@@ -1,0 +1,135 @@
+"""Sparse masks: scribbles, and masks on every few slices. Most of their voxels aren't drawn.
+
+All arrays are (z, y, x). `is_undrawn` marks the voxels of which nothing is known.
+"""
+
+import itertools
+from typing import NamedTuple
+
+import numpy as np
+import scipy  # Loads its parts on first use.
+
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.images.geometry import Geometry, tight_box
+from quorum.images.label_map import LabelMap
+from quorum.images.mask import Mask
+from quorum.images.resampling import grid_weights
+
+# ASSUME: a mask is sparse if at least half of its outline borders on undrawn voxels (choice).
+_MIN_OPEN_SHARE = 0.5
+# ASSUME: slices were skipped if at least half of the drawn ones stand alone, and those on both
+# sides of a gap usually show the same thing: the smaller is half inside the larger (choice).
+_MIN_LONE_SHARE = 0.5
+_MIN_CONTAINMENT = 0.5
+# ASSUME: a structure extends beyond its scribbles by at most a quarter of their length (choice).
+_MARGIN_SHARE = 0.25
+_UNDRAWN = -1
+
+
+class SparseMasks(NamedTuple):
+    """Masks, with the voxels that aren't drawn. These are background in the label map."""
+
+    label_map: LabelMap
+    is_undrawn: BoolArray
+
+    def resampled(self, geometry: Geometry, grid: Geometry) -> "SparseMasks":
+        """Return the masks, which have `geometry`, on a parallel grid.
+
+        Interpolation would erase thin scribbles and lone slices. Instead, a new voxel takes the
+        label of the nearest old one or, if that isn't drawn, of any drawn one that it contains.
+        """
+        values = np.where(self.is_undrawn, np.int32(_UNDRAWN), self.label_map.values)
+        for axis, weights in enumerate(grid_weights(geometry, grid)):
+            values = _resample_axis(values, axis, weights)
+        drawn_values = values.clip(min=0).astype(self.label_map.values.dtype)
+        return SparseMasks(LabelMap(drawn_values, self.label_map.table), values == _UNDRAWN)
+
+    def completed(self, spacing_mm: tuple[float, ...]) -> LabelMap:
+        """Return masks in which undrawn voxels near the structures take the nearest drawn label.
+
+        That gives the structures' rough size, thickness and place. It is too crude to learn from.
+        """
+        values = self.label_map.values.copy()
+        if not values.any():
+            return self.label_map
+        box = _surroundings(values > 0, spacing_mm)
+        nearest = scipy.ndimage.distance_transform_edt(
+            self.is_undrawn[box], spacing_mm, return_distances=False, return_indices=True
+        )
+        values[box] = values[box][tuple(nearest)]
+        return LabelMap(values, self.label_map.table)
+
+
+def is_sparse(is_segmented: BoolArray, is_undrawn: BoolArray) -> bool:
+    """Return whether masks leave open where their structures end.
+
+    Masks within a field of view aren't sparse, and neither are those with a thin undrawn rim.
+    """
+    if not is_segmented.any():
+        # Only background is drawn. It is sparse if it is thin, like a scribble or a single slice.
+        is_drawn = ~is_undrawn
+        at_edge = is_drawn & scipy.ndimage.binary_dilation(is_undrawn)
+        return bool(at_edge.sum() >= _MIN_OPEN_SHARE * is_drawn.sum())
+    box = tight_box(is_segmented, margin=1)
+    outline = scipy.ndimage.binary_dilation(is_segmented[box]) & ~is_segmented[box]
+    is_outline_open = (outline & is_undrawn[box]).sum() >= _MIN_OPEN_SHARE * outline.sum()
+    is_more_than_rim = np.count_nonzero(is_undrawn) >= np.count_nonzero(is_segmented)
+    return bool(is_outline_open and is_more_than_rim)
+
+
+def skipped_slices(mask: Mask) -> Mask | None:
+    """Return the empty slices that a reader skipped, who drew only every few; None if none.
+
+    These are the slices between the drawn ones, along any axis, and as many as the widest gap
+    has beyond both ends. There the structure must have ended, or another slice would be drawn.
+    """
+    for axis in range(3):
+        slices = np.moveaxis(mask.inside, axis, 0)
+        drawn = np.flatnonzero(slices.any(axis=(1, 2)))
+        if not _are_every_few(slices, drawn):
+            continue
+        drawn += mask.box[axis].start
+        widest_gap = np.diff(drawn).max() - 1
+        is_skipped = np.zeros(mask.shape, bool)
+        along_axis = np.moveaxis(is_skipped, axis, 0)
+        along_axis[max(drawn[0] - widest_gap, 0) : drawn[-1] + widest_gap + 1] = True
+        along_axis[drawn] = False
+        return Mask.of(is_skipped)
+    return None
+
+
+def _are_every_few(slices: BoolArray, drawn: IntArray) -> bool:
+    """Return whether the `drawn` slices of a mask are cuts through something that goes on."""
+    containments = [
+        _containment(slices[first], slices[second])
+        for first, second in itertools.pairwise(drawn)
+        if second > first + 1
+    ]
+    if not containments:
+        return False
+    is_lone = ~np.isin(drawn - 1, drawn) & ~np.isin(drawn + 1, drawn)
+    return bool(is_lone.mean() >= _MIN_LONE_SHARE and np.median(containments) >= _MIN_CONTAINMENT)
+
+
+def _containment(first: BoolArray, second: BoolArray) -> float:
+    return float((first & second).sum() / min(first.sum(), second.sum()))
+
+
+def _surroundings(is_segmented: BoolArray, spacing_mm: tuple[float, ...]) -> tuple[slice, ...]:
+    """Return the box around some strokes, with the same margin [mm] on all sides."""
+    box = tight_box(is_segmented, margin=0)
+    extent_mm = np.multiply(is_segmented[box].shape, spacing_mm)
+    margins_vox = np.ceil(_MARGIN_SHARE * extent_mm.max() / np.array(spacing_mm)).astype(int)
+    return tuple(
+        slice(max(side.start - margin, 0), side.stop + margin)
+        for side, margin in zip(box, margins_vox, strict=True)
+    )
+
+
+def _resample_axis(values: IntArray, axis: int, weights: FloatArray) -> IntArray:
+    """Resample labels along an axis, given the weights (new, old) that would interpolate it."""
+    old = np.moveaxis(values, axis, 0)
+    new = old[weights.argmax(axis=1)]
+    for old_plane, nearest in zip(old, weights.argmax(axis=0), strict=True):
+        np.copyto(new[nearest], old_plane, where=new[nearest] == _UNDRAWN)
+    return np.moveaxis(new, 0, axis)

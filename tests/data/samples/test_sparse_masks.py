@@ -1,0 +1,102 @@
+"""Scribbles, and masks on every few slices: recognised, kept by resampling, and measured."""
+
+import numpy as np
+import pytest
+from labelled_folders import save_pairs
+from sample_steps import make_data_set
+
+from quorum.core.errors import InputError
+from quorum.images.mask import Mask
+from quorum.images.sparse_masks import is_sparse, skipped_slices
+from quorum.learning.planning.fingerprint import extract_fingerprint
+
+SHAPE = (24, 40, 40)
+UNDRAWN = 9
+Z, Y, X = np.indices(SHAPE)
+RADIUS = np.sqrt((Z - 12) ** 2 + (Y - 20) ** 2 + (X - 20) ** 2)
+BALL = RADIUS < 9
+
+
+def scribbles() -> np.ndarray:
+    """Return a line through the ball in every third slice, and a ring of background around it."""
+    labels = np.full(SHAPE, UNDRAWN, np.uint8)
+    labels[(Z % 3 == 0) & (Y == 21) & (RADIUS < 8)] = 1
+    labels[(Z % 3 == 0) & (np.abs(RADIUS - 11) < 0.5)] = 0
+    return labels
+
+
+def every_fourth_slice(others: int) -> np.ndarray:
+    return np.where(Z % 4 == 1, BALL, others).astype(np.uint8)
+
+
+def make(folder, masks, **settings):
+    def image(seed):
+        return np.random.default_rng(seed).normal(100 * BALL, 10).astype(np.int16)
+
+    save_pairs(folder / "data", masks, image)
+    return make_data_set(folder / "out", kind="folder", root=folder / "data", **settings)[0]
+
+
+@pytest.mark.parametrize(
+    ("labels", "expected"),
+    [
+        (scribbles(), True),
+        (every_fourth_slice(UNDRAWN), True),
+        (np.where(scribbles() == 0, 0, UNDRAWN), True),
+        (np.where(RADIUS < 12, BALL, UNDRAWN), False),
+        (np.where(RADIUS < 12, 0, UNDRAWN), False),
+        (np.where(np.abs(RADIUS - 9) < 0.6, UNDRAWN, BALL), False),
+    ],
+    ids=["scribbles", "slices", "empty scribbles", "field of view", "empty field of view", "rim"],
+)
+def test_masks_are_sparse_if_they_leave_the_outline_open(labels, expected):
+    assert is_sparse(labels == 1, labels == UNDRAWN) == expected
+
+
+@pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNDRAWN)])
+def test_coarser_voxels_keep_what_was_drawn_and_invent_nothing(tmp_path, labels):
+    samples = make(tmp_path, [labels], ignore=UNDRAWN, spacing_mm=(2, 2, 2))
+    assert samples.is_sparse.tolist() == [True]
+    stored = np.where(samples.coverage(0), samples.readers(0)[0], UNDRAWN)
+    # The eight old voxels of each new one are along the axes 1, 3 and 5.
+    blocks = labels.reshape(12, 2, 20, 2, 20, 2)
+    assert np.array_equal(stored == UNDRAWN, (blocks == UNDRAWN).all(axis=(1, 3, 5)))
+    assert (blocks == stored[:, None, :, None, :, None]).any(axis=(1, 3, 5)).all()
+
+
+@pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNDRAWN)])
+def test_the_fingerprint_sees_the_structure_and_not_the_strokes(tmp_path, labels):
+    samples = make(tmp_path, [labels, BALL.astype(np.uint8)], ignore=UNDRAWN)
+    sparse, full = (extract_fingerprint(samples, [index], (0, 1)) for index in range(2))
+    assert sparse.has_only_sparse_masks
+    assert not full.has_only_sparse_masks
+    assert sparse.structures[0].share_in_one_piece == 1
+    ratios = np.divide(sparse.structures[0].thickness_mm, full.structures[0].thickness_mm)
+    assert ratios.min() > 0.5
+
+
+def test_empty_slices_between_drawn_ones_stop_the_run_until_they_are_explained(tmp_path):
+    masks = [every_fourth_slice(0), BALL.astype(np.uint8)]
+    with pytest.raises(InputError, match="empty_slices: not_drawn"):
+        make(tmp_path, masks)
+
+    samples = make(tmp_path, masks, empty_slices="not_drawn")
+    assert samples.is_sparse.tolist() == [True, False]
+    # The slices 5 to 17 show the ball. It can't reach the slices 1 and 21, or they would too.
+    known_slices = np.flatnonzero(samples.coverage(0).any(axis=(1, 2)))
+    assert known_slices.tolist() == [0, 1, 5, 9, 13, 17, 21, 22, 23]
+    assert samples.coverage(1).all()
+
+
+def test_skipped_slices_are_found_along_any_axis():
+    skipped = skipped_slices(Mask.of(BALL & (X % 2 == 0)))
+    assert np.flatnonzero(skipped.to_array()[0, 0]).tolist() == list(range(11, 30, 2))
+
+
+@pytest.mark.parametrize(
+    "mask",
+    [BALL & (np.abs(Z - 12) > 1), ((Z == 3) & (X < 9)) | ((Z == 8) & (X > 30))],
+    ids=["two thick parts", "flat lesions in different places"],
+)
+def test_separate_structures_are_no_skipped_slices(mask):
+    assert skipped_slices(Mask.of(mask)) is None
