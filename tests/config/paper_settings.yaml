@@ -38,6 +38,7 @@ luna16/luna16_detection:
   low_resolution:
     probability: 0.0
     resolution: [0.5, 1.0]
+  bias_field: {probability: 0.0, log_std: 0.2}
   gamma:
     probability: 0.0
     exponent: [0.7, 1.5]
@@ -104,6 +105,7 @@ recipe2021/recipe2021:
   low_resolution:
     probability: 0.0
     resolution: [0.5, 1.0]
+  bias_field: {probability: 0.0, log_std: 0.2}
   gamma:
     probability: 0.0
     exponent: [0.7, 1.5]

@@ -17,6 +17,7 @@ import yaml
 from numpy.typing import ArrayLike
 from shard_factory import make_shard
 
+from quorum.config.augmentation import PROBABILITY_KEYS
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
@@ -66,15 +67,14 @@ TINY = {
     "speed": {"precision": "fp32", "is_channels_last": True, "is_compiled": False},
     "is_deterministic": True,
 }
-EVERY_AUGMENTATION = {
-    name: {"probability": 0.5}
-    for name in ("rotation", "scaling", "blur", "low_resolution", "gamma")
-}
+EVERY_AUGMENTATION = {key.partition(".")[0]: {"probability": 0.5} for key in PROBABILITY_KEYS}
 
 
 def tiny_settings(**changes) -> TrainingConfig:
     """Return the block train_model with tiny sizes, changed as by an experiment's file."""
-    return TrainingConfig.parse(TINY, "TINY").with_changes(changes, "the test's changes")
+    places_own_crops = changes.get("task", {}).get("name") in ("detection", "masses", "restoration")
+    tiny = TINY | {"max_shift_vox": [0, 0, 0]} if places_own_crops else TINY
+    return TrainingConfig.parse(tiny, "TINY").with_changes(changes, "the test's changes")
 
 
 def tiny_experiment(name="tiny", consensus="majority", **changes) -> Experiment:

@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import ClassVar
 
-from quorum.config.augmentation import AugmentationName
+from quorum.config.augmentation import ALL_KINDS, AugmentationKind
 from quorum.config.types import Shape
 from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
@@ -29,8 +29,13 @@ class TaskConfig(Settings):
     """Whether a budget chooses its steps, optimizer and augmentation, and not only its crops."""
     is_explainable: ClassVar[bool] = False
     """Whether explain_predictions can make heat maps of its predictions."""
-    unsuited_augmentations: ClassVar[tuple[AugmentationName, ...]] = ()
-    """Augmentations that are refused, because its targets wouldn't match the changed image."""
+
+    def augmentation_kinds(self) -> frozenset[AugmentationKind]:
+        """Return the kinds of augmentation that it applies, and that its targets follow.
+
+        Settings that ask for another kind are refused, and reports don't list them.
+        """
+        return ALL_KINDS
 
     def code_module(self) -> str:
         """Return the dotted name of the module that trains and scores."""

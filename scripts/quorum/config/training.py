@@ -18,18 +18,12 @@ from pydantic import (
     model_validator,
 )
 
-from quorum.config.augmentation import (
-    BlurConfig,
-    GammaConfig,
-    LowResolutionConfig,
-    RotationConfig,
-    ScalingConfig,
-)
+from quorum.config.augmentation import PROBABILITY_KEYS, AugmentationSettings
 from quorum.config.losses import LOSSES
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
-from quorum.config.types import Axis, Shape, Shift
+from quorum.config.types import Shape
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings, unique
 from quorum.core.yaml_files import Block, merge
@@ -58,13 +52,11 @@ PLANNED_KEYS = (
     "intensity.max_shift",
     "intensity.max_scale",
     "intensity.noise_std",
-    "rotation.probability",
+    "elastic.max_displacement_vox",
+    "elastic.grid_vox",
+    *PROBABILITY_KEYS,
     "rotation.max_angle_deg",
-    "scaling.probability",
     "scaling.field_of_view",
-    "blur.probability",
-    "low_resolution.probability",
-    "gamma.probability",
     "batch_size",
     "max_steps",
     "validate_every_steps",
@@ -133,26 +125,6 @@ class PretrainedConfig(Settings):
         return self.is_hub_name or (self.weights or "").startswith(("http://", "https://"))
 
 
-class IntensityConfig(Settings):
-    """Augmentation by random changes of intensity."""
-
-    max_shift: NonNegativeFloat = 50.0
-    """Largest shift [the image's unit, such as HU], or `auto`."""
-    max_scale: float = Field(default=0.1, ge=0, lt=1)
-    """Largest relative change of contrast."""
-    noise_std: NonNegativeFloat = 20.0
-    """Standard deviation of added Gaussian noise [the image's unit], or `auto`."""
-
-
-class ElasticConfig(Settings):
-    """Augmentation by elastic deformation (Simard 2003, doi 10.1109/ICDAR.2003.1227801)."""
-
-    max_displacement_vox: NonNegativeFloat = 0.0
-    """Largest displacement of a control point along each axis [voxels]; 0 for none."""
-    grid_vox: int = Field(default=16, ge=4)
-    """Distance between control points [voxels]."""
-
-
 class OptimizerConfig(Settings):
     """The optimizer."""
 
@@ -213,7 +185,7 @@ def _parse_strategy(block: object) -> StrategyConfig | None:
     return None if block is None else STRATEGIES.parse(block)
 
 
-class TrainingConfig(Settings):
+class TrainingConfig(AugmentationSettings):
     """All settings of a training. A file in config/experiments lists only those that it changes."""
 
     budget: PositiveFloat | None = None
@@ -277,28 +249,6 @@ class TrainingConfig(Settings):
 
     Source: LUNA16's usual lung window.
     """
-    flip_axes: Annotated[tuple[Axis, ...], AfterValidator(unique)] = ("y", "x")
-    """Axes along which image and mask are flipped at random."""
-    max_shift_vox: Shift = (4, 8, 8)
-    """Largest random shift of the crop from the cube's centre [voxels], or `auto`."""
-    max_translation: float = Field(default=0.0, ge=0, le=0.5)
-    """Largest further shift, as a share of the crop's side. It may pass the image's border."""
-    max_hidden_end_slices: NonNegativeInt = 0
-    """Most end slices to hide at random, so that a cut-out volume's end gives nothing away."""
-    intensity: IntensityConfig = IntensityConfig()
-    """Augmentation by random changes of intensity."""
-    elastic: ElasticConfig = ElasticConfig()
-    """Augmentation by elastic deformation."""
-    rotation: RotationConfig = RotationConfig()
-    """Augmentation by rotation."""
-    scaling: ScalingConfig = ScalingConfig()
-    """Augmentation by scaling."""
-    blur: BlurConfig = BlurConfig()
-    """Augmentation by blur."""
-    low_resolution: LowResolutionConfig = LowResolutionConfig()
-    """Augmentation by a lower resolution."""
-    gamma: GammaConfig = GammaConfig()
-    """Augmentation by gamma correction."""
 
     batch_size: PositiveInt = 4
     """Crops per batch, or `auto`."""
@@ -505,11 +455,12 @@ class TrainingConfig(Settings):
 
     @model_validator(mode="after")
     def _refuse_unsuited_augmentations(self) -> Self:
-        for name in self.task.unsuited_augmentations:
-            if getattr(self, name).probability:
+        for key in self.unsuited_keys(self.task.augmentation_kinds()):
+            # A default is the same for all tasks, so it doesn't ask for anything.
+            is_default = getattr(self, key) == TrainingConfig.model_fields[key].default
+            if self.describe_augmentation(key) and not is_default:
                 raise ValueError(
-                    f"{name}.probability must be 0, because the targets of the task "
-                    f"{self.task.name} wouldn't match the changed image"
+                    f"{key} must be off, because the task {self.task.name} can't use it"
                 )
         return self
 

@@ -98,6 +98,14 @@ def skipped_slices(mask: Mask) -> Mask | None:
     return None
 
 
+def with_touched_components(drawn: Mask, predicted: Mask) -> Mask:
+    """Return a sparse mask together with those components of a prediction that it overlaps."""
+    confirmed = scipy.ndimage.binary_propagation(
+        drawn.within(predicted.box) & predicted.inside, np.ones((3, 3, 3)), predicted.inside
+    )
+    return Mask.merge(drawn.shape, [drawn, Mask(predicted.shape, predicted.box, confirmed)])
+
+
 def _are_every_few(slices: BoolArray, drawn: IntArray) -> bool:
     """Return whether the `drawn` slices of a mask are cuts through something that goes on."""
     containments = [

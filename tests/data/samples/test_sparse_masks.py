@@ -7,7 +7,7 @@ from sample_steps import make_data_set
 
 from quorum.core.errors import InputError
 from quorum.images.mask import Mask
-from quorum.images.sparse_masks import is_sparse, skipped_slices
+from quorum.images.sparse_masks import is_sparse, skipped_slices, with_touched_components
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
 SHAPE = (24, 40, 40)
@@ -68,8 +68,8 @@ def test_coarser_voxels_keep_what_was_drawn_and_invent_nothing(tmp_path, labels)
 def test_the_fingerprint_sees_the_structure_and_not_the_strokes(tmp_path, labels):
     samples = make(tmp_path, [labels, BALL.astype(np.uint8)], ignore=UNDRAWN)
     sparse, full = (extract_fingerprint(samples, [index], (0, 1)) for index in range(2))
-    assert sparse.has_only_sparse_masks
-    assert not full.has_only_sparse_masks
+    assert sparse.has_sparse_masks
+    assert not full.has_sparse_masks
     assert sparse.structures[0].share_in_one_piece == 1
     ratios = np.divide(sparse.structures[0].thickness_mm, full.structures[0].thickness_mm)
     assert ratios.min() > 0.5
@@ -100,3 +100,9 @@ def test_skipped_slices_are_found_along_any_axis():
 )
 def test_separate_structures_are_no_skipped_slices(mask):
     assert skipped_slices(Mask.of(mask)) is None
+
+
+def test_a_scribble_confirms_the_predicted_pieces_that_it_touches():
+    stray = (Z < 2) & (X < 5)
+    confirmed = with_touched_components(Mask.of(scribbles() == 1), Mask.of(BALL | stray))
+    assert np.array_equal(confirmed.to_array(), BALL)

@@ -83,6 +83,30 @@ def test_the_network_follows_from_the_data(fingerprint, changes, network, dimens
     assert set(settings.plugin_modules()) <= set(watched), "editing these must repeat the training"
 
 
+def test_few_or_sparse_labels_get_strong_augmentation_and_only_mr_a_bias_field():
+    def planned(num_patients, *, is_mr=True, **changes):
+        data = THICK_SLICES.replace(
+            window=(0, 900), num_fully_drawn_patients=num_patients, is_scaled_per_image=is_mr
+        )
+        return plan(data, **changes).settings
+
+    for few in (planned(0), planned(3)):
+        assert few.elastic.max_displacement_vox > 0
+        assert few.bias_field.probability > 0
+    ct = planned(3, is_mr=False)
+    assert ct.elastic.max_displacement_vox > 0
+    assert ct.bias_field.probability == 0
+    for mild in (planned(20), planned(3, max_steps=50)):
+        assert mild.elastic.max_displacement_vox == 0
+        assert mild.occasional_augmentations() == [mild.rotation, mild.scaling]
+
+
+def test_sparse_masks_leave_the_postprocessing_to_the_predictions():
+    organ = structure(spread=0.01).replace(num_cases=6)
+    settings = plan(VOLUMES.replace(structures=[organ], has_sparse_masks=True)).settings
+    assert (settings.largest_component, settings.try_largest_component) == ((), ("roi",))
+
+
 def test_every_setting_is_chosen_once_with_a_reason_and_the_file_reads_back():
     experiment = plan(VOLUMES)
     chosen = [key for choice in experiment.plan.choices for key in choice.values]

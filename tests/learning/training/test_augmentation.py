@@ -1,4 +1,4 @@
-"""Rotation, scaling, blur, low resolution and gamma: known answers, and masks that follow."""
+"""Augmentations: known answers, and masks that follow."""
 
 from dataclasses import replace
 
@@ -9,15 +9,28 @@ from model_factory import EVERY_AUGMENTATION, made_store, tiny_settings, tiny_ta
 from scipy import ndimage
 from simulated_gpu import simulated_gpu
 
-from quorum.config.augmentation import GammaConfig, RotationConfig
+from quorum.config.augmentation import (
+    AugmentationSettings,
+    GammaConfig,
+    OccasionalConfig,
+    RotationConfig,
+)
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import open_shards
-from quorum.learning.training.augmentation import blur, correct_gamma, lower_resolution
-from quorum.learning.training.augmentation_draws import BatchGrid, draw_gammas, draw_rotations
-from quorum.learning.training.batches import BatchKey, Draw, plain_draw, random_draw
+from quorum.learning.training.augmentation import (
+    BatchGrid,
+    apply_bias_field,
+    blur,
+    correct_gamma,
+    draw_matrices,
+    draw_occasional,
+    lower_resolution,
+)
+from quorum.learning.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.step_sequence import Steps
 from quorum.learning.training.store import Store, StreamedStore, load_store
+from quorum.results.report.recipe import describe_regularization
 from quorum.study_config import StudyConfig
 
 ALWAYS = {name: {"probability": 1.0} for name in EVERY_AUGMENTATION}
@@ -38,6 +51,12 @@ def draw_for(store: Store, spacing_mm: tuple[float, float, float], **changes) ->
     return random_draw(
         store, np.zeros(NUM_CROPS, np.int64), settings, BatchKey(seed=0, number=0), spacing_mm
     )
+
+
+def drawn(changes, argument: str) -> np.ndarray:
+    """Return an argument of those changes of the images that have it."""
+    arguments = (change.keywords for _, change in changes)
+    return np.array([each[argument] for each in arguments if argument in each])
 
 
 def test_a_quarter_turn_moves_the_image_and_every_readers_mask():
@@ -84,7 +103,8 @@ def test_soft_targets_stay_shares_of_the_readers_and_follow_the_image():
 def test_rotations_are_rigid_in_millimetres():
     spacing_mm = (2.5, 1.0, 0.9)
     grid = BatchGrid(batch_size=NUM_CROPS, crop_vox=(16, 32, 32), spacing_mm=spacing_mm)
-    rotations = draw_rotations(RotationConfig(probability=1), grid, np.random.default_rng(0))
+    rotations = draw_matrices(RotationConfig(), grid, np.random.default_rng(0))
+    rotations = torch.from_numpy(rotations).float()
     offset_vox = torch.tensor([3.0, -4, 5])
     length_mm = (offset_vox * torch.tensor(spacing_mm)).norm()
     rotated_vox = rotations @ offset_vox
@@ -106,17 +126,22 @@ def test_slices_only_change_within_their_plane(shape_vox, spacing_mm):
     torch.testing.assert_close(draw.affine[:, 0], along_z)
     torch.testing.assert_close(draw.affine[:, :, 0], along_z)
     assert (draw.affine[:, 1, 2] != 0).all()
-    assert (draw.blur_sigma_vox > 0).tolist() == [[False, True, True]] * NUM_CROPS
-    assert (draw.resolution < 1).tolist() == [[False, True, True]] * NUM_CROPS
+    assert (drawn(draw.image_changes, "sigma_vox") > 0).tolist() == [
+        [False, True, True]
+    ] * NUM_CROPS
+    assert (drawn(draw.image_changes, "resolution") < 1).tolist() == [
+        [False, True, True]
+    ] * NUM_CROPS
     # The middle pixel of every slice still is in the sample.
     assert crop_batch(store, draw, shape_vox, tiny_settings()).is_valid[..., 8, 8].all()
 
 
-def test_a_deformed_2d_image_stays_in_its_plane():
-    store = random_store((1, 16, 16))
-    draw = draw_for(store, CUBIC_MM, elastic={"max_displacement_vox": 3.0})
+@pytest.mark.parametrize(("depth", "spacing_mm"), [(1, CUBIC_MM), (4, (5.0, 0.7, 0.7))])
+def test_deformed_slices_stay_in_their_planes(depth, spacing_mm):
+    store = random_store((depth, 16, 16))
+    draw = draw_for(store, spacing_mm, elastic={"max_displacement_vox": 3.0})
     # Pixels that are too far from the rim to be moved over it are all still in the sample.
-    assert crop_batch(store, draw, (1, 16, 16), tiny_settings()).is_valid[..., 4:12, 4:12].all()
+    assert crop_batch(store, draw, (depth, 16, 16), tiny_settings()).is_valid[..., 4:12, 4:12].all()
 
 
 def test_blur_is_scipys_gaussian_filter():
@@ -145,9 +170,10 @@ def test_gamma_leaves_a_uniform_image_as_it_is():
 
 def test_crops_are_changed_as_often_as_the_settings_say():
     grid = BatchGrid(batch_size=10_000, crop_vox=(1, 8, 8), spacing_mm=CUBIC_MM)
-    gammas = draw_gammas(GammaConfig(probability=0.4), grid, np.random.default_rng(0))
-    exponents, signs = gammas.numpy().T
-    shares = [np.mean(exponents < 1), np.mean(exponents > 1), np.mean(signs < 0)]
+    _, changes = draw_occasional([GammaConfig(probability=0.4)], grid, np.random.default_rng)
+    exponents = drawn(changes, "exponent")
+    shares = [np.sum(exponents < 1) / 10_000, np.sum(exponents > 1) / 10_000]
+    shares.append(np.mean(drawn(changes, "sign") < 0))
     # Half of the 40 % lie on either side of 1. By default, a quarter are inverted.
     assert shares == pytest.approx([0.2, 0.2, 0.25], abs=0.02)
 
@@ -157,7 +183,9 @@ def test_an_augmentation_leaves_the_other_choices_as_they_were():
     only_blur = draw_for(store, CUBIC_MM, blur=ALWAYS["blur"])
     everything = draw_for(store, CUBIC_MM, **ALWAYS)
     assert not only_blur.is_warped
-    assert torch.equal(only_blur.blur_sigma_vox, everything.blur_sigma_vox)
+    sigmas_vox = drawn(only_blur.image_changes, "sigma_vox")
+    assert len(sigmas_vox) == NUM_CROPS
+    assert np.array_equal(sigmas_vox, drawn(everything.image_changes, "sigma_vox"))
     assert torch.equal(only_blur.is_flipped, everything.is_flipped)
 
 
@@ -180,10 +208,42 @@ def test_a_step_is_the_same_in_memory_resumed_from_streamed_samples_and_on_a_gpu
         torch.testing.assert_close(on_gpu, list(expected))
 
 
-def test_detection_refuses_rotations_because_its_boxes_are_not_rotated():
-    detection = StudyConfig().experiment("centre_map").settings
-    with pytest.raises(InputError, match=r"rotation\.probability must be 0"):
-        detection.with_changes({"rotation": {"probability": 0.2}}, "a test")
+def test_no_two_augmentations_share_their_random_numbers():
+    blocks = [block for _, block in AugmentationSettings() if isinstance(block, OccasionalConfig)]
+    streams = [*Stream, *(block.stream for block in blocks)]
+    assert len(set(streams)) == len(streams)
+
+
+def test_a_bias_field_multiplies_the_brightness_and_leaves_black_alone():
+    image = torch.tensor([-1.0, -0.5]).view(1, 1, 2, 1).expand(1, 1, 2, 3)
+    biased = apply_bias_field(image, np.log([[[0.5, 2.0]]]))
+    torch.testing.assert_close(biased[0, 0], torch.tensor([[-1, -1, -1], [-0.75, -0.5, 0]]))
+
+
+@pytest.mark.parametrize(
+    ("experiment", "key", "value"),
+    [
+        ("centre_map", "rotation", {"probability": 0.2}),
+        ("centre_map", "elastic", {"max_displacement_vox": 2}),
+        ("two_stage_detector", "blur", {"probability": 0.2}),
+        ("pretrained_masses", "bias_field", {"probability": 0.2}),
+        ("pretrained_masses", "intensity", {"noise_std": 5}),
+        ("pretrained_masses", "max_translation", 0.1),
+    ],
+)
+def test_a_task_refuses_an_augmentation_that_it_cannot_use(experiment, key, value):
+    settings = StudyConfig().experiment(experiment).settings
+    with pytest.raises(InputError, match=f"{key} must be off"):
+        settings.with_changes({key: value}, "a test")
+
+
+def test_a_report_lists_only_the_augmentations_that_the_task_uses():
+    masses = StudyConfig().experiment("pretrained_masses").settings
+    assert describe_regularization(masses, "HU") == "random flips along x, weight decay 0.1"
+    segmenter = tiny_settings(intensity={"noise_std": 5}, bias_field={"probability": 0.5})
+    assert "noise of 5 HU, a bias field in 50% of the crops" in describe_regularization(
+        segmenter, "HU"
+    )
 
 
 def test_a_range_must_ascend():

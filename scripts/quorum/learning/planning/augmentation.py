@@ -4,6 +4,7 @@ import itertools
 
 import numpy as np
 
+from quorum.config.augmentation import PROBABILITY_KEYS
 from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Axis
 from quorum.images.intensities import FULL_SCALE
@@ -34,6 +35,20 @@ _NNUNET_DEGRADATIONS = {
     "low_resolution.probability": 0.25,
     "gamma.probability": 0.4,
 }
+# ASSUME: from this many fully drawn patients on, the data vary enough by themselves (choice).
+_MIN_PATIENTS_FOR_MILD_AUGMENTATION = 16
+# ASSUME: a shorter trial ends before it overfits (choice).
+_MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
+# ASSUME: these strengths were tried on three and seven patients of ACDC, and on its scribbles.
+_STRONG_ANGLE_DEG = 30.0
+_STRONG_AUGMENTATION = {
+    "scaling.field_of_view": (0.74, 1.35),
+    "blur.probability": 0.3,
+    "gamma.probability": 0.8,
+}
+_ELASTIC_CELLS = 5
+_MIN_ELASTIC_GRID_VOX = 4
+_DISPLACEMENT_SHARE_OF_CELL = 0.13
 
 
 def choose_intensities(draft: Draft) -> None:
@@ -63,14 +78,17 @@ def choose_intensities(draft: Draft) -> None:
 
 
 def choose_spatial_augmentation(draft: Draft) -> None:
-    """Choose flips, rotation, scaling and translation, and for long runs blur and the like."""
+    """Choose flips, rotation, scaling and translation, and more for few labels or long runs."""
     _choose_flips(draft)
+    why_scarce = _why_labels_are_scarce(draft)
+    if why_scarce:
+        _choose_strong_augmentation(draft, why_scarce)
     is_isotropic = {"y", "x"} <= set(draft.settings.flip_axes)
     if draft.settings.train_crop_vox[0] == 1 and is_isotropic:
         angle_deg = _ANY_ANGLE_DEG
         reason = "the images may be flipped both ways, so any angle is plausible"
     else:
-        angle_deg = _SMALL_ANGLE_DEG
+        angle_deg = _STRONG_ANGLE_DEG if why_scarce else _SMALL_ANGLE_DEG
         reason = "the images have an upright position, so they are only tilted"
     draft.choose({"rotation.probability": 1.0, "rotation.max_angle_deg": [angle_deg] * 3}, reason)
     draft.choose(
@@ -88,7 +106,39 @@ def choose_spatial_augmentation(draft: Draft) -> None:
             {"gamma.probability": _NNUNET_DEGRADATIONS["gamma.probability"]},
             "pictures differ in exposure, which a network trained from scratch has to learn",
         )
-    draft.choose(dict.fromkeys(_NNUNET_DEGRADATIONS, 0.0), "a short run gains nothing from these")
+    unused = dict.fromkeys((*PROBABILITY_KEYS, "elastic.max_displacement_vox"), 0.0)
+    draft.choose(
+        {**unused, "elastic.grid_vox": draft.settings.elastic.grid_vox},
+        "no gain from these is known for such data and such a budget",
+    )
+
+
+def _why_labels_are_scarce(draft: Draft) -> str | None:
+    """Return why a segmenter would learn its few labels by heart, if it would."""
+    settings = draft.settings
+    num_patients = draft.data.num_fully_drawn_patients
+    is_trial = (
+        not draft.is_open("max_steps") and settings.max_steps < _MIN_STEPS_FOR_STRONG_AUGMENTATION
+    )
+    if is_trial or num_patients is None or not settings.task.predicts_masks:
+        return None
+    if num_patients < _MIN_PATIENTS_FOR_MILD_AUGMENTATION:
+        return f"fewer than {_MIN_PATIENTS_FOR_MILD_AUGMENTATION} patients are fully drawn"
+    return None
+
+
+def _choose_strong_augmentation(draft: Draft, why_scarce: str) -> None:
+    reason = f"{why_scarce}, so augmentation has to supply the variety"
+    side_vox = max(draft.settings.train_crop_vox)
+    grid_vox = max(side_vox // _ELASTIC_CELLS, _MIN_ELASTIC_GRID_VOX)
+    draft.choose({**_STRONG_AUGMENTATION, "elastic.grid_vox": grid_vox}, reason)
+    displacement_vox = _DISPLACEMENT_SHARE_OF_CELL * draft.settings.elastic.grid_vox
+    draft.choose({"elastic.max_displacement_vox": round(displacement_vox, 1)}, reason)
+    if draft.data.is_scaled_per_image:
+        draft.choose(
+            {"bias_field.probability": 1.0},
+            f"{why_scarce}, and the brightness of images without a unit, as in MR, is uneven",
+        )
 
 
 def _choose_flips(draft: Draft) -> None:

@@ -51,7 +51,8 @@ class Draft:
 
     def is_open(self, key: str) -> bool:
         """Return whether a setting of `AUTO_KEYS` is still to be chosen."""
-        return key in self.settings.auto
+        unsuited = self.settings.unsuited_keys(self.settings.task.augmentation_kinds())
+        return key in self.settings.auto and key.partition(".")[0] not in unsuited
 
     def choose(self, values: Mapping[str, object], reason: str) -> None:
         """Give a value to each of these settings that is still open, and record the reason."""

@@ -25,6 +25,8 @@ _Case = TypeVar("_Case")
 
 # The masks of this many cases give stable medians, and are read in seconds.
 _MAX_MEASURED_CASES = 40
+# ASSUME: this many fully drawn cases tell more of a structure than any sparse ones (choice).
+_MIN_FULLY_DRAWN_CASES = 3
 # A structure is in one piece if its largest component has this share of its voxels.
 _MIN_SHARE_OF_LARGEST = 0.95
 # ASSUME: an organ is in one piece in nearly all of at least 10 cases, is at least a tenth as
@@ -85,10 +87,10 @@ class Fingerprint(Settings):
     """The training cases of a data set, on the samples' grid. Triples are along z, y and x."""
 
     num_cases: int
-    num_patients: int | None = None
-    """Number of patients with a mask; None if no case has one."""
-    has_only_sparse_masks: bool = False
-    """Whether all masks are scribbles, or on every few slices."""
+    num_fully_drawn_patients: int | None = None
+    """Number of patients with masks that aren't sparse; None if no whole image has a mask."""
+    has_sparse_masks: bool = False
+    """Whether hardly any case is fully drawn, so that `structures` come from sparse masks."""
     spacing_mm: Spacing
     median_vox: Shape
     """Median size of the images."""
@@ -142,15 +144,15 @@ def extract_fingerprint(
     """
     sizes_vox = samples.size_vox[list(indices)]
     segmented = [index for index in indices if samples.is_whole and samples.num_readers[index]]
-    masks = (
-        (_filled_in(samples, index), samples.spacing_zyx_mm) for index in spread_out(segmented)
-    )
+    fully_drawn = [index for index in segmented if not samples.is_sparse[index]]
+    measured = fully_drawn if len(fully_drawn) >= _MIN_FULLY_DRAWN_CASES else segmented
+    masks = ((_filled_in(samples, index), samples.spacing_zyx_mm) for index in spread_out(measured))
     channels = samples.legend.channels
     planes = samples.legend.planes or (AXIAL,)
     return Fingerprint(
         num_cases=len(indices),
-        num_patients=len(set(samples.patient_id[segmented])) or None,
-        has_only_sparse_masks=bool(segmented) and bool(samples.is_sparse[segmented].all()),
+        num_fully_drawn_patients=len(set(samples.patient_id[fully_drawn])) if segmented else None,
+        has_sparse_masks=bool(samples.is_sparse[measured].any()),
         spacing_mm=samples.spacing_zyx_mm,
         median_vox=np.ceil(np.median(sizes_vox, axis=0)).tolist(),
         large_vox=np.ceil(np.percentile(sizes_vox, _LARGE_IMAGE_PERCENTILE, axis=0)).tolist(),

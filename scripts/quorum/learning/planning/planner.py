@@ -179,7 +179,7 @@ def _choose_outputs(draft: Draft) -> None:
     draft.choose({"target": "soft"}, "it learns the share of the readers who drew each voxel")
 
     sees_whole_images = _crops_per_epoch(draft) <= data.num_cases
-    if sees_whole_images:
+    if sees_whole_images and not data.has_sparse_masks:
         draft.choose({"losses": {"dice": 1.0}}, "Dice per image, as it is scored")
     draft.choose(
         {"losses": {"dice": 0.0, "batch_dice": 1.0}},
@@ -193,6 +193,13 @@ def _choose_postprocessing(draft: Draft) -> None:
         draft.choose({"try_largest_component": []}, "largest_component was given")
         return
     structures = draft.data.structures
+    if draft.data.has_sparse_masks:
+        draft.choose(
+            {"largest_component": [], "try_largest_component": [one.name for one in structures]},
+            "sparse masks don't show how many pieces a structure has; each run keeps only the "
+            "largest predicted piece if the others usually hold no drawn voxel",
+        )
+        return
     num_cases = max((structure.num_cases for structure in structures), default=0)
     if num_cases >= _MIN_CASES_TO_TRY_POSTPROCESSING:
         candidates = [structure.name for structure in structures if structure.is_one_piece]

@@ -1,21 +1,176 @@
-"""Augment a batch on its device: warp it, change its intensities, and lower its quality.
+"""Augmentations: their random choices, made on the CPU, and their effect on a batch's device.
 
-The random choices are made beforehand; see `quorum.learning.training.batches.Draw`.
+`quorum.config.augmentation` declares them. Each one that changes some of the crops registers a
+function here: with `draw_matrices` if it moves the voxels, and else with `draw_changes`.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial, singledispatch
+from typing import TypeAlias
 
+import numpy as np
 import torch
+from numpy.random import Generator
+from numpy.typing import ArrayLike
 from torch import Tensor
 from torch.nn import functional
 
-from quorum.learning.training.batches import Draw
+from quorum.config.augmentation import (
+    BiasFieldConfig,
+    BlurConfig,
+    ElasticConfig,
+    GammaConfig,
+    LowResolutionConfig,
+    OccasionalConfig,
+    RotationConfig,
+    ScalingConfig,
+)
+from quorum.core.arrays import BoolArray, FloatArray
 
+ImageChange: TypeAlias = Callable[[Tensor], Tensor]
+"""Changes one image: float32 (channel, z, y, x), from -1 to 1. It must be picklable."""
+
+# Voxels this many times as long as wide are slices, which stay apart (nnU-Net's ANISO_THRESHOLD).
+_THICK_SLICE_RATIO = 3
+# For a rotation about z, y and x: the two axes that it mixes.
+_ROTATION_PLANES = ((1, 2), (0, 2), (0, 1))
+_BIAS_FIELD_POINTS = 4
 # A Gaussian kernel ends this many standard deviations from its centre.
 _KERNEL_RADIUS_IN_SIGMAS = 3
 # Keeps a constant image from being divided by 0.
 _EPSILON = 1e-7
+
+
+@dataclass(frozen=True)
+class BatchGrid:
+    """The number of crops in a batch, and their voxels."""
+
+    batch_size: int
+    crop_vox: tuple[int, int, int]
+    spacing_mm: tuple[float, float, float]
+
+    @property
+    def is_resampled(self) -> BoolArray:
+        """Whether each axis z, y, x may be interpolated: (3,). Thick or single slices may not."""
+        spacing_mm = np.array(self.spacing_mm)
+        has_neighbours = np.array(self.crop_vox) > 1
+        finest_mm = spacing_mm[has_neighbours].min(initial=np.inf)
+        is_fine: BoolArray = spacing_mm < _THICK_SLICE_RATIO * finest_mm
+        return has_neighbours & is_fine
+
+
+def draw_occasional(
+    configs: Sequence[OccasionalConfig], grid: BatchGrid, rng_of: Callable[[int], Generator]
+) -> tuple[Tensor, list[tuple[int, ImageChange]]]:
+    """Choose the crops that each augmentation changes, and how.
+
+    Args:
+        configs: The augmentations, in the order in which they apply.
+        grid: The batch.
+        rng_of: Returns the batch's generator for the number of a stream.
+
+    Returns:
+        The product of all `draw_matrices`, or an empty tensor if no crop is warped; and the changes
+        of the images, each with its row in the batch.
+    """
+    affine = torch.empty(0)
+    changes = []
+    for config in configs:
+        rng = rng_of(config.stream)
+        is_changed = rng.random(grid.batch_size) < config.probability
+        if not is_changed.any():
+            continue
+        if type(config) in draw_matrices.registry:
+            drawn = draw_matrices(config, grid, rng)
+            matrices = _as_float32(np.where(is_changed[:, None, None], drawn, np.eye(3)))
+            affine = affine @ matrices if affine.numel() else matrices
+        else:
+            by_row = enumerate(draw_changes(config, grid, rng))
+            changes += [(row, change) for row, change in by_row if is_changed[row]]
+    return affine, changes
+
+
+@singledispatch
+def draw_matrices(config: OccasionalConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
+    """Return a random matrix for each crop, which warps voxel offsets (z, y, x): (batch, 3, 3)."""
+    raise NotImplementedError(f"{type(config).__name__} is no warp")
+
+
+@singledispatch
+def draw_changes(config: OccasionalConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
+    """Return a random change for each crop's image."""
+    raise NotImplementedError(f"no function is registered for {type(config).__name__}")
+
+
+@draw_matrices.register
+def _draw_rotations(config: RotationConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
+    """Return rotations that are rigid in millimetres, whatever the voxels' shape."""
+    may_rotate = [grid.is_resampled[list(plane)].all() for plane in _ROTATION_PLANES]
+    max_angles_rad = np.radians(config.max_angle_deg) * may_rotate
+    angles_rad = rng.uniform(-max_angles_rad, max_angles_rad, (grid.batch_size, 3))
+    rotations_mm = np.stack([_rotation_matrix(angles) for angles in angles_rad])
+    voxels_to_mm = np.diag(grid.spacing_mm)
+    rotations: FloatArray = np.linalg.inv(voxels_to_mm) @ rotations_mm @ voxels_to_mm
+    return rotations
+
+
+@draw_matrices.register
+def _draw_scalings(config: ScalingConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
+    factors = rng.uniform(*config.field_of_view, (grid.batch_size, 1))
+    return np.stack([np.diag(by_axis) for by_axis in np.where(grid.is_resampled, factors, 1)])
+
+
+@draw_changes.register
+def _draw_blurs(config: BlurConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
+    sigmas_vox = rng.uniform(*config.sigma_vox, (grid.batch_size, 3)) * grid.is_resampled
+    return [partial(blur, sigma_vox=by_axis) for by_axis in _as_float32(sigmas_vox).tolist()]
+
+
+@draw_changes.register
+def _draw_resolutions(
+    config: LowResolutionConfig, grid: BatchGrid, rng: Generator
+) -> list[ImageChange]:
+    shares = np.where(grid.is_resampled, rng.uniform(*config.resolution, (grid.batch_size, 1)), 1)
+    return [partial(lower_resolution, resolution=one) for one in _as_float32(shares).tolist()]
+
+
+@draw_changes.register
+def _draw_gammas(config: GammaConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
+    """As in nnU-Net, an exponent is as likely to lie below 1 as above, if its range has both."""
+    lowest, highest = config.exponent
+    median = 1 if lowest < 1 < highest else (lowest + highest) / 2
+    # Half of the exponents are uniform from `lowest` to the median, half from there to `highest`.
+    exponents = np.interp(rng.random(grid.batch_size), (0, 0.5, 1), (lowest, median, highest))
+    signs = np.where(rng.random(grid.batch_size) < config.inverted_share, -1.0, 1.0)
+    return [
+        partial(_correct_signed_gamma, exponent=exponent, sign=sign)
+        for exponent, sign in zip(_as_float32(exponents).tolist(), signs.tolist(), strict=True)
+    ]
+
+
+@draw_changes.register
+def _draw_bias_fields(
+    config: BiasFieldConfig, grid: BatchGrid, rng: Generator
+) -> list[ImageChange]:
+    num_points = np.minimum(grid.crop_vox, _BIAS_FIELD_POINTS)
+    log_fields = rng.normal(0, config.log_std, (grid.batch_size, *num_points))
+    return [partial(apply_bias_field, log_field=log_field) for log_field in log_fields]
+
+
+def draw_displacement(elastic: ElasticConfig, grid: BatchGrid, rng: Generator) -> Tensor:
+    """Return the argument of `deform`, or an empty tensor if the settings ask for no deformation.
+
+    Single and thick slices stay in their planes.
+    """
+    limit = elastic.max_displacement_vox
+    if limit == 0:
+        return torch.empty(0)
+    num_points = [max(2, side // elastic.grid_vox + 1) for side in grid.crop_vox]
+    displacement = rng.uniform(-limit, limit, (grid.batch_size, 3, *num_points))
+    displacement[:, ~grid.is_resampled] = 0
+    return _as_float32(displacement)
 
 
 def deform(coordinates: Sequence[Tensor], displacement: Tensor) -> list[Tensor]:
@@ -41,23 +196,6 @@ def deform(coordinates: Sequence[Tensor], displacement: Tensor) -> list[Tensor]:
     return [coordinate + field[:, axis] for axis, coordinate in enumerate(coordinates)]
 
 
-def change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
-    """Return images with the draw's change of contrast, shift of intensity, and noise.
-
-    The contrast is scaled about `lowest_hu`, so the scaling leaves that value unchanged. The images
-    and the result are float32 (batch, channel, z, y, x) [HU].
-    """
-    if draw.scale.any() or draw.shift_hu.any():
-        scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
-        shift_hu = draw.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)
-        hu = (hu - lowest_hu) * (1 + scale) + lowest_hu + shift_hu
-    if draw.noise_std > 0:
-        generator = torch.Generator(hu.device).manual_seed(draw.noise_seed)
-        noise = torch.randn(hu.shape, generator=generator, device=hu.device)
-        hu = hu + draw.noise_std * noise
-    return hu
-
-
 def denormalize(inputs: Tensor, window: tuple[float, float]) -> Tensor:
     """Undo the scaling of `normalize`: map -1 .. 1 back to the window. Its clipping remains."""
     lower, upper = window
@@ -68,24 +206,6 @@ def normalize(hu: Tensor, window: tuple[float, float]) -> Tensor:
     """Clip float32 images of any shape to a window [HU], and return them as -1 .. 1, in place."""
     lower, upper = window
     return hu.clamp_(lower, upper).sub_((lower + upper) / 2).mul_(2 / (upper - lower))
-
-
-def degrade(images: Tensor, draw: Draw) -> Tensor:
-    """Apply the draw's blur, low resolution and gamma correction in place, and return the images.
-
-    The images are float32 (batch, channel, z, y, x), from -1 to 1 before and after.
-    """
-    for row, sigma_vox in enumerate(draw.blur_sigma_vox.tolist()):
-        if max(sigma_vox) > 0:
-            images[row] = blur(images[row], sigma_vox)
-    for row, resolution in enumerate(draw.resolution.tolist()):
-        if min(resolution) < 1:
-            images[row] = lower_resolution(images[row], resolution)
-    for row, (exponent, sign) in enumerate(draw.gamma.tolist()):
-        # A sign of -1 corrects the inverted image, and inverts the result again.
-        if exponent != 1:
-            images[row] = (sign * correct_gamma(sign * images[row], exponent)).clamp(-1, 1)
-    return images
 
 
 def blur(image: Tensor, sigma_vox: Sequence[float]) -> Tensor:
@@ -133,3 +253,35 @@ def correct_gamma(image: Tensor, exponent: float) -> Tensor:
     corrected = ((image - lowest) / (image.max() - lowest + _EPSILON)) ** exponent
     z_scores = (corrected - corrected.mean()) / (corrected.std() + _EPSILON)
     return z_scores * image.std() + image.mean()
+
+
+def apply_bias_field(image: Tensor, log_field: FloatArray) -> Tensor:
+    """Return an image (channel, z, y, x) from -1 to 1, multiplied by a smooth field. Black stays.
+
+    `log_field` is the field's logarithm on a coarse grid (z, y, x) over the image.
+    """
+    coarse = _as_float32(log_field).to(image.device)[None, None]
+    field = functional.interpolate(coarse, image.shape[1:], mode="trilinear", align_corners=True)
+    biased: Tensor = (image + 1) * field[0].exp() - 1
+    return biased.clamp(max=1)
+
+
+def _correct_signed_gamma(image: Tensor, exponent: float, sign: float) -> Tensor:
+    """A sign of -1 corrects the inverted image, and inverts the result again."""
+    return (sign * correct_gamma(sign * image, exponent)).clamp(-1, 1)
+
+
+def _rotation_matrix(angles_rad: FloatArray) -> FloatArray:
+    """Return the rotation (3, 3) of vectors (z, y, x) by three angles, about z, y and x."""
+    matrix = np.eye(3)
+    for angle_rad, plane in zip(angles_rad, _ROTATION_PLANES, strict=True):
+        cosine = np.cos(angle_rad)
+        sine = np.sin(angle_rad)
+        in_plane = np.eye(3)
+        in_plane[np.ix_(plane, plane)] = [[cosine, -sine], [sine, cosine]]
+        matrix = in_plane @ matrix
+    return matrix
+
+
+def _as_float32(values: ArrayLike) -> Tensor:
+    return torch.from_numpy(np.asarray(values, np.float32))

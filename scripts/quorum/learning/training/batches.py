@@ -15,16 +15,14 @@ from numpy.typing import ArrayLike
 from torch import Tensor
 
 from quorum.agreement.consensus import reader_indices
-from quorum.config.training import ElasticConfig, TrainingConfig
+from quorum.config.training import TrainingConfig
 from quorum.config.types import Spacing
 from quorum.core.arrays import IntArray
-from quorum.learning.training.augmentation_draws import (
+from quorum.learning.training.augmentation import (
     BatchGrid,
-    draw_blurs,
-    draw_gammas,
-    draw_resolutions,
-    draw_rotations,
-    draw_scalings,
+    ImageChange,
+    draw_displacement,
+    draw_occasional,
 )
 from quorum.learning.training.store import Store
 
@@ -33,7 +31,10 @@ AXES = ("z", "y", "x")
 
 @unique
 class Stream(IntEnum):
-    """Independent streams of random numbers: more draws from one don't change the others."""
+    """Independent streams of random numbers: more draws from one don't change the others.
+
+    Each `OccasionalConfig` has a further one.
+    """
 
     ORDER = 0
     CROPS = 1
@@ -44,11 +45,6 @@ class Stream(IntEnum):
     """For a task that moves crops to places of its own choice."""
     NODULES = 6
     """For a detector, which moves crops to nodules."""
-    ROTATION = 7
-    SCALING = 8
-    BLUR = 9
-    LOW_RESOLUTION = 10
-    GAMMA = 11
     TRANSLATION = 12
 
 
@@ -69,11 +65,11 @@ class BatchKey(NamedTuple):
         """Its number among the batches of all processes."""
         return self.number * self.world_size + self.rank
 
-    def seeds(self, stream: Stream) -> list[int]:
+    def seeds(self, stream: int) -> list[int]:
         """Return the entropy for one of the batch's generators."""
         return [self.seed, self.number, self.rank, int(stream)]
 
-    def rng(self, stream: Stream) -> np.random.Generator:
+    def rng(self, stream: int) -> np.random.Generator:
         """Return one of the batch's generators, in its initial state."""
         return np.random.default_rng(self.seeds(stream))
 
@@ -114,13 +110,9 @@ class Draw:
     displacement: Tensor = field(default_factory=_no_values)
     """The argument of `augmentation.deform` [voxels]; empty for no deformation."""
     affine: Tensor = field(default_factory=_no_values)
-    """Rotation and scaling, the argument of `augmentation.transform`; empty for neither."""
-    blur_sigma_vox: Tensor = field(default_factory=_no_values)
-    """Standard deviation of the blur along z, y and x: float32 (batch, 3); empty for none."""
-    resolution: Tensor = field(default_factory=_no_values)
-    """Share of the voxels to keep along z, y and x: float32 (batch, 3); empty for all."""
-    gamma: Tensor = field(default_factory=_no_values)
-    """Exponent and sign of the gamma correction: float32 (batch, 2); empty for none."""
+    """Rotation and scaling, the argument of `affine_sources`; empty for neither."""
+    image_changes: list[tuple[int, ImageChange]] = field(default_factory=list)
+    """Blur and the like, in the order in which they apply, each with its row in the batch."""
 
     @property
     def is_warped(self) -> bool:
@@ -206,6 +198,7 @@ def random_draw(
     shift_hu = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_shift)
 
     grid = BatchGrid(size, settings.train_crop_vox, spacing_mm)
+    affine, image_changes = draw_occasional(settings.occasional_augmentations(), grid, key.rng)
     return Draw(
         sample=torch.from_numpy(rows),
         start=torch.from_numpy(start),
@@ -216,11 +209,9 @@ def random_draw(
         shift_hu=torch.from_numpy(shift_hu),
         noise_std=intensity.noise_std,
         noise_seed=key.torch_seed(Stream.NOISE),
-        displacement=_random_displacement(settings.elastic, size, settings.train_crop_vox, key),
-        affine=_random_affine(settings, grid, key),
-        blur_sigma_vox=draw_blurs(settings.blur, grid, key.rng(Stream.BLUR)),
-        resolution=draw_resolutions(settings.low_resolution, grid, key.rng(Stream.LOW_RESOLUTION)),
-        gamma=draw_gammas(settings.gamma, grid, key.rng(Stream.GAMMA)),
+        displacement=draw_displacement(settings.elastic, grid, key.rng(Stream.ELASTIC)),
+        affine=affine,
+        image_changes=image_changes,
     )
 
 
@@ -245,29 +236,3 @@ def _random_starts(
     share_of_spare = (sizes_vox - crop_vox).clip(min=0) / np.maximum(spare, 1)
     shift = np.rint(drawn_shift * share_of_spare).astype(int)
     return clip_starts((sizes_vox - crop_vox) // 2 + shift, sizes_vox, crop_vox)
-
-
-def _random_affine(settings: TrainingConfig, grid: BatchGrid, key: BatchKey) -> Tensor:
-    """Return each crop's rotation and scaling as one matrix (batch, 3, 3); empty for neither."""
-    rotations = draw_rotations(settings.rotation, grid, key.rng(Stream.ROTATION))
-    scalings = draw_scalings(settings.scaling, grid, key.rng(Stream.SCALING))
-    if rotations.numel() and scalings.numel():
-        return rotations @ scalings
-    return rotations if rotations.numel() else scalings
-
-
-def _random_displacement(
-    elastic: ElasticConfig, batch_size: int, crop_vox: tuple[int, ...], key: BatchKey
-) -> Tensor:
-    """Return random shifts [voxels] of a coarse grid: float32 (batch, 3, grid z, grid y, grid x).
-
-    The result is empty if the settings ask for no deformation.
-    """
-    limit = elastic.max_displacement_vox
-    if limit == 0:
-        return torch.empty(0)
-    num_points = [max(2, side // elastic.grid_vox + 1) for side in crop_vox]
-    displacement = key.rng(Stream.ELASTIC).uniform(-limit, limit, (batch_size, 3, *num_points))
-    # No shift along an axis of one voxel: a 2D image would leave its plane.
-    displacement[:, np.array(crop_vox) == 1] = 0
-    return torch.from_numpy(displacement.astype(np.float32))

@@ -12,12 +12,7 @@ from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.networks.blocks.warping import affine_sources, warp
 from quorum.learning.training.added_inputs import append_channels
-from quorum.learning.training.augmentation import (
-    change_intensity,
-    deform,
-    degrade,
-    normalize,
-)
+from quorum.learning.training.augmentation import deform, normalize
 from quorum.learning.training.batches import Draw, plain_draw
 from quorum.learning.training.store import LabelCrops, Store, StreamedStore
 
@@ -142,8 +137,9 @@ def crop_batch(
         inputs = is_valid[:, None].float() * 2 - 1
     else:
         window = settings.intensity_window
-        inputs = normalize(change_intensity(hu, draw, lowest_hu=window[0]), window)
-        inputs = degrade(inputs, draw)
+        inputs = normalize(_change_intensity(hu, draw, lowest_hu=window[0]), window)
+        for row, change in draw.image_changes:
+            inputs[row] = change(inputs[row])
     return Crops(append_channels(inputs, store, draw, crop_vox), masks, is_valid)
 
 
@@ -234,6 +230,23 @@ class _Cropper:
         stored = (in_box - self._stored_origin[axis]).clamp(0, self._stored_vox[axis] - 1)
         # 32 bits take a quarter of the time.
         return stored.to(torch.int32)
+
+
+def _change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
+    """Return images with the draw's change of contrast, shift of intensity, and noise.
+
+    The contrast is scaled about `lowest_hu`, so the scaling leaves that value unchanged. The images
+    and the result are float32 (batch, channel, z, y, x) [HU].
+    """
+    if draw.scale.any() or draw.shift_hu.any():
+        scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
+        shift_hu = draw.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)
+        hu = (hu - lowest_hu) * (1 + scale) + lowest_hu + shift_hu
+    if draw.noise_std > 0:
+        generator = torch.Generator(hu.device).manual_seed(draw.noise_seed)
+        noise = torch.randn(hu.shape, generator=generator, device=hu.device)
+        hu = hu + draw.noise_std * noise
+    return hu
 
 
 def _crops_with_margin(

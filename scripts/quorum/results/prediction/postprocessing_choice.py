@@ -13,6 +13,7 @@ from quorum.config.types import Consensus
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
+from quorum.images.sparse_masks import with_touched_components
 from quorum.inference.postprocessing import largest_component
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
@@ -65,10 +66,19 @@ def with_chosen_postprocessing(
 
 
 def _deciding_cases(samples: SampleSet, parts: RunSamples, structures: list[int]) -> list[int]:
-    """Return fully drawn samples that have any of the structures, those of validation first."""
+    """Return samples that have any of the structures, those of validation first.
+
+    Sparse ones only take part if too few are fully drawn.
+    """
+    drawn = {
+        index
+        for index in (*parts.validate, *parts.train)
+        if samples.columns["label_table"][index][:, structures].any()
+    }
+    fully_drawn = {index for index in drawn if not samples.is_sparse[index]}
 
     def can_decide(index: int) -> bool:
-        return bool(samples.columns["label_table"][index][:, structures].any())
+        return index in (fully_drawn if len(fully_drawn) >= _MIN_CASES else drawn)
 
     cases = spread_out(list(filter(can_decide, parts.validate)), _MAX_CASES)
     others = [index for index in parts.train if index not in cases and can_decide(index)]
@@ -91,6 +101,9 @@ def _measure_gains(
             reference = references.mask(number)
             if reference.num_voxels:
                 predicted = predictions.mask(number)
+                if samples.is_sparse[index]:
+                    # On the drawn voxels alone, stray pieces would cost nothing.
+                    reference = with_touched_components(reference, predicted)
                 largest, _ = largest_component(predicted)
                 gains[name].append(largest.dice(reference) - predicted.dice(reference))
     return gains

@@ -154,6 +154,8 @@ class WholeImageSegmenter:
             keeps_probabilities=self.keeps_probabilities,
         )
         is_covered = store.arrays["coverage"][0].numpy() > 0
+        # Sparse masks leave most of the image uncovered, although it has data.
+        is_covered |= self._samples.is_sparse[index]
         if probabilities is not None:
             probabilities *= is_covered
         return Segmentation(masks.without(~is_covered), probabilities, agreements)

@@ -86,38 +86,18 @@ def describe_selection(settings: TrainingConfig) -> str:
 
 def describe_regularization(settings: TrainingConfig, unit: str) -> str:
     """Return a phrase that lists the augmentations and other measures against overfitting used."""
-    intensity = settings.intensity
+    kinds = settings.task.augmentation_kinds()
+    phrases = settings.describe_augmentations(kinds, unit or "grey levels")
     patience = settings.patience_validations if settings.has_validation_fold else None
     # Each phrase with its amount. It applies unless that is zero or empty.
     amounts: dict[str, object] = {
-        "random shifts of up to {} voxels (z, y, x)": (
-            format_shape(settings.max_shift_vox) if any(settings.max_shift_vox) else None
-        ),
-        "translations of up to {:.0%} of the crop": settings.max_translation,
-        "random flips along {}": ", ".join(settings.flip_axes),
-        "intensity shifts of up to {:g} {unit}": intensity.max_shift,
-        "intensity scaling of up to {:g}": intensity.max_scale,
-        "noise of {:g} {unit}": intensity.noise_std,
-        "elastic deformation of up to {:g} voxels": settings.elastic.max_displacement_vox,
-        "rotation of {:.0%} of the crops": settings.rotation.probability,
-        "scaling of {:.0%} of the crops": settings.scaling.probability,
-        "blur in {:.0%} of the crops": settings.blur.probability,
-        "a lower resolution in {:.0%} of the crops": settings.low_resolution.probability,
-        "gamma correction in {:.0%} of the crops": settings.gamma.probability,
-        "up to {} end slices hidden": settings.max_hidden_end_slices,
         "dropout {:g}": settings.network.to_dict().get("dropout"),
         "weight decay {:g}": settings.optimizer.weight_decay,
         "weights averaged over steps (decay {:g})": settings.ema_decay,
         "early stopping after {} validations without improvement": patience,
     }
-    return (
-        ", ".join(
-            phrase.format(amount, unit=unit or "grey levels")
-            for phrase, amount in amounts.items()
-            if amount
-        )
-        or "none"
-    )
+    phrases += [phrase.format(amount) for phrase, amount in amounts.items() if amount]
+    return ", ".join(phrases) or "none"
 
 
 def format_shape(sides: Iterable[float]) -> str:

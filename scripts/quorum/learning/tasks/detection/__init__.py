@@ -4,6 +4,7 @@ from typing import Literal, Self
 
 from pydantic import NonNegativeInt, model_validator
 
+from quorum.config.augmentation import AugmentationKind
 from quorum.config.task import TASKS, TaskConfig
 
 
@@ -27,8 +28,12 @@ class DetectionConfig(TaskConfig):
     source = (
         "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
     )
-    # The boxes don't follow these settings' warps. They do follow that of `varies_crops`.
-    unsuited_augmentations = ("rotation", "scaling")
+
+    def augmentation_kinds(self) -> frozenset[AugmentationKind]:
+        """Return no shift, as it places its crops itself, and no warp, which boxes don't follow."""
+        if self.stage == 2:
+            return frozenset({"flip", "intensity"})
+        return frozenset({"flip", "hiding", "intensity", "degradation"})
 
     def code_module(self) -> str:
         """Return the dotted name of the module that trains the stage."""

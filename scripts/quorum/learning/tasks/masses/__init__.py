@@ -1,5 +1,6 @@
 """Masses: where in a whole scan is an opacity that should be aerated lung?"""
 
+from quorum.config.augmentation import AugmentationKind
 from quorum.config.task import TASKS, TaskConfig
 
 
@@ -15,3 +16,7 @@ class MassesConfig(TaskConfig):
     source = (
         "Hu 2023, Label-free liver tumor segmentation (arXiv 2303.14869), for synthetic tumours"
     )
+
+    def augmentation_kinds(self) -> frozenset[AugmentationKind]:
+        """Return only flips. The synthesis places and varies the crops itself."""
+        return frozenset({"flip"})

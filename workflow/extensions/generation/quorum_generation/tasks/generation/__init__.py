@@ -2,6 +2,7 @@
 
 from pydantic import PositiveInt
 
+from quorum.config.augmentation import ALL_KINDS, AugmentationKind
 from quorum.config.task import TASKS, TaskConfig
 
 # The values of the tables' column `subject`.
@@ -15,8 +16,9 @@ class NoduleGeneratorConfig(TaskConfig):
     judge: str | None = None
     """A rating experiment that reads the descriptions back from the generated nodules."""
 
-    # A description has the nodule's diameter.
-    unsuited_augmentations = ("scaling",)
+    def augmentation_kinds(self) -> frozenset[AugmentationKind]:
+        """Return all that keep a nodule's diameter, which is part of its description."""
+        return ALL_KINDS - {"resizing"}
 
     def judge_experiment(self) -> str | None:
         """Return the rating experiment in `judge`."""

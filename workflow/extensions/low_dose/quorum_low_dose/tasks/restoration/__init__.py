@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from quorum.config.augmentation import AugmentationKind
 from quorum.config.task import TASKS, TaskConfig
 
 # The versions of a scan: the values of the column `version` in the table `dose_summary`.
@@ -21,8 +22,10 @@ class RestorationConfig(TaskConfig):
     """The model.pt of another study's rating network, which then rates the nodules' suspicion."""
 
     source = "Chen 2017, Low-dose CT with a residual encoder-decoder network (arXiv 1702.00288)"
-    # They would change the noise, and not alike at both doses.
-    unsuited_augmentations = ("rotation", "scaling", "blur", "low_resolution", "gamma")
+
+    def augmentation_kinds(self) -> frozenset[AugmentationKind]:
+        """Return none that would change the noise, and no shift: it places its crops itself."""
+        return frozenset({"flip", "hiding", "intensity"})
 
     def judge_experiment(self) -> str | None:
         """Return the detection experiment in `judge`."""
