@@ -1,6 +1,7 @@
-"""Remake the README's table of public sets: accuracy and CPU time of `quorum train --data`.
+"""Remake the README's tables of public sets: accuracy and CPU time of `quorum train --data`.
 
     python tests/bench/bench_public_sets.py SETS_FOLDER --fold 2 --budget 1 --make-run-s 120
+    python tests/bench/bench_public_sets.py SETS_FOLDER --fold 0 --sets acdc_3 acdc_7 acdc_scribbles
 
 SETS_FOLDER has one folder per set, as its publisher gives it:
 
@@ -10,13 +11,20 @@ SETS_FOLDER has one folder per set, as its publisher gives it:
     busi         benign, malignant and normal, https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
     drive        training and test, https://drive.grand-challenge.org
 
+The sets `acdc_3` and `acdc_7` are ACDC with only so many training patients drawn. `acdc_scribbles`
+has Valvano's scribbles (doi 10.1109/TMI.2021.3069634) on all of them, and needs one more folder:
+
+    acdc_scribbles  patient001_frame01.h5, .. of data/ACDC/ACDC_training_volumes in
+                    https://github.com/HiLab-git/WSL4MIS
+
 Quorum gets no setting but the layout, the split and the budget. The held-out images then go through
 `quorum predict`, and are scored here, without Quorum's code, on the masks' own grids. A figure is
 the mean over cases of the mean Dice over structures.
 
 The hippocampus and ACDC have nnU-Net's folds. The other sets are split by nnU-Net's rule, with the
 copies of an image in one fold. Develop on fold 0, and report fold 2; for DRIVE, fold 2 stands for
-its test set, which is scored against the first observer.
+its test set, which is scored against the first observer. With few labels, develop on fold 1, and
+report fold 0; Quorum gets a folder in nnU-Net's format without the held-out patients, and no split.
 
 ACDC's published headers have no direction. With `--headers`, its voxels get others, drawn for each
 patient, and every patient's axes are stored in a random order and direction:
@@ -38,6 +46,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import h5py
 import nibabel
 import numpy as np
 import pandas as pd
@@ -57,6 +66,10 @@ ACDC_PATIENTS = 100
 SAGITTAL = np.array([[0, 0, 1], [-1, 0, 0], [0, -1, 0]])
 SHORT_AXIS = Rotation.from_euler("yz", [-25, -45], degrees=True).as_matrix() @ SAGITTAL
 MAX_TILT_DEG = 25
+ACDC_LABELS = {"background": 0, "right_ventricle": 1, "myocardium": 2, "left_ventricle": 3}
+SCRIBBLES = "acdc_scribbles"
+FEW_LABELS = {"acdc_3": 3, "acdc_7": 7, SCRIBBLES: ACDC_PATIENTS}
+"""How many training patients are drawn in each set with few labels."""
 
 
 @dataclass(frozen=True)
@@ -119,9 +132,14 @@ def nnunet_fold(cases: list[Case], fold: int) -> list[Case]:
 
 def acdc_fold(cases: list[Case], fold: int) -> list[Case]:
     """Return a fold of nnU-Net's split of ACDC, which is by patient."""
+    return [case for case in cases if case.image.parent.name in acdc_patients()[fold::NUM_FOLDS]]
+
+
+def acdc_patients() -> list[str]:
+    """Return the names of the patients' folders, as nnU-Net shuffles them."""
     patients = np.arange(1, ACDC_PATIENTS + 1)
     np.random.RandomState(1234).shuffle(patients)
-    return [case for case in cases if int(case.image.parent.name) in patients[fold::NUM_FOLDS]]
+    return [f"{patient:03}" for patient in patients]
 
 
 def fold_with_copies(cases: list[Case], fold: int) -> list[Case]:
@@ -194,6 +212,46 @@ def split(public_set: PublicSet, root: Path, fold: int, path: Path) -> list[Case
         path.write_text(json.dumps([{"train": train, "val": [case.name for case in held_out]}]))
     (written,) = json.loads(path.read_text())
     return [case for case in cases if case.name in written["val"]]
+
+
+def write_few_labels(name: str, sets_folder: Path, fold: int, data: Path) -> list[Case]:
+    """Write a set in nnU-Net's format, unless it exists, and return the held-out cases."""
+    cases = acdc_cases(sets_folder / "acdc")
+    if not cases:
+        sys.exit(f"{sets_folder / 'acdc'} has no cases; --help says what it should hold")
+    held_out = acdc_fold(cases, fold)
+    if (data / "dataset.json").exists():
+        return held_out
+
+    training = [case for case in cases if case not in held_out]
+    patients = sorted({case.image.parent.name for case in training}, key=acdc_patients().index)
+    for case in training:
+        image = nibabel.load(case.image)
+        is_drawn = case.image.parent.name in patients[: FEW_LABELS[name]]
+        images = data / ("imagesTr" if is_drawn else "imagesTs")
+        save_like(
+            image, image.get_fdata(dtype=np.float32), images / f"patient{case.name}_0000.nii.gz"
+        )
+        if is_drawn:
+            labels = read_scribbles(case, sets_folder) if name == SCRIBBLES else read_truth(case)
+            save_like(image, labels.astype(np.uint8), data / f"labelsTr/patient{case.name}.nii.gz")
+    names = ACDC_LABELS | {"ignore": 4} if name == SCRIBBLES else ACDC_LABELS
+    description = {"channel_names": {"0": "MRI"}, "labels": names, "file_ending": ".nii.gz"}
+    (data / "dataset.json").write_text(json.dumps(description))
+    return held_out
+
+
+def read_scribbles(case: Case, sets_folder: Path) -> np.ndarray:
+    patient, phase = case.name.split("_")
+    diastole, systole = sorted((sets_folder / SCRIBBLES).glob(f"patient{patient}_*.h5"))
+    with h5py.File(diastole if phase == "ED" else systole) as file:
+        return file["scribble"][()].T
+
+
+def save_like(image: nibabel.Nifti1Image, values: np.ndarray, path: Path) -> None:
+    """Write values with an image's header, so that they are read like the held-out images."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    nibabel.save(nibabel.Nifti1Image(values, None, image.header, dtype=values.dtype), path)
 
 
 def cpu_seconds(command: Sequence[object], folder: Path, **variables: str) -> float:
@@ -269,9 +327,9 @@ def score(cases: Sequence[Case], predictions: Path) -> dict[str, object]:
 
 def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, object]:
     """Train on a set, and return its row of the table."""
-    root = options.sets_folder.resolve() / name
-    splits = work / f"{name}_fold{options.fold}.json"
+    sets_folder = options.sets_folder.resolve()
     folder = work / f"{name}_fold{options.fold}_budget{options.budget:g}"
+    root = sets_folder / name
     has_other_headers = name == "acdc" and options.headers != "own"
     if has_other_headers:
         folder = folder.with_name(f"{folder.name}_{options.headers}")
@@ -279,12 +337,18 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     results = folder / "results" / "studies" / name
     is_resumed = results.exists()
     folder.mkdir(parents=True, exist_ok=True)
-    held_out = split(SETS[name], root, options.fold, splits)
-
-    settings = [f"source={json.dumps(SETS[name].layout | {'splits': str(splits)})}"]
+    if name in FEW_LABELS:
+        root = folder / name
+        held_out = write_few_labels(name, sets_folder, options.fold, root)
+        settings = []
+    else:
+        splits = work / f"{name}_fold{options.fold}.json"
+        held_out = split(SETS[name], root, options.fold, splits)
+        settings = [f"source={json.dumps(SETS[name].layout | {'splits': str(splits)})}"]
     if options.budget != 1:
         settings.append(f"train_model={{budget: {options.budget:g}}}")
-    flags = ["--cores", options.cores, "--config", *settings, *options.config]
+    settings += options.config
+    flags = ["--cores", options.cores, *(["--config", *settings] if settings else [])]
     cpu_s = quorum(folder, "train", "--data", root, *flags)
     cpu_s /= len(list(results.glob("train_model/*/*/model.pt")))
 
@@ -302,7 +366,7 @@ def parse_options() -> argparse.Namespace:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("sets_folder", type=Path)
-    parser.add_argument("--sets", nargs="+", choices=list(SETS), default=list(SETS))
+    parser.add_argument("--sets", nargs="+", choices=[*SETS, *FEW_LABELS], default=list(SETS))
     parser.add_argument("--fold", type=int, choices=range(NUM_FOLDS), default=REPORTED_FOLD)
     parser.add_argument("--budget", type=float, default=1)
     parser.add_argument(
