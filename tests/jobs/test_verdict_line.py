@@ -1,16 +1,20 @@
 """The last line of a study that can get a verdict on the test set."""
 
 import json
+import os
 import shlex
+import time
 
 import pytest
 from image_tables import write_filled
 
 from quorum.core.errors import InputError
+from quorum.core.files import write_text
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.console import outcome_lines
 from quorum.jobs.study import ANALYSIS_PLAN, find_config_file
+from quorum.results.report import ASSETS, RESULT_LINES
 
 CROSS_VALIDATION_ROW = {
     "experiment": "unet",
@@ -82,3 +86,21 @@ def test_a_study_that_can_get_no_verdict_is_not_told_to_open_its_test_set(last_l
 
 def test_a_run_on_phantoms_ends_by_naming_the_study_on_real_nodules(last_line):
     assert "nodules" in last_line(CROSS_VALIDATION_ROW | {"data_kind": "phantom"})
+
+
+def test_the_scores_of_an_older_model_are_not_printed(tmp_path, last_line):
+    def train(run):
+        model = tmp_path / "train_model" / run / "model.pt"
+        model.parent.mkdir(parents=True)
+        model.touch()
+        os.utime(model, (time.time() + 60,) * 2)
+
+    write_text(tmp_path / "write_report" / ASSETS / RESULT_LINES, "a Dice of 0.91\n")
+    write_text(tmp_path / "list_runs/runs.csv", "experiment,fold,seed\nunet,0,0\n")
+    train("unet/fold1_seed0")
+    assert "no verdict yet" in last_line(CROSS_VALIDATION_ROW)
+    assert "a Dice of 0.91" in outcome_lines(tmp_path), "that run is no part of the report"
+
+    train("unet/fold0_seed0")
+    (line,) = outcome_lines(tmp_path)
+    assert "older than the model of unet/fold0_seed0" in line

@@ -6,12 +6,13 @@ import re
 import statistics
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import combinations, permutations
 from pathlib import Path
 from typing import TypeAlias
 
 from quorum.core.errors import Dropped
-from quorum.folders.cases import Case
+from quorum.folders.cases import Case, MaskSource
 from quorum.folders.file_table import FileTable
 from quorum.folders.formats.annotations import find_foreign_format
 from quorum.folders.layouts import are_masks
@@ -77,6 +78,8 @@ def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str
     ]
     if any(row.structure and not row.segment for row in table.rows):
         warnings += _coinciding_structures([read(case) for case in _spread(cases)])
+    if not table.is_guessed and any(row.merge for row in table.rows):
+        warnings += _merged_readings(cases, root)
     return warnings
 
 
@@ -288,6 +291,29 @@ def _coinciding_structures(some: Sequence[_Drawn]) -> Iterator[str]:
         if (dice := _median_dice(both)) >= _SAME_DICE and not _are_nested(both):
             yield f"the structures {one} and {other} have a Dice of {dice:.2f}, as readers do"
             return
+
+
+def _merged_readings(cases: Sequence[Case], root: Path) -> Iterator[str]:
+    """Yield a sentence if files that are merged into one mask overlap as readers' masks do."""
+    merged = [(case, pair) for case in cases if (pair := _merged_files(case))]
+    pairs = []
+    for case, sources in merged[:_CASES_PER_SOURCE]:
+        drawn = [_read_drawn(replace(case, masks=(source,)), root) for source in sources]
+        masks = [mask for one in drawn for own in one.values() for mask in own.values()]
+        if len(masks) == 2:
+            pairs.append((masks[0], masks[1]))
+    if pairs and (dice := _median_dice(pairs)) >= _SAME_DICE and not _are_nested(pairs):
+        yield f"files that are merged into one mask have a Dice of {dice:.2f}, as readers do"
+
+
+def _merged_files(case: Case) -> tuple[MaskSource, MaskSource] | None:
+    """Return two files that are parts of one reader's mask of a structure, if there are such."""
+    first_of: dict[tuple[str, str], MaskSource] = {}
+    for source in case.masks:
+        first = first_of.setdefault((source.reader, source.structure), source)
+        if first.path != source.path:
+            return first, source
+    return None
 
 
 def _median_dice(pairs: _Pairs) -> float:

@@ -10,6 +10,7 @@ from quorum.core.errors import DropReason, InputError
 from quorum.folders.cases import Case, CaseLabel, MaskSource
 from quorum.folders.declarations import read_declaration
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.findings import standard_classes
 from quorum.folders.names import (
     image_stem,
     natural_order,
@@ -87,6 +88,7 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
     parts = {published_part(rows[0].part) for rows in rows_by_case.values()}
     has_sites = any(rows[0].site for rows in rows_by_case.values())
     declared_channels = read_declaration(query.root).channel_names
+    classes = standard_classes({rows[0].category for rows in rows_by_case.values()} - {""})
 
     def to_case(name: str, rows: Sequence[FileRow]) -> Case:
         first = rows[0]
@@ -95,7 +97,8 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
         channel_names = tuple(row.channel or row.modality for row in files)
         are_named = any(name and not name.isdigit() for name in channel_names)
         labels: dict[str, CaseLabel] = dict(first.labels or {})
-        labels |= {"class": first.category} if first.category else {}
+        category = classes.get(first.category)
+        labels |= {"class": category} if category else {}
         labels |= {"site": first.site} if has_sites else {}
         fields = [str(query.root / row.path) for row in rows if row.role == "field_of_view"]
         return Case(
@@ -111,7 +114,7 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
             field_of_view=fields[0] if fields else None,
             channel_names=channel_names if are_named else declared_channels,
             spacing_mm=query.settings.spacing_mm,
-            category=first.category or None,
+            category=category or None,
             # A test set is only one next to other images.
             published_part=None if parts == {"test"} else published_part(first.part) or None,
             labels=labels,

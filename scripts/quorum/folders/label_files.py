@@ -25,6 +25,9 @@ from quorum.images.volume_files import NRRD_SUFFIXES, is_nifti, read_fields, rea
 
 # A header's scale factor turns the label 2 into 1.9999999.
 _LABEL_ROUNDING = 1e-3
+# Scaled to 8 bits, the labels 1 and 2 come back as 0.996 and 2.0. Signed, these have 127 steps.
+_MIN_STORED_STEPS = 127
+_MAX_SCALING_ERROR = 0.45
 _MAX_LABEL = 1 << 30
 # ASSUME: a file is a mask if it has few different values, or if nearly all of its voxels are black,
 # white, or like their neighbour (choice).
@@ -112,6 +115,11 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
     if len(values) > 1 or (_is_lossy(path) and values.any()) or are_graded(values[0], known):
         raise NeedsCut(path, values)
     return LabelFile(values, geometry)
+
+
+def channel_segment(index: int, label: int) -> NamedLabel:
+    """Return the segment that is one channel of a mask file."""
+    return NamedLabel(f"channel {index}", index, label)
 
 
 def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
@@ -205,11 +213,29 @@ def _round_if_whole(values: Array) -> Array:
     if values.dtype.kind != "f":
         return values
     finite: Array = np.nan_to_num(values.astype(np.float32), copy=False)
-    slices = finite.reshape(-1, *finite.shape[2:])
-    if any(np.abs(one - np.rint(one)).max() > _LABEL_ROUNDING for one in slices):
+    if not _are_whole(finite):
         return finite
     whole: Array = np.rint(finite, out=finite).clip(-_MAX_LABEL, _MAX_LABEL, out=finite)
     return whole.astype(np.uint8 if 0 <= whole.min() <= whole.max() <= WHITE else np.int32)
+
+
+def _are_whole(values: Array) -> bool:
+    """Return whether floats (channel, z, y, x) are whole numbers, but for a header's scale factor.
+
+    Scaling moves all voxels of a label alike. Probabilities have several values near 0 and 1.
+    """
+    tolerance = min(float(np.ptp(values)) / _MIN_STORED_STEPS, _MAX_SCALING_ERROR)
+    slices = values.reshape(-1, *values.shape[2:])
+    is_exact = True
+    for one in slices:
+        error = np.abs(one - np.rint(one)).max()
+        if error > max(tolerance, _LABEL_ROUNDING):
+            return False
+        is_exact &= bool(error <= _LABEL_ROUNDING)
+    if is_exact:
+        return True
+    levels = np.unique(np.concatenate([np.unique(one) for one in slices]))
+    return len(np.unique(np.rint(levels))) == len(levels)
 
 
 def _is_one_channel(values: Array, path: str) -> bool:
@@ -230,7 +256,7 @@ def _apply_cut(cut: Cut, values: Array, geometry: Geometry, path: str) -> LabelF
         raise Dropped("unclear mask", f"{path} reaches {values.max():.4g}, unlike the other {cut}")
     layers = cut.apply(values)
     channels = range(len(layers)) if len(layers) > 1 else ()
-    segments = tuple(NamedLabel(f"channel {index}", index, cut.label) for index in channels)
+    segments = tuple(channel_segment(index, cut.label) for index in channels)
     return LabelFile(layers, geometry, segments)
 
 

@@ -34,6 +34,8 @@ _MAX_GROUPS = 150
 _MAX_SHOWN_GROUPS = 12
 _MAX_ALTERNATIVES = 4
 _MAX_LISTED_VALUES = 6
+# ASSUME: readers draw nearly all cases, while the number of objects varies more (choice).
+_MIN_SHARE_OF_READINGS = 0.8
 _ID = "\0"
 _WORD = re.compile(r"[^\W\d_]+")
 # What the masks' own variables may mean, in their order. `*` numbers instances, which are merged.
@@ -299,10 +301,17 @@ def _name_followers(
         elif _count_distinct([*named, one]) == _count_distinct(named):
             is_class = one.is_folder and not one.is_id and spare_names == ["channel"]
             one.name = "class" if is_class and "class" not in _names(variables) else "*"
-        elif one.is_id and (len(set(one.values)) > _MAX_LISTED_VALUES or not named):
+        elif one.is_id and (not named or _counts_instances(one, named)):
             one.name = "*"
         else:
             one.name = next((name for name in spare_names if name not in _names(variables)), "*")
+
+
+def _counts_instances(variable: _Variable, named: Sequence[_Variable]) -> bool:
+    """Return whether many numbers are objects. Readers' numbers recur in nearly all cases."""
+    num_values = len(set(variable.values))
+    share_present = _count_distinct([*named, variable]) / (_count_distinct(named) * num_values)
+    return num_values > _MAX_LISTED_VALUES and share_present < _MIN_SHARE_OF_READINGS
 
 
 def _pattern(family: _Family) -> str | None:

@@ -9,6 +9,7 @@ import numpy as np
 
 from quorum.folders.description import FolderDescription
 from quorum.folders.file_table import FileRow
+from quorum.folders.findings import split_findings
 from quorum.folders.grouping import FOR_PREDICTION
 from quorum.folders.listing import NOT_AN_IMAGE
 from quorum.folders.mask_facts import Fact, counted, joined, treatment_facts
@@ -42,8 +43,12 @@ def list_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("parts", counted(parts), origins["cases"]))
     if sites := Counter(str(case.labels["site"]) for case in cases if case.labels.get("site")):
         facts.append(Fact("sites", counted(sites), origins["cases"]))
-    if classes := Counter(case.category for case in cases if case.category):
-        facts.append(Fact("classes", counted(classes), origins["cases"]))
+    findings = [split_findings(case.category or "") for case in cases]
+    if classes := Counter(name for own in findings for name in own):
+        found = counted(classes)
+        if num_several := sum(len(own) > 1 for own in findings):
+            found += f"; each is learned by itself, since {num_several} cases have several"
+        facts.append(Fact("classes", found, origins["cases"]))
     if channels := description.channels:
         units = joined(f"{channel.name} [{channel.unit}]" for channel in channels)
         evidence = dict.fromkeys(origins[f"channel {channel.name}"] for channel in channels)

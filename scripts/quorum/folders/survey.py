@@ -23,7 +23,7 @@ from quorum.folders.grids import (
     has_spacing,
     labels_on_grid,
 )
-from quorum.folders.label_files import LabelFile, NeedsCut, read_labels
+from quorum.folders.label_files import LabelFile, NeedsCut, channel_segment, read_labels
 from quorum.folders.outlines import NamedLabel
 from quorum.folders.reading import open_scans, read_grid, read_mask_headers
 from quorum.folders.settings import open_question
@@ -200,7 +200,8 @@ class MaskSurveyor:
             settled = replace(case, masks=tuple(settle(source, found) for source in case.masks))
             return found if settled.masks == case.masks else self._read(settled, grids[case.name])
 
-        return _map(read_again, list(zip(cases, first, strict=True)), self.threads, "masks")
+        second = _map(read_again, list(zip(cases, first, strict=True)), self.threads, "masks")
+        return _with_first_channels(second, self.background)
 
     def _choose_cuts(self, cases: Sequence[Case], found: Sequence[SurveyedMasks]) -> dict[str, Cut]:
         """Return the cut of each file that gets one. All of a reader's get the same."""
@@ -341,6 +342,33 @@ def _survey_image(case: Case, scans: Sequence[Scan], grid: CaseGrid) -> CaseSurv
         channels=tuple(channels),
         fingerprint=image_print,
     )
+
+
+def _with_first_channels(found: Sequence[SurveyedMasks], background: int) -> list[SurveyedMasks]:
+    """Name the binary masks of a reader whose other files have a channel per structure.
+
+    Such a file has only the first channel: writers drop an axis of length one.
+    """
+
+    def sources(one: SurveyedMasks) -> list[MaskSource]:
+        return [mask for mask in one.case.masks if mask.path in one.files and not mask.structure]
+
+    readers = {
+        source.reader
+        for one in found
+        for source in sources(one)
+        if source.cut and channel_segment(0, source.cut.label) in one.files[source.path].segments
+    }
+    results = []
+    for one in found:
+        files = dict(one.files)
+        for source in sources(one):
+            file = files[source.path]
+            labels = set(file.labels) - {background}
+            if source.reader in readers and not file.segments and len(labels) == 1:
+                files[source.path] = replace(file, segments=(channel_segment(0, labels.pop()),))
+        results.append(replace(one, files=files))
+    return results
 
 
 def _refuse_frames(case: Case, survey: CaseSurvey) -> None:

@@ -134,7 +134,13 @@ def outcome_lines(results: Path) -> list[str]:
     """
     lines = _data_lines(results) + _cohort_lines(results)
     report = results / "write_report" / "index.html"
-    if report.is_file():
+    retrained = _retrained_since(report, results)
+    if retrained:
+        lines.append(
+            f"the report and its scores are older than the model of {retrained[0]}; "
+            "run again without naming a target to update them"
+        )
+    elif report.is_file():
         lines.append(f"report: {report.resolve()}")
     elif any(results.glob("make_samples/*.h5")):
         lines.append(f"samples: {(results / 'make_samples').resolve()}")
@@ -142,7 +148,9 @@ def outcome_lines(results: Path) -> list[str]:
         page = results / rule / "index.html"
         if page.is_file():
             lines.append(f"{label}: {page.resolve()}")
-    return lines + _result_lines(results) + _verdict_lines(results) + _next_study_lines(results)
+    if not retrained:
+        lines += _result_lines(results)
+    return lines + _verdict_lines(results) + _next_study_lines(results)
 
 
 def error_lines(status: RunStatus, exit_status: int, output: str) -> list[str]:
@@ -287,6 +295,23 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
     return samples_tables, dropped_tables
 
 
+def _retrained_since(result: Path, results: Path, experiment: str | None = None) -> list[str]:
+    """Return the study's runs, or one experiment's, whose model is newer than a file of results."""
+    if not result.is_file():
+        return []
+    models = sorted(results.glob(f"train_model/{experiment or '*'}/*/model.pt"))
+    runs = [f"{model.parent.parent.name}/{model.parent.name}" for model in models]
+    listed = results / "list_runs" / "runs.csv"
+    if listed.is_file():
+        # A further run that was trained on its own is in no result.
+        rows = _read_rows(listed)
+        scored = {f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}" for row in rows}
+        runs = [run for run in runs if run in scored]
+    written_s = result.stat().st_mtime
+    folder = results / "train_model"
+    return [run for run in runs if (folder / run / "model.pt").stat().st_mtime > written_s]
+
+
 def _result_lines(results: Path) -> list[str]:
     """Return the report's main results, after a warning for any that doesn't beat its baseline."""
     path = results / "write_report" / ASSETS / RESULT_LINES
@@ -307,7 +332,7 @@ def _verdict_lines(results: Path) -> list[str]:
     """Return the test set's verdict, why there is none, or how to get one.
 
     Only the network that the analysis plan names can get a verdict, and only on real, whole scans.
-    For a study that can't get one, the list is empty.
+    For a study that can't get one, or whose network was trained again since, the list is empty.
     """
     table = results / "judge_fifth_reader" / "fifth_reader.csv"
     frozen_plan = results / "freeze_plan" / "plan.json"
@@ -315,6 +340,8 @@ def _verdict_lines(results: Path) -> list[str]:
         return []
     plan = json.loads(frozen_plan.read_text(encoding="utf-8"))["plan"]
     network = plan["network"]
+    if _retrained_since(table, results, network):
+        return []
     # All endpoints of a part have the same verdict.
     row_by_part = {
         row["part"]: row

@@ -137,6 +137,7 @@ def classify_invented_columns(cohort, folder, label):
     numbers = np.arange(24)  # of the cohort's nodules: two shards of 12
     columns = {
         "class": np.array(["small", "middle", "large"] * 8, dtype=h5py.string_dtype()),
+        "findings": np.array(["normal", "mass", "fluid", "mass|fluid"] * 6, h5py.string_dtype()),
         "is_odd": numbers % 2.0,
         "is_old": (numbers > 9).astype(float),
     }
@@ -170,6 +171,14 @@ def test_several_labels_do_not_exclude_each_other(runs, tmp_path):
     tables = classify_invented_columns(runs.cohort, tmp_path, ["is_odd", "is_old"])
     assert tables["classifier_scores"].groupby("sample_id")["is_true"].sum().max() == 2
     assert "not is_odd" in set(tables["classifier_confusion"]["class_true"])
+
+
+def test_a_class_of_two_findings_is_two_labels(runs, tmp_path):
+    scores = classify_invented_columns(runs.cohort, tmp_path, "findings")["classifier_scores"]
+    assert set(scores["class"]) == {"mass", "fluid"}
+    by_sample = scores.groupby("sample_id")[["is_true", "probability"]].sum()
+    assert set(by_sample["is_true"]) == {0, 1, 2}
+    assert not np.allclose(by_sample["probability"], 1), "the findings don't compete"
 
 
 def test_the_baselines_probability_rises_with_the_diameter():

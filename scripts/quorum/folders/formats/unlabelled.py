@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
+from quorum.core.errors import InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.formats import dicom
 from quorum.folders.formats.nnunet import CHANNEL_NUMBER
 from quorum.folders.names import SEPARATORS, image_stem, unique_plain_names
 from quorum.images.image_files import read_header
-from quorum.images.limits import BadFile
 
 _FIRST_CHANNEL = "_0000"
 # Stands for the channel in a path. No file's name can have it.
@@ -126,7 +126,7 @@ def _find_channel(path: str, channels: Sequence[str]) -> tuple[str, str] | None:
 
 def _has_all_channels(path: Path, num_channels: int) -> bool:
     # Reading a damaged file fails again later, which gives the reason.
-    with contextlib.suppress(BadFile):
+    with contextlib.suppress(InputError):
         return read_header(path).num_channels >= num_channels
     return False
 

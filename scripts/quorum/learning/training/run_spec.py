@@ -93,6 +93,8 @@ class RunSpec(Settings):
     """What its training images were like; None for cubes around nodules."""
     classes: tuple[str, ...] = ()
     """Names of a classifier's outputs; `Task.select` fills them in."""
+    has_findings: bool = False
+    """Whether its column of classes lists several for some samples, so that none is exclusive."""
     clinical: dict[str, ClinicalColumn] = Field(default_factory=dict)
     """How each column of `settings.clinical` becomes input channels."""
     encoder: Annotated[

@@ -22,7 +22,8 @@ class ClassificationConfig(ImageLevelTaskConfig):
     """What to predict.
 
     A column of the samples whose values are the classes, a list of columns that hold 0 or 1, or a
-    rule that derives the suspicion of malignancy from LIDC-IDRI's ratings.
+    rule that derives the suspicion of malignancy from LIDC-IDRI's ratings. If the column lists
+    several findings, as in `mass|effusion`, each is a label of its own.
     """
     positive_class: str | None = None
     """Which of two classes sensitivity is measured on, such as `cancer` beside `healthy`.

@@ -1,5 +1,6 @@
 """Read a classifier's targets from the samples' columns."""
 
+import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -10,8 +11,10 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.data.samples.shards import SampleSet
+from quorum.folders.findings import split_findings
 
 _FIX = "correct task.label"
+_NO_FINDING = re.compile(r"normal|healthy|negative|none|no[_ -]?findings?", re.IGNORECASE)
 
 
 class Labels(NamedTuple):
@@ -73,6 +76,25 @@ def read_labels(
     names = np.array([RULES[label](ratings) for ratings in malignancy])
     classes = _positive_last([UNSUSPICIOUS, SUSPICIOUS], positive_class)
     return _one_hot(names, classes, missing=DROPPED)
+
+
+def read_findings(samples: SampleSet, label: str | Sequence[str]) -> Labels | None:
+    """Return a label per finding if a column lists several, as in `mass|effusion`; else None.
+
+    A word such as `normal` means that an image has none of them, so it gets no output.
+    """
+    column = samples.columns.get(label) if isinstance(label, str) else None
+    if column is None or column.ndim != 1:
+        return None
+    findings = [split_findings(_class_name(value)) for value in column]
+    combined = {name for own in findings if len(own) > 1 for name in own}
+    if not combined:
+        return None
+    alone = {name for own in findings for name in own if not _NO_FINDING.fullmatch(name)}
+    classes = sorted(combined | alone, key=_numeric_order)
+    target = np.array([[name in own for name in classes] for own in findings], np.float32)
+    target[[not own for own in findings]] = np.nan
+    return Labels(classes, target)
 
 
 def _positive_last(classes: list[str], positive_class: str | None) -> list[str]:

@@ -29,7 +29,7 @@ from quorum.learning.tasks.classification.calibration import (
     choose_threshold,
     fit_diameter,
 )
-from quorum.learning.tasks.classification.labels import read_labels
+from quorum.learning.tasks.classification.labels import read_findings, read_labels
 from quorum.learning.training.batches import Draw
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
@@ -73,12 +73,17 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         self.negative_class: str | None = None
 
     @property
+    def has_several_labels(self) -> bool:
+        """Whether a sample can have any number of the classes."""
+        return not isinstance(self.label, str) or self.run.has_findings
+
+    @property
     def is_exclusive(self) -> bool:
         """Whether there are three or more classes, of which each sample has exactly one.
 
         It is false for two classes, which share a single output.
         """
-        return isinstance(self.label, str) and self.num_outputs() > 1
+        return not self.has_several_labels and self.num_outputs() > 1
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the indices of the samples that have a label.
@@ -89,9 +94,10 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         Raises:
             InputError: If the label is unknown, or the samples are all of one class.
         """
-        labels = read_labels(samples, self.label, self.positive_class)
+        findings = read_findings(samples, self.label)
+        labels = findings or read_labels(samples, self.label, self.positive_class)
         samples.columns["target"] = labels.target
-        self.run = self.run.replace(classes=labels.classes)
+        self.run = self.run.replace(classes=labels.classes, has_findings=findings is not None)
         self.negative_class = labels.negative_class
         if "diameter_mm" in samples.columns:
             self.columns = ("target", "diameter_mm")
@@ -238,7 +244,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
                 table["diameter_probability"] = baseline.probability(table["diameter_mm"])
                 table["diameter_called"] = table["diameter_probability"] >= baseline.threshold
             tables.append(table)
-        label = self.label if isinstance(self.label, str) else MULTI_LABEL
+        label = MULTI_LABEL if self.has_several_labels else self.label
         return pd.concat(tables).assign(label=label)
 
     def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:

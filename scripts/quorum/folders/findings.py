@@ -1,0 +1,36 @@
+"""Recognise a class that lists several findings, such as `mass|effusion`."""
+
+from collections.abc import Collection
+
+SEPARATOR = "|"
+"""What is between the findings of one image, in all of Quorum's tables."""
+
+# These are also part of names, as in `Gleason 3+4` and `carcinoma, NOS`.
+_DOUBTFUL_SEPARATORS = ";,+"
+
+
+def standard_classes(classes: Collection[str]) -> dict[str, str]:
+    """Return each of a folder's classes with its findings sorted, and joined by `SEPARATOR`.
+
+    Another separator counts if it splits any class into parts that are all classes themselves.
+    """
+    separators = [one for one in _DOUBTFUL_SEPARATORS if _joins_classes(one, classes)]
+    standard = {}
+    for name in classes:
+        joined = name
+        for separator in separators:
+            joined = joined.replace(separator, SEPARATOR)
+        standard[name] = SEPARATOR.join(split_findings(joined)) if SEPARATOR in joined else name
+    return standard
+
+
+def split_findings(name: str) -> list[str]:
+    """Return the findings in a class, sorted; none for an empty name."""
+    return sorted({finding.strip() for finding in name.split(SEPARATOR)} - {""})
+
+
+def _joins_classes(separator: str, classes: Collection[str]) -> bool:
+    return any(
+        separator in name and all(part.strip() in classes for part in name.split(separator))
+        for name in classes
+    )
