@@ -4,7 +4,8 @@ The public names:
 
 - `compare` measures how well readers agree, and tests any model beside them.
 - `read_scan` finds, segments and rates the nodules in a chest CT.
-- `load_model` opens a trained model.
+- `load_predictor` opens a trained or exported model, to apply it to images.
+- `load_model` opens a trained model's network.
 - `SampleDataset` is a PyTorch data set of a study's samples.
 - `InputError` is what they raise for input that the user can fix.
 """
@@ -19,16 +20,18 @@ if TYPE_CHECKING:
     from quorum.core.errors import InputError
     from quorum.data.samples.dataset import SampleDataset
     from quorum.learning.training.model_files import load_model
+    from quorum.results.prediction.predictors import load_predictor
     from quorum.screening.reading import read_scan
 
 __version__ = "1.0.0"
-__all__ = ["InputError", "SampleDataset", "compare", "load_model", "read_scan"]
+__all__ = ["InputError", "SampleDataset", "compare", "load_model", "load_predictor", "read_scan"]
 
 _MODULE_BY_NAME = {
     "InputError": "quorum.core.errors",
     "SampleDataset": "quorum.data.samples.dataset",
     "compare": "quorum.agreement.comparing",
     "load_model": "quorum.learning.training.model_files",
+    "load_predictor": "quorum.results.prediction.predictors",
     "read_scan": "quorum.screening.reading",
 }
 

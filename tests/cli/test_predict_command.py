@@ -33,7 +33,7 @@ from quorum.learning.tasks.segmentation.calibration import (
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.results.evaluation.ranking import compare_rankings
-from quorum.results.prediction.loading import LoadedNetwork
+from quorum.results.prediction.describing import describe_runs
 from quorum.results.prediction.quality import ensemble_digest
 
 # A bright box on dark ground, off-centre along every axis.
@@ -41,13 +41,24 @@ BOX = (slice(3, 9), slice(12, 30), slice(4, 16))
 BOX_VOX = 6 * 18 * 12
 
 
+LOAD_NETWORK = TrainedModel.load_network
+
+
+def replace_segmenters(monkeypatch, logits):
+    """Let `logits(inputs, run)` be the network of every model that has substitute weights."""
+
+    def load_network(model, *device):
+        if "unused" in model.weights:
+            return lambda inputs: logits(inputs, model.run)
+        return LOAD_NETWORK(model, *device)
+
+    monkeypatch.setattr(TrainedModel, "load_network", load_network)
+
+
 @pytest.fixture(autouse=True)
 def answer_with_brightness(monkeypatch):
     """Replace every model's network by one whose logit is high where the image is bright."""
-    network = LoadedNetwork(lambda inputs: inputs.mean(1, keepdim=True) * 20, torch.device("cpu"))
-    monkeypatch.setattr(
-        "quorum.results.prediction.new_images.masks.load_predictor", lambda _: network
-    )
+    replace_segmenters(monkeypatch, lambda inputs, _: inputs.mean(1, keepdim=True) * 20)
 
 
 @pytest.fixture
@@ -142,10 +153,11 @@ def test_padding_outside_the_field_of_view_is_replaced_and_has_no_coverage(image
     hu[:, :5] = -3024  # a common padding value, far below air
     write_axial(images / "a.nii.gz", hu)
     run = make_run(crop_vox=(4, 16, 16), spacing_zyx_mm=(1, 1, 1))
-    (case,) = list_images(images, run)
-    arrays = read_new_image(case, images, run).store.arrays
-    assert (arrays["coverage"][0].numpy() == (hu == -900)).all()
-    assert arrays["image"].min() == -900
+    model = describe_runs([run])
+    (case,) = list_images(images, model)
+    prepared = read_new_image(case, images, model).prepared
+    assert (prepared.coverage == (hu == -900)).all()
+    assert prepared.values.min() == -900
 
 
 @pytest.mark.parametrize("kind", ["seg", "rtstruct"])
@@ -197,11 +209,7 @@ def test_a_single_photograph_gets_a_visible_png_that_keeps_its_labels(images, tm
 
 
 def test_the_image_on_which_folds_disagree_comes_first(images, monkeypatch):
-    def load(model):
-        level = 0.5 * model.run.fold
-        return LoadedNetwork(lambda inputs: 50 * (inputs - level), torch.device("cpu"))
-
-    monkeypatch.setattr("quorum.results.prediction.new_images.masks.load_predictor", load)
+    replace_segmenters(monkeypatch, lambda inputs, run: 50 * (inputs - 0.5 * run.fold))
     write_photograph(images / "clear.png")
     write_photograph(images / "empty.png", left=9, right=9)
     # Only the first fold takes the right half.
@@ -274,13 +282,10 @@ def test_an_unsuitable_model_is_refused(images, tmp_path, changes, phrase):
 
 
 def test_masks_have_the_users_labels_and_a_region_includes_its_core(images, monkeypatch):
-    def predict(inputs):
+    def logits(inputs, _):
         return 20 * torch.cat([inputs, inputs - 0.6], 1)
 
-    network = LoadedNetwork(predict, torch.device("cpu"))
-    monkeypatch.setattr(
-        "quorum.results.prediction.new_images.masks.load_predictor", lambda _: network
-    )
+    replace_segmenters(monkeypatch, logits)
     hu = np.minimum(bright_box(), 0)
     hu[5:7, 15:20, 8:12] = 300
     write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))
@@ -300,13 +305,10 @@ def test_masks_have_the_users_labels_and_a_region_includes_its_core(images, monk
 def test_exclusive_labels_compete_by_probability(images, monkeypatch, is_argmax, large, small):
     """The small structure is possible in the box's brightest part, but less likely."""
 
-    def predict(inputs):
+    def logits(inputs, _):
         return torch.cat([large * (inputs > 0), small * (inputs > 0.6)], 1).logit(eps=1e-6)
 
-    network = LoadedNetwork(predict, torch.device("cpu"))
-    monkeypatch.setattr(
-        "quorum.results.prediction.new_images.masks.load_predictor", lambda _: network
-    )
+    replace_segmenters(monkeypatch, logits)
     hu = np.minimum(bright_box(), 0)
     hu[5:7, 15:20, 8:12] = 300
     write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))
@@ -404,6 +406,7 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
             str(results),
             "--out-folder",
             str(out),
+            "--heat-maps",
             "--threads",
             "1",
         ]
@@ -422,7 +425,15 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
     ):
         session = onnxruntime.InferenceSession(tmp_path / f"onnx/{name}_ensemble.onnx")
         np.testing.assert_allclose(session.run(None, {"image": crop})[0], expected, atol=1e-4)
-        assert json.loads(session.get_modelmeta().custom_metadata_map["outputs"]) == outputs
+        metadata = json.loads(session.get_modelmeta().custom_metadata_map["quorum_model"])
+        assert outputs in (metadata["segmenter"] or metadata["classifier"]).values()
+
+    exported = tmp_path / "exported"
+    predict(images=images, models=[tmp_path / "onnx"], out_folder=exported, heat_maps=True)
+    for name in ("classes.csv", "structures.csv", "cases.csv", "masks/x.png"):
+        assert (exported / name).read_bytes() == (out / name).read_bytes()
+    heat_maps = [np.array(Image.open(one / "heat_maps/x_b.png"), int) for one in (out, exported)]
+    np.testing.assert_allclose(*heat_maps, atol=2)
 
     with pytest.raises(InputError, match="twice"):
         predict(images=images, models=[results, results], out_folder=out, threads=1)
@@ -465,7 +476,7 @@ def test_each_fold_scales_the_clinical_data_in_its_own_way(images, tmp_path):
     export_onnx(models=[tmp_path / "m"], out_folder=tmp_path / "onnx")
     session = onnxruntime.InferenceSession(tmp_path / "onnx/classes_ensemble.onnx")
     for name, values in (("x", [70, 1]), ("u", [np.nan, np.nan])):
-        (output,) = session.run(None, {"image": with_channels(crop, values).numpy()})
+        (output,) = session.run(["output"], {"image": with_channels(crop, values).numpy()})
         assert output.item() == pytest.approx(table.loc[name, "probability"], abs=1e-4)
 
 
@@ -512,7 +523,9 @@ def test_two_classes_are_named_and_the_heat_is_on_the_evidence(
     TrainedModel(run, {"unused": torch.zeros(1)}, calibration).save(tmp_path / "model.pt")
     write_sagittal(images / "a.mha", bright_box(), (1.0, 1.0, 2.0))
     out = tmp_path / "out"
-    predict(images=images, models=[tmp_path / "model.pt"], out_folder=out, threads=1)
+    predict(
+        images=images, models=[tmp_path / "model.pt"], out_folder=out, heat_maps=True, threads=1
+    )
 
     table = read_table(out / "classes.csv", "classified_images").set_index("class")
     assert table["is_called"].to_dict() == {"well": False, "sick": True}

@@ -55,7 +55,14 @@ def test_a_clicked_nodule_is_segmented_rated_and_classified_on_its_own_grid(tmp_
     sagittal = sitk.DICOMOrient(sitk.ReadImage(path), "PIR")
     sitk.WriteImage(sagittal, path)
     out = tmp_path / "out"
-    predict(images=path, models=[results], out_folder=out, point_lps_mm=[NODULE_LPS_MM], threads=1)
+    predict(
+        images=path,
+        models=[results],
+        out_folder=out,
+        heat_maps=True,
+        point_lps_mm=[NODULE_LPS_MM],
+        threads=1,
+    )
 
     (box,) = read_table(out / "boxes.csv", "predicted_boxes").itertuples()
     assert box.box_lps_mm == pytest.approx([60, -10, -10, 80, 10, 10], abs=4)

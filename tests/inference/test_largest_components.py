@@ -13,14 +13,10 @@ def test_a_second_tumour_is_a_large_removal_and_a_speck_is_a_small_one():
     masks[0, :5, :5, :5] = masks[0, :4, :5, 10:15] = True
     masks[1, :, 10:20, :10] = masks[1, 0, 10, 20] = True
     masks[2, 0, 25, ::2] = True
-    probabilities = masks.astype(np.float32)
 
-    kept, removals = keep_largest_components(
-        LabelMap.from_readers(masks), NAMES, NAMES[:2], probabilities
-    )
+    kept, removals = keep_largest_components(LabelMap.from_readers(masks), NAMES, NAMES[:2])
 
     assert kept.to_readers().sum(axis=(1, 2, 3)).tolist() == [125, 1000, 15]
-    assert np.array_equal(probabilities, kept.to_readers())
     tumour, kidney = removals
     assert tumour.is_large
     assert "0.8 ml of tumour (1 piece, 44 %" in tumour.describe(SizeUnit(is_3d=True, voxel_mm3=8))

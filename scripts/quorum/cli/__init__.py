@@ -87,7 +87,6 @@ SUBCOMMANDS = {
         "apply your trained models to new images",
         "quorum.cli.predict",
         "predict",
-        extra="train",
         first_flag="--images",
     ),
     "page": Subcommand(

@@ -21,15 +21,16 @@ from quorum.screening.models.metadata import WholeImageMetadata
 def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     """Export your trained models as ONNX, to run them without PyTorch.
 
-    `quorum read`, `quorum cohort` and `quorum page` take the folder as `--models`.
+    An ensemble that segments or classifies whole images becomes one file, for `quorum predict`,
+    `quorum.load_predictor` and other programs. For models of nodules, `quorum read`,
+    `quorum cohort` and `quorum page` take the folder as `--models`.
 
     Args:
         models: Each is a model.pt, or a folder of results. Of a folder, the newest model for each
             role is exported, except those of sweeps and of training on fewer patients.
-        out_folder: It gets a file per role: detection.onnx, masses.onnx, segmentation.onnx and
-            rating.onnx, or whole_image.onnx for a model that segments other 3D images. For
-            other programs, all runs of an experiment that `quorum predict` can apply become one
-            file, such as classes_ensemble.onnx.
+        out_folder: It gets one file with all runs of an experiment, such as unet_ensemble.onnx.
+            The CT reader and its page get a file per role: detection.onnx, masses.onnx,
+            segmentation.onnx and rating.onnx, or whole_image.onnx for other 3D images.
 
     Raises:
         InputError: If there is no model, or one can't be exported.

@@ -83,7 +83,7 @@ def parse_flags(
         # tyro calls the function whose flags it parses, so this replaces the step.
         return dict(signature.bind(*args, **kwargs).arguments)
 
-    argv = [str(flag) for flag in flags]
+    argv = _complete_switches([str(flag) for flag in flags], signature)
     if unknown_to is None:
         return tyro.cli(collect_arguments, args=argv, prog=program, config=_FLAG_STYLE)
 
@@ -141,6 +141,18 @@ def as_command() -> Iterator[None]:
     finally:
         # Spares a last collection of all objects as Python exits.
         gc.freeze()
+
+
+def _complete_switches(argv: list[str], signature: inspect.Signature) -> list[str]:
+    """Return the arguments with `True` after each Boolean flag that has no value."""
+    names = (name for name, one in signature.parameters.items() if one.annotation is bool)
+    switches = {f"--{name.replace('_', '-')}" for name in names}
+    completed = []
+    for argument, following in itertools.pairwise([*argv, "--"]):
+        completed.append(argument)
+        if argument in switches and following.startswith("--"):
+            completed.append("True")
+    return completed
 
 
 def _separate_flags(argv: list[str], own_flags: set[str]) -> tuple[list[str], list[str]]:

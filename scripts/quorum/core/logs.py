@@ -5,6 +5,7 @@ import logging
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
+from contextvars import ContextVar
 from typing import TextIO, TypeVar
 
 LOG = logging.getLogger("quorum")
@@ -13,6 +14,7 @@ LIBRARY_LOG = LOG.getChild("libraries")
 
 _PROGRESS_EVERY_S = 10.0
 _Item = TypeVar("_Item")
+_collected_warnings: ContextVar[list[str] | None] = ContextVar("warnings", default=None)
 
 
 @contextlib.contextmanager
@@ -29,6 +31,17 @@ def recording_libraries(text: TextIO) -> Iterator[None]:
         LIBRARY_LOG.removeHandler(handler)
         LIBRARY_LOG.setLevel(level)
         LIBRARY_LOG.propagate = propagates
+
+
+@contextlib.contextmanager
+def collecting_warnings() -> Iterator[list[str]]:
+    """Yield a list that gets the warnings of `LOG` in a block and thread, in place of the log."""
+    warnings: list[str] = []
+    token = _collected_warnings.set(warnings)
+    try:
+        yield warnings
+    finally:
+        _collected_warnings.reset(token)
 
 
 def progress(items: Iterable[_Item], label: str, total: int | None = None) -> Iterator[_Item]:
@@ -81,3 +94,15 @@ def log_counts(
     LOG.info("%s: %d out", label, went_out)
     if came_in != sum(counts.values()) + went_out:
         raise RuntimeError(f"{label}: {came_in} in, {counts} dropped, {went_out} out don't add up")
+
+
+def _is_left_for_the_log(record: logging.LogRecord) -> bool:
+    """Return whether to log a record. If `collecting_warnings` takes it, it isn't logged."""
+    warnings = _collected_warnings.get()
+    if warnings is None or record.levelno != logging.WARNING:
+        return True
+    warnings.append(record.getMessage().removeprefix("warning: "))
+    return False
+
+
+LOG.addFilter(_is_left_for_the_log)

@@ -167,16 +167,19 @@ def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseIma
         for path, (array, geometry) in zip(case.images, files, strict=True)
     ]
     values = np.concatenate(channels) if len(channels) > 1 else channels[0]
-    if len(values) == 1 and tuple(channel.name for channel in case.legend.channels) == COLOURS:
-        values = values.repeat(len(COLOURS), axis=0)
     if series:
-        return CaseImage(values, series[0].coverage, grid)
+        return CaseImage(_in_colour_if_expected(values, case.legend), series[0].coverage, grid)
+    return to_case_image(values, _with_spacing(grid, grid_path, case), case.legend)
 
+
+def to_case_image(values: Array, geometry: Geometry, legend: Legend) -> CaseImage:
+    """Return values (channel, z, y, x) as an image of a data set, with their coverage."""
+    values = _in_colour_if_expected(values, legend)
     coverage = np.asarray(np.isfinite(values).all(axis=0))
-    for channel, channel_values in zip(case.legend.channels, values, strict=False):
+    for channel, channel_values in zip(legend.channels, values, strict=False):
         if channel.unit == HU:
             coverage &= channel_values >= PADDING_BELOW_HU
-    return CaseImage(values, coverage, _with_spacing(grid, grid_path, case))
+    return CaseImage(values, coverage, geometry)
 
 
 def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
@@ -256,6 +259,12 @@ def _with_skipped_slices_ignored(masks: CaseMasks, case: Case) -> CaseMasks:
         if skipped := skipped_slices(masks.of_reader(reader)):
             ignored = skipped.to_array() if ignored is None else ignored | skipped.to_array()
     return replace(masks, ignored=ignored)
+
+
+def _in_colour_if_expected(values: Array, legend: Legend) -> Array:
+    if len(values) == 1 and tuple(channel.name for channel in legend.channels) == COLOURS:
+        return values.repeat(len(COLOURS), axis=0)
+    return values
 
 
 def _read_mask_header(path: str) -> Geometry:

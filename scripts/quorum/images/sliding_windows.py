@@ -1,15 +1,20 @@
-"""Apply a network to a volume that is larger than its crop, in overlapping windows.
+"""Apply a network to an image that is larger than its crop, in overlapping windows.
 
-The result is that of `monai.inferers.SlidingWindowInferer(mode="gaussian")`, which a test checks.
+The probabilities of 100 structures in a whole CT would take 60 GB. So they never exist at once. The
+image is cut into tiles that the same windows cover, and a tile is handed on as soon as its last
+window is done. Only the overlaps wait in memory. The result is that of blending the whole image.
 
-Source: Isensee 2021 (doi 10.1038/s41592-020-01008-z).
+Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
 """
 
 import itertools
-from collections.abc import Callable, Sequence
+import math
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
+from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import Array, FloatArray
 
 # ASSUME: windows overlap by half and are weighted less towards their edges (as in nnU-Net,
@@ -20,52 +25,247 @@ LARGE_IMAGE_WINDOW_OVERLAP = 0.25
 # ASSUME: an image is large if it has more voxels than 20 crops.
 LARGE_IMAGE_NUM_CROPS = 20
 
-# Both as in MONAI.
+MAX_WAITING_BYTES = 2 << 30
+"""The most that the overlap of two layers of windows may take. Beyond it, an image is stitched in
+bands along y, and the windows between two bands are predicted twice."""
+
+# As in MONAI.
 _SIGMA_PER_WINDOW = 0.125
-_MIN_WEIGHT = 1e-3
+
+Box: TypeAlias = tuple[slice, ...]
 
 
-def blend_windows(
+class Window(NamedTuple):
+    """A crop that a network sees."""
+
+    start: tuple[int, ...]
+    """Its first voxel in the image, (z, y, x); negative if the image is smaller than the window."""
+    core: Box
+    """The image's voxels that are nearer to its centre than to any other window's."""
+
+
+class Tile(NamedTuple):
+    """A finished part of an image."""
+
+    box: Box
+    """Where it is on the target grid."""
+    probabilities: DeviceArray
+    """The blended values that it is interpolated from: (channel, z, y, x), on the image's grid."""
+    weights: list[FloatArray]
+    """The `grid_weights` from these voxels to those of the box."""
+
+
+def stitch(
+    predict: Callable[[Sequence[Window]], Iterator[DeviceArray]],
+    weights: Sequence[FloatArray],
+    window_vox: Sequence[int],
+    num_channels: int,
+    *,
+    overlap: float,
+    backend: ArrayBackend,
+) -> Iterator[Tile]:
+    """Yield tiles that cover a target grid. Windows count less towards their edges.
+
+    Args:
+        predict: Yields the values (channel, z, y, x) of each of some windows, in their order.
+        weights: The `grid_weights` from the image to the target grid: (target, image) voxels along
+            z, y and x. With identity matrices, the target is the image's own grid.
+        window_vox: The windows' size along z, y, x.
+        num_channels: The number of values per voxel.
+        overlap: The least share of a window that its neighbour covers too, from 0 to below 1.
+        backend: The operations on the values.
+    """
+    axes = [_Axis(*pair, overlap) for pair in zip(weights, window_vox, strict=True)]
+    along_z, along_y, along_x = axes
+    row_bytes = along_z.num_waiting * along_x.length * num_channels * 4
+    for band in _bands(along_y.spans, MAX_WAITING_BYTES / max(row_bytes, 1)):
+        yield from _stitch_spans(predict, axes, [along_z.spans, band, along_x.spans], backend)
+
+
+def overlap_for(shape_vox: Sequence[int], window_vox: Sequence[int]) -> float:
+    """Return the overlap of the windows in a whole image. Both sizes are (z, y, x)."""
+    is_large = math.prod(shape_vox) > LARGE_IMAGE_NUM_CROPS * math.prod(window_vox)
+    return LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP
+
+
+def stitch_volume(
     predict: Callable[[Array], FloatArray], volume: Array, window_vox: Sequence[int], overlap: float
 ) -> FloatArray:
-    """Return the mean of the windows' predictions, weighted less towards their edges: (z, y, x).
+    """Return the result of `stitch` for one value per voxel, as one array (z, y, x).
 
     Args:
         predict: From a window (1, z, y, x) to one value for each of its voxels, (z, y, x).
         volume: (z, y, x), at least as large as a window.
-        window_vox: The windows' size along z, y, x.
-        overlap: The share of a window that its neighbour covers too, from 0 to below 1.
+        window_vox: As for `stitch`.
+        overlap: As for `stitch`.
     """
-    sides = zip(volume.shape, window_vox, strict=True)
-    boxes = list(itertools.product(*(_windows_along(side, size, overlap) for side, size in sides)))
-    weights = _gaussian_weights(window_vox)
-    total = np.zeros(volume.shape, np.float32)
-    total_weight = np.zeros(volume.shape, np.float32)
-    for box in boxes:
-        total[box] += predict(volume[box][None]) * weights
-        total_weight[box] += weights
-    return total / total_weight
+
+    def predict_windows(windows: Sequence[Window]) -> Iterator[FloatArray]:
+        for window in windows:
+            box = map(slice, window.start, np.add(window.start, window_vox))
+            yield predict(volume[None, *box])[None]
+
+    same_grid = [np.eye(side) for side in volume.shape]
+    tiles = stitch(
+        predict_windows, same_grid, window_vox, 1, overlap=overlap, backend=ArrayBackend()
+    )
+    stitched = np.zeros(volume.shape, np.float32)
+    for tile in tiles:
+        stitched[tile.box] = tile.probabilities[0]
+    return stitched
 
 
-def gaussian_profile(size: int) -> FloatArray:
-    """Return a window's weights along an axis of `size` voxels: highest in its centre."""
-    from_center = np.arange(size, dtype=np.float32) - (size - 1) / 2
-    sigma = _SIGMA_PER_WINDOW * size
-    return np.exp(from_center**2 / (-2 * sigma**2))
+class _Span(NamedTuple):
+    """A tile along one axis."""
+
+    target: range
+    """Its voxels on the target grid."""
+    source: range
+    """The image's voxels that they are interpolated from."""
+    windows: range
+    """The numbers of the windows that cover any of these."""
 
 
-def _windows_along(side: int, size: int, overlap: float) -> list[slice]:
-    """Return the windows of `size` voxels along an axis of `side` voxels.
+class _Axis:
+    """The windows and the tiles along one axis. The arguments are one axis of `stitch`'s."""
 
-    The last one moves back to end with the volume.
-    """
-    stride = max(int(size * (1 - overlap)), 1)
-    last_start = side - size
-    return [slice(start, start + size) for start in [*range(0, last_start, stride), last_start]]
+    def __init__(self, weights: FloatArray, size: int, overlap: float) -> None:
+        self.weights = weights
+        self.length = weights.shape[1]
+        self.size = size
+        spare = self.length - size
+        self.starts = [spare // 2]
+        if spare > 0:
+            # As in nnU-Net, the windows are spread evenly.
+            num_steps = math.ceil(spare / max(int(size * (1 - overlap)), 1))
+            self.starts = [int(k * spare / num_steps + 0.5) for k in range(num_steps + 1)]
+        self.shares = self._shares()
+        self.spans = self._spans()
+
+    @property
+    def num_waiting(self) -> int:
+        """The most voxels whose tiles wait for another window."""
+        return max(
+            sum(len(span.source) for span in self.spans if window in span.windows[:-1])
+            for window in range(len(self.starts))
+        )
+
+    def covered(self, window: int, voxels: range) -> range:
+        """Return those of some voxels that a window covers."""
+        start = self.starts[window]
+        return range(max(voxels.start, start), min(voxels.stop, start + self.size))
+
+    def core(self, window: int) -> slice:
+        """Return the voxels that are nearer to a window's centre than to any other's."""
+        middles = [(one + other + self.size) // 2 for one, other in itertools.pairwise(self.starts)]
+        borders = [0, *middles, self.length]
+        return slice(borders[window], borders[window + 1])
+
+    def _shares(self) -> FloatArray:
+        """Return each window's weight in each voxel, (window, voxel); a voxel's add up to 1."""
+        from_center = np.arange(self.size, dtype=np.float32) - (self.size - 1) / 2
+        profile = np.exp(from_center**2 / (-2 * (_SIGMA_PER_WINDOW * self.size) ** 2))
+        shares = np.zeros((len(self.starts), self.length), np.float32)
+        for window, start in enumerate(self.starts):
+            voxels = self.covered(window, range(self.length))
+            shares[window, _slice(voxels)] = profile[_slice(voxels, start)]
+        shares /= shares.sum(axis=0)
+        return shares
+
+    def _spans(self) -> list[_Span]:
+        """Return the runs of target voxels that need the same windows."""
+        is_used = self.weights != 0
+        lowest = is_used.argmax(axis=1)
+        highest = self.length - 1 - is_used[:, ::-1].argmax(axis=1)
+        first = np.searchsorted(np.add(self.starts, self.size), lowest, side="right")
+        stop = np.searchsorted(self.starts, highest, side="right")
+        changes = np.flatnonzero(np.diff(first) | np.diff(stop)) + 1
+        return [
+            _Span(
+                target=range(begin, end),
+                source=range(lowest[begin:end].min(), highest[begin:end].max() + 1),
+                windows=range(first[begin], stop[begin]),
+            )
+            for begin, end in itertools.pairwise([0, *changes.tolist(), len(self.weights)])
+        ]
 
 
-def _gaussian_weights(window_vox: Sequence[int]) -> FloatArray:
-    """Return a window's weights (z, y, x): highest in its centre, and never quite 0."""
-    along_z, along_y, along_x = map(gaussian_profile, window_vox)
-    weights: FloatArray = along_z[:, None, None] * along_y[:, None] * along_x
-    return weights.clip(min=_MIN_WEIGHT)
+def _bands(spans: Sequence[_Span], max_voxels: float) -> list[list[_Span]]:
+    """Return successive spans in groups of at most `max_voxels`, or of a single span."""
+    bands: list[list[_Span]] = [[]]
+    for span in spans:
+        if bands[-1] and sum(len(one.source) for one in (*bands[-1], span)) > max_voxels:
+            bands.append([])
+        bands[-1].append(span)
+    return bands
+
+
+def _stitch_spans(
+    predict: Callable[[Sequence[Window]], Iterator[DeviceArray]],
+    axes: Sequence[_Axis],
+    spans: Sequence[Sequence[_Span]],
+    backend: ArrayBackend,
+) -> Iterator[Tile]:
+    """Yield the tiles of some spans along z, y and x. Only the windows that they need are run."""
+    # For each axis: the spans that each window covers, by its number.
+    spans_of = [_by_window(own_spans) for own_spans in spans]
+    all_numbers = list(itertools.product(*spans_of))
+    windows = [
+        Window(
+            tuple(axis.starts[number] for axis, number in zip(axes, numbers, strict=True)),
+            tuple(map(_Axis.core, axes, numbers)),
+        )
+        for numbers in all_numbers
+    ]
+    waiting: dict[tuple[_Span, ...], DeviceArray] = {}
+    predictions = predict(windows)
+    for numbers in all_numbers:
+        values = next(predictions)
+        for tile in itertools.product(*map(dict.__getitem__, spans_of, numbers)):
+            if tile not in waiting:
+                waiting[tile] = backend.zeros_like(values, [len(span.source) for span in tile])
+            _add_window(waiting[tile], values, axes, tile, numbers, backend)
+            if numbers == tuple(span.windows[-1] for span in tile):
+                yield _finished(waiting.pop(tile), axes, tile)
+        # Otherwise, they would still take memory while the next window is predicted.
+        del values
+
+
+def _by_window(spans: Sequence[_Span]) -> dict[int, list[_Span]]:
+    numbers = sorted({number for span in spans for number in span.windows})
+    return {number: [span for span in spans if number in span.windows] for number in numbers}
+
+
+def _add_window(
+    total: DeviceArray,
+    values: DeviceArray,
+    axes: Sequence[_Axis],
+    tile: Sequence[_Span],
+    numbers: Sequence[int],
+    backend: ArrayBackend,
+) -> None:
+    """Add a window's weighted values (channel, z, y, x) to the sum of a tile that it covers."""
+    in_tile = []
+    in_window = []
+    shares = []
+    for axis, span, number in zip(axes, tile, numbers, strict=True):
+        voxels = axis.covered(number, span.source)
+        in_tile.append(_slice(voxels, span.source.start))
+        in_window.append(_slice(voxels, axis.starts[number]))
+        shares.append(axis.shares[number, _slice(voxels)])
+    share_z, share_y, share_x = shares
+    share = share_z[:, None, None] * share_y[:, None] * share_x
+    backend.add_weighted(total[:, *in_tile], values[:, *in_window], share)
+
+
+def _finished(total: DeviceArray, axes: Sequence[_Axis], tile: Sequence[_Span]) -> Tile:
+    box = tuple(_slice(span.target) for span in tile)
+    weights = [
+        axis.weights[_slice(span.target), _slice(span.source)]
+        for axis, span in zip(axes, tile, strict=True)
+    ]
+    return Tile(box, total, weights)
+
+
+def _slice(voxels: range, origin: int = 0) -> slice:
+    return slice(voxels.start - origin, voxels.stop - origin)

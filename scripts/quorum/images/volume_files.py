@@ -285,10 +285,13 @@ def _copy_with_kinds(path: Path) -> Path:
 
 
 def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
-    """Return the number of channels and the 3D geometry of a file with two to four axes."""
-    size = reader.GetSize()
+    return describe_itk(reader, reader.GetNumberOfComponents())
+
+
+def describe_itk(image: sitk.Image | sitk.ImageFileReader, num_components: int) -> ImageHeader:
+    """Return the channels and the 3D geometry of an image with two to four axes; raises BadFile."""
+    size = image.GetSize()
     num_axes = len(size)
-    num_components = reader.GetNumberOfComponents()
     if num_axes > 4 or (num_axes == 4 and num_components > 1):
         raise BadFile("too many axes", f"{num_axes} axes with {num_components} values per voxel")
     check_size((*size, num_components))
@@ -296,12 +299,12 @@ def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
     # A 2D image gets a third axis, and a fourth axis becomes channels.
     num_channels = size[3] if num_axes == 4 else num_components
     size_xyz = (*size, 1)[:3]
-    spacing_xyz_mm = (*reader.GetSpacing(), 1.0)[:3]
-    origin_lps_mm = (*reader.GetOrigin(), 0.0)[:3]
+    spacing_xyz_mm = (*image.GetSpacing(), 1.0)[:3]
+    origin_lps_mm = (*image.GetOrigin(), 0.0)[:3]
     if not min(spacing_xyz_mm) > 0:
         raise BadFile("no spacing", f"its voxels are {spacing_xyz_mm} mm (x, y, z)")
     direction = np.eye(3)
-    stored_direction = np.reshape(reader.GetDirection(), (num_axes, num_axes))
+    stored_direction = np.reshape(image.GetDirection(), (num_axes, num_axes))
     direction[:num_axes, :num_axes] = stored_direction[:3, :3]
     geometry = Geometry.regular(size_xyz[::-1], spacing_xyz_mm[::-1], origin_lps_mm, direction)
     return ImageHeader(num_channels, geometry)

@@ -18,6 +18,8 @@ class NetworkImage:
     """(channel, z, y, x)."""
     coverage: BoolArray
     """Where it has data, (z, y, x)."""
+    box: tuple[slice, ...] | None = None
+    """The box around its data, if `coverage` also leaves out voxels that readers ignored."""
 
     @property
     def shape_vox(self) -> tuple[int, ...]:
@@ -48,6 +50,8 @@ class NetworkImage:
 
     @cached_property
     def _covered_box(self) -> tuple[slice, ...]:
+        if self.box:
+            return self.box
         if not self.coverage.any():
             return tuple(slice(0, side) for side in self.shape_vox)
         return tight_box(self.coverage, margin=0)

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 import numpy as np
 import scipy  # Loads its parts on first use.
 
-from quorum.core.arrays import FloatArray
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
 
@@ -63,10 +62,7 @@ class Removal:
 
 
 def keep_largest_components(
-    masks: LabelMap,
-    structures: Sequence[str],
-    chosen: Collection[str],
-    probabilities: FloatArray | None = None,
+    masks: LabelMap, structures: Sequence[str], chosen: Collection[str]
 ) -> tuple[LabelMap, list[Removal]]:
     """Return masks in which some structures have only their largest component, and the removals.
 
@@ -74,7 +70,6 @@ def keep_largest_components(
         masks: One reader's masks, such as a model's.
         structures: Their names, in the order of the map's table.
         chosen: The names of those to reduce.
-        probabilities: (structure, z, y, x) on the masks' grid. Removed voxels become 0, in place.
     """
     if not chosen:
         return masks, []
@@ -88,8 +83,6 @@ def keep_largest_components(
             continue
         num_voxels = mask.num_voxels - kept.num_voxels
         removals.append(Removal(name, num_removed, num_voxels, num_voxels / mask.num_voxels))
-        if probabilities is not None:
-            probabilities[number][mask.box][mask.inside & ~kept.inside] = 0
     return builder.build(), removals
 
 

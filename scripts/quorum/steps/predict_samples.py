@@ -33,7 +33,6 @@ from quorum.results.prediction.prediction_files import (
     PredictionAttributes,
     PredictionsWriter,
 )
-from quorum.results.prediction.segmenting import without_softmax
 
 
 @step
@@ -178,8 +177,7 @@ def _make_segmenter(
 ) -> NoduleSegmenter | WholeImageSegmenter:
     """Return a segmenter of whole images if the models name structures, or else of nodules."""
     if models[0].run.structures:
-        networks = [load_predictor_for(without_softmax(model), samples) for model in models]
-        return WholeImageSegmenter(models, networks, samples)
+        return WholeImageSegmenter(models, samples)
     return NoduleSegmenter(models, samples, config)
 
 

@@ -13,6 +13,7 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
+from quorum.inference.classes import share_of_runs_agreeing
 from quorum.learning.tasks.classification import MULTI_LABEL
 from quorum.results.evaluation.comparison import central_clicks, model_against
 from quorum.results.evaluation.ranking import compare_rankings
@@ -20,7 +21,6 @@ from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.prediction.quality import (
     ensemble_digest,
     rating_agreement,
-    share_of_runs_agreeing,
 )
 
 _CASE = ["experiment", "data_kind", "sample_id", "patient_id"]

@@ -20,9 +20,7 @@ from quorum.learning.tasks.segmentation.whole_images import validation_starts
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import open_stores, train
 from quorum.learning.training.runs import prepare_run
-from quorum.results.prediction.loading import load_predictor
 from quorum.results.prediction.predict import WholeImageSegmenter
-from quorum.results.prediction.segmenting import without_softmax
 
 SHAPE = (1, 32, 48)
 NUM_CASES = 20
@@ -85,7 +83,7 @@ def test_a_mirrored_pair_is_learned_with_the_planned_augmentation(tmp_path):
     task, data = planned_run(samples, max_steps=200, batch_size=4, speed={"precision": "fp32"})
     assert task.settings.activation == "softmax"
     model = train(task, data).model
-    segmenter = WholeImageSegmenter([model], [load_predictor(without_softmax(model))], samples)
+    segmenter = WholeImageSegmenter([model], samples)
     for index in HELD_OUT:
         found = segmenter.segment(index).masks.to_readers() > 0
         truth = samples.readers(index) > 0

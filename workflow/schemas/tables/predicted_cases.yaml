@@ -4,6 +4,7 @@ meaning: "one row per new image, the most doubtful first and the excluded last"
 columns:
   - {name: image, dtype: string, unit: null, nullable: false, meaning: "name of the image"}
   - {name: expected_quality, dtype: number, unit: null, nullable: true, meaning: "the runs' lowest agreement on any of its results, from 0 to 1; missing for one run"}
+  - {name: warnings, dtype: string, unit: null, nullable: true, meaning: "why its result needs a look; images with warnings come first"}
   - {name: reason, dtype: string, unit: null, nullable: true, meaning: "why it has no prediction"}
   - {name: detail, dtype: string, unit: null, nullable: true, meaning: "more on that reason"}
   - {name: source, dtype: string, nullable: true, meaning: "its files, or the UIDs of its series, in the order of the channels"}

@@ -5,19 +5,26 @@ import copy
 import io
 import logging
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import torch
 from torch import Tensor, nn
 
 
-def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = False) -> bytes:
+def trace_onnx(
+    module: nn.Module,
+    example: Tensor,
+    *,
+    has_dynamic_size: bool = False,
+    output_names: Sequence[str] = ("output",),
+) -> bytes:
     """Return a module as ONNX by tracing it.
 
     Args:
-        module: On the CPU, with one input and one output.
+        module: On the CPU, with one input.
         example: An input (1, channels, z, y, x).
         has_dynamic_size: Whether the file takes images of any z, y and x.
+        output_names: One for each of the module's outputs.
 
     Raises:
         RuntimeError: If the module has a layer that ONNX lacks.
@@ -30,7 +37,7 @@ def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = F
             stream,  # type: ignore[arg-type]
             dynamo=False,
             input_names=["image"],
-            output_names=["output"],
+            output_names=list(output_names),
             dynamic_axes={"image": [2, 3, 4]} if has_dynamic_size else None,
         )
     return stream.getvalue()

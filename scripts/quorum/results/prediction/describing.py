@@ -10,7 +10,10 @@ from quorum.inference.description import (
 )
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask
-from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.learning.tasks.segmentation.calibration import (
+    WholeImageCalibration,
+    joint_largest_component,
+)
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
 
@@ -33,12 +36,13 @@ def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
 
 def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
     """Return the description of an ensemble that segments whole images."""
-    thresholds = [model.calibration_as(WholeImageCalibration).thresholds for model in models]
+    calibrations = [model.calibration_as(WholeImageCalibration) for model in models]
+    thresholds = [calibration.thresholds for calibration in calibrations]
     return SegmenterDescription(
         **dict(describe_runs([model.run for model in models])),
         structures=models[0].run.structures,
         thresholds=None if None in thresholds else thresholds,
-        largest_component=models[0].settings.largest_component,
+        largest_component=joint_largest_component(calibrations),
     )
 
 

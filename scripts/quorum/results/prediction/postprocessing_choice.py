@@ -18,9 +18,7 @@ from quorum.inference.postprocessing import largest_component
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
-from quorum.results.prediction.loading import load_predictor_for
 from quorum.results.prediction.predict import WholeImageSegmenter
-from quorum.results.prediction.segmenting import without_softmax
 
 # ASSUME: so many whole images show stray pieces, and cost little beside the training (choice).
 _MAX_CASES = 20
@@ -45,8 +43,7 @@ def with_chosen_postprocessing(
     tried = {name: structures.index(name) for name in model.settings.try_largest_component}
     if not tried:
         return model
-    network = load_predictor_for(without_softmax(model), samples)
-    segmenter = WholeImageSegmenter([model], [network], samples)
+    segmenter = WholeImageSegmenter([model], samples)
     cases = _deciding_cases(samples, parts, list(tried.values()))
     gains = _measure_gains(segmenter, samples, cases, tried, model.run.consensus)
 

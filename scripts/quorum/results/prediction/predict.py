@@ -1,8 +1,9 @@
 """Segment a study's samples with one run or an ensemble: around clicks, or in whole images."""
 
+import io
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import NamedTuple, cast
 
 import numpy as np
@@ -10,9 +11,13 @@ import torch
 
 from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.evaluation import PredictionConfig
-from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.shards import SampleSet
+from quorum.images.label_map import LabelMap
+from quorum.inference.clinical import clinical_constants
+from quorum.inference.crops import NetworkImage
+from quorum.inference.segmenting import MaskRule
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
 from quorum.learning.tasks.segmentation.calibration import (
@@ -34,9 +39,9 @@ from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import load_store
-from quorum.results.prediction.loading import LoadedNetwork, load_predictor_for
+from quorum.results.prediction.loading import load_predictor_for
+from quorum.results.prediction.networks import load_segmenter
 from quorum.results.prediction.quality import dice_between_runs
-from quorum.results.prediction.segmenting import MaskRule, Segmentation, segment_whole_image
 
 # ASSUME: probabilities are kept for up to 4 million voxels and structures a sample, 8 MB (choice).
 MAX_PROBABILITY_VOX = 1 << 22
@@ -56,6 +61,16 @@ class PredictedMask(NamedTuple):
     """Inside that box, after post-processing: float32 (z, y, x)."""
     dice_between_runs: float | None
     """None for a single run."""
+
+
+class SegmentedSample(NamedTuple):
+    """The prediction for a whole image, on the samples' grid."""
+
+    masks: LabelMap
+    probabilities: FloatArray | None
+    """(structure, z, y, x), if the images are small enough to keep them."""
+    agreements: list[float | None]
+    """For each structure, the mean Dice between two runs; None for a single run."""
 
 
 class NoduleSegmenter:
@@ -122,43 +137,49 @@ class WholeImageSegmenter:
 
     Args:
         models: Runs of one experiment.
-        networks: The networks of their `without_softmax`.
         samples: The images.
 
     Attributes:
         threshold: The runs' mean threshold for each structure; None after a softmax.
-        postprocess: Whole images get none.
+        postprocess: Whole images get none of the steps for nodules.
         keeps_probabilities: Whether the images are small enough to store these.
     """
 
     postprocess = NONE
 
-    def __init__(
-        self, models: Sequence[TrainedModel], networks: Sequence[LoadedNetwork], samples: SampleSet
-    ) -> None:
-        self._models = models
-        self._networks = networks
+    def __init__(self, models: Sequence[TrainedModel], samples: SampleSet) -> None:
+        self._first_model = models[0]
+        self._segmenter = load_segmenter(models)
         self._samples = samples
-        self.threshold = MaskRule.of(models).thresholds
+        self.threshold = MaskRule.of(self._segmenter.model).thresholds
         num_values = len(samples.structures) * math.prod(samples.shape_vox)
         self.keeps_probabilities = num_values <= MAX_PROBABILITY_VOX
 
-    def segment(self, index: int) -> Segmentation:
-        """Return an image's prediction; it is 0 where the image has no data."""
-        store = load_store(self._samples, [index], arrays=("image", "coverage"))
-        masks, probabilities, agreements = segment_whole_image(
-            self._models,
-            self._networks,
-            store,
-            _clinical_columns(self._samples, index, self._models[0]),
-            keeps_probabilities=self.keeps_probabilities,
+    def segment(self, index: int) -> SegmentedSample:
+        """Return an image's prediction, made as for a new one; it is 0 where it has no data."""
+        image = self._read(index)
+        clinical = _clinical_columns(self._samples, index, self._first_model)
+        masks, maps, agreements, _ = self._segmenter.segment(
+            image,
+            clinical_constants(clinical, self._segmenter.model),
+            storage=io.BytesIO() if self.keeps_probabilities else None,
         )
-        is_covered = store.arrays["coverage"][0].numpy() > 0
+        probabilities = None
+        if maps:
+            by_structure = [maps.of(number) for number in range(masks.num_structures)]
+            probabilities = np.stack(by_structure) * image.coverage
+        return SegmentedSample(masks.without(~image.coverage), probabilities, agreements)
+
+    def _read(self, index: int) -> NetworkImage:
+        coverage = self._samples.array("coverage", index) > 0
         # Sparse masks leave most of the image uncovered, although it has data.
-        is_covered |= self._samples.is_sparse[index]
-        if probabilities is not None:
-            probabilities *= is_covered
-        return Segmentation(masks.without(~is_covered), probabilities, agreements)
+        coverage |= self._samples.is_sparse[index]
+        corners = self._samples.columns["coverage_box"][index].tolist()
+        box = tuple(map(slice, corners[:3], corners[3:])) if any(corners) else None
+        settings = self._first_model.settings
+        if settings.inputs == "coverage":
+            return _CoverageImage(coverage[None], coverage, window=settings.intensity_window)
+        return NetworkImage(self._samples.array("image", index), coverage, box)
 
 
 class MaskSampler:
@@ -203,6 +224,21 @@ def joint_operating_point(points: Sequence[OperatingPoint]) -> OperatingPoint:
     majority_steps = [step for step in STEPS if chosen_steps.count(step) > len(points) / 2]
     threshold = float(np.mean([point.threshold for point in points]))
     return OperatingPoint(threshold=threshold, postprocess=choice_of(majority_steps))
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class _CoverageImage(NetworkImage):
+    """What a negative control sees: the top of its window where the image has data."""
+
+    window: tuple[float, float]
+
+    def crop(
+        self, start: Sequence[int], crop_vox: Sequence[int], constants: Sequence[float] = ()
+    ) -> FloatArray:
+        crop = super().crop(start, crop_vox, constants)
+        lowest, highest = self.window
+        crop[0] = np.where(paste(self.coverage, np.negative(start), crop_vox), highest, lowest)
+        return crop
 
 
 class _ClickOutputs(NamedTuple):

@@ -29,12 +29,6 @@ def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:
     return round(float(np.mean(values)), 3) if values else None
 
 
-def share_of_runs_agreeing(calls_by_run: BoolArray, calls: BoolArray) -> float | None:
-    """Return the share of runs whose classes (run, class) are the ensemble's; None for one run."""
-    agrees = (calls_by_run == calls).all(axis=1)
-    return round(float(agrees.mean()), 3) if len(agrees) > 1 else None
-
-
 def rating_agreement(rating: str, means_by_run: Sequence[float]) -> float:
     """Return 1 minus the range of the runs' values of a rating, as a share of its scale."""
     return round(float(1 - np.ptp(means_by_run) / np.ptp(SCALES[rating])), 3)

@@ -18,7 +18,7 @@ from quorum.chest.nodule_masks import (
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
 from quorum.images.scans import Scan, read_grid
-from quorum.images.sliding_windows import LARGE_IMAGE_WINDOW_OVERLAP, blend_windows
+from quorum.images.sliding_windows import LARGE_IMAGE_WINDOW_OVERLAP, stitch_volume
 from quorum.screening.candidates.masses import Mass
 from quorum.screening.lungs.extent import Lungs
 from quorum.screening.masks.regions import Region, point_region
@@ -164,7 +164,7 @@ class RegionSegmenter:
         threshold = metadata.threshold
         image, coverage = read_grid(scan, region.geometry)
         network = self._network.at(region.geometry, scan.geometry)
-        probability = blend_windows(
+        probability = stitch_volume(
             network.predict, image, metadata.crop_vox, LARGE_IMAGE_WINDOW_OVERLAP
         )
 

@@ -1,7 +1,6 @@
-"""Run an ONNX file: on a GPU if the package onnxruntime-gpu is installed, or else on the CPU."""
+"""Run the ONNX file of one of the CT reader's models."""
 
 import json
-import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Generic, Self, TypeVar
@@ -11,15 +10,10 @@ import onnxruntime
 
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, reading
+from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.images.geometry import Geometry
 from quorum.screening.models.metadata import METADATA_KEY, Metadata
 
-_CPU = "CPUExecutionProvider"
-_CUDA = "CUDAExecutionProvider"
-# With TensorFloat-32, a scan's findings would depend on the machine. Each scan has another size,
-# so trying all algorithms for a convolution wouldn't pay.
-_CUDA_OPTIONS = {"use_tf32": "0", "cudnn_conv_algo_search": "HEURISTIC"}
-_LOG_ONLY_FATAL_ERRORS = 4
 _EXPECTED = "an ONNX file with Quorum's metadata"
 _EXPORT_AGAIN = "write it with quorum export onnx"
 
@@ -41,22 +35,14 @@ class Network(Generic[_Metadata]):
 
     def __init__(self, path: Path, kind: type[_Metadata], threads: int = 0) -> None:
         self.path = path
-        requested_device = os.environ.get("QUORUM_DEVICE")
-        # ONNX Runtime's errors have no narrower base class.
         with reading(f"the model {path}", _EXPECTED, _EXPORT_AGAIN, Exception):
-            self._session = _open_session(path, threads, allow_gpu=requested_device != "cpu")
+            self._session = open_session(path, threads)
             content = json.loads(self._session.get_modelmeta().custom_metadata_map[METADATA_KEY])
         try:
             self.metadata = kind.parse(content, origin=str(path))
         except InputError as error:
             raise InputError(error.what, f"a model for {kind.role}", _EXPORT_AGAIN) from error
-
-        if requested_device == "cuda" and _CUDA not in self._session.get_providers():
-            raise InputError(
-                "QUORUM_DEVICE is cuda, but ONNX Runtime can't use a GPU",
-                "a GPU, and the package onnxruntime-gpu in place of onnxruntime",
-                "install it, or set QUORUM_DEVICE=cpu",
-            )
+        require_requested_device(self._session)
 
     def at(self, crop: Geometry, scan: Geometry) -> Self:
         """Return the network for a crop of a scan. That of a file is the same everywhere."""
@@ -108,20 +94,3 @@ class Network(Generic[_Metadata]):
 
     def _run_flipped(self, image: Array, axes: tuple[int, ...]) -> FloatArray:
         return self.run(np.flip(image, axes))
-
-
-def _open_session(path: Path, threads: int, *, allow_gpu: bool) -> onnxruntime.InferenceSession:
-    options = onnxruntime.SessionOptions()
-    options.intra_op_num_threads = threads
-    # A second run would otherwise get a new block for all that the first one has used.
-    options.enable_mem_pattern = False
-    # Otherwise, a large array is held until another one of the same shape is needed.
-    options.enable_mem_reuse = False
-    options.log_severity_level = _LOG_ONLY_FATAL_ERRORS
-    # Most of a reading happens between the networks, where spinning threads would waste the cores.
-    options.add_session_config_entry("session.intra_op.allow_spinning", "0")
-    providers: list[tuple[str, dict[str, str]]] = [(_CPU, {})]
-    if allow_gpu and _CUDA in onnxruntime.get_available_providers():
-        onnxruntime.preload_dlls()  # finds CUDA and cuDNN if pip has installed them
-        providers.insert(0, (_CUDA, _CUDA_OPTIONS))
-    return onnxruntime.InferenceSession(path, options, providers=providers)

@@ -13,10 +13,11 @@ from torch import Tensor
 from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits, cross_entropy
 
 from quorum.config.task import ImageLevelTaskConfig
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import weighted_auc
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
+from quorum.inference.classes import call_classes
 from quorum.learning.tasks.classification import (
     MULTI_LABEL,
     ClassificationConfig,
@@ -166,14 +167,6 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
             return probabilities / probabilities.sum(1, keepdim=True)
         return probabilities
 
-    def call_classes(self, probabilities: FloatArray, thresholds: FloatArray) -> BoolArray:
-        """Return which classes are predicted, for probabilities (n, outputs)."""
-        if not self.is_exclusive:
-            return probabilities >= thresholds
-        # Each sample is called its most probable class, whatever the thresholds.
-        is_called: BoolArray = np.arange(self.num_outputs()) == probabilities.argmax(1)[:, None]
-        return is_called
-
     def predict_logits(self, predict: Predict, store: Store) -> Tensor:
         """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
         batches = (self.downsample(crops.inputs) for crops in center_crops(store, self.settings))
@@ -224,7 +217,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return one row of the table `classifier_scores` per sample and output."""
         logits = self.predict_logits(predict, store)
         probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
-        is_called = self.call_classes(probabilities, np.array(calibration.thresholds))
+        is_called = call_classes(probabilities, np.array(calibration.thresholds), self.is_exclusive)
 
         tables = []
         for output, name in enumerate(self.run.classes):

@@ -1,13 +1,12 @@
 """Apply the ensembles that find, segment, rate or classify nodules, through the CT reader."""
 
 import itertools
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import numpy as np
-import torch
 from markupsafe import Markup
 
 from quorum.core.arrays import Array, paste
@@ -24,8 +23,19 @@ from quorum.images.mask import Mask
 from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.images.whole_series import axial_geometry
+from quorum.inference.classes import ClassifiedImage, Classifier
+from quorum.inference.clinical import clinical_columns, clinical_constants
+from quorum.inference.masks import MaskFiles
+from quorum.inference.page import draw_contours
+from quorum.inference.predictor import Outputs
 from quorum.inference.preparation import prepare_image
+from quorum.inference.results import CasePredictions, Prediction, lowest
 from quorum.learning.training.added_inputs import position_in_scan
+from quorum.learning.training.devices import choose_device
+from quorum.learning.training.model_files import TrainedModel
+from quorum.results.export.screening_models import ScreeningGraph, model_metadata
+from quorum.results.prediction.describing import describe_runs
+from quorum.results.prediction.networks import load_classifier
 from quorum.results.prediction.new_images.chest_networks import (
     ChestRun,
     chest_models,
@@ -33,17 +43,12 @@ from quorum.results.prediction.new_images.chest_networks import (
     mask_agreement,
     several_runs,
 )
-from quorum.results.prediction.new_images.classes import EnsembleClassifier
-from quorum.results.prediction.new_images.clinical import clinical_columns
-from quorum.results.prediction.new_images.ensembles import Kind
-from quorum.results.prediction.new_images.masks import DicomFormat, MaskFiles
-from quorum.results.prediction.new_images.page import draw_contours
-from quorum.results.prediction.new_images.results import CasePredictions, Prediction, lowest
+from quorum.results.prediction.new_images.ensembles import Ensemble, Kind
 from quorum.results.prediction.quality import rating_agreement
 from quorum.screening.findings import Finding
 from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.ratings import rate_nodule
-from quorum.screening.models.loading import Models
+from quorum.screening.models.loading import load_models
 from quorum.screening.outputs.console import progress_bar
 from quorum.screening.points import Point
 from quorum.screening.reading import ScanReader, ScanReading
@@ -61,28 +66,38 @@ class NodulePredictor:
     """Reads chest CTs with a user's ensembles.
 
     Args:
-        runs: Those of each ensemble that the CT reader applies.
-        pretrained: The models for the other roles.
-        classifier: One that learned from cubes around nodules, if any.
+        ensembles: Of `load_ensembles`. Pretrained models take the other roles.
         points_lps_mm: Clicks on nodules. With these, no detector runs.
-        dicom: How masks of DICOM series are written besides NIfTI.
+        outputs: Which files to write.
+        threads: Number of threads of the pretrained models.
     """
 
     contour_names = (_CONTOUR,)
 
     def __init__(
         self,
-        runs: Mapping[Kind, Sequence[ChestRun]],
-        pretrained: Models,
-        classifier: EnsembleClassifier | None,
+        ensembles: Sequence[Ensemble],
         points_lps_mm: Sequence[Point],
-        dicom: DicomFormat,
+        outputs: Outputs,
+        threads: int,
     ) -> None:
-        self._runs = runs
-        self._pretrained = pretrained
-        self._classifier = classifier
+        self.models = [describe_runs([model.run for model in one.models]) for one in ensembles]
+        self._runs: dict[Kind, list[ChestRun]] = {}
+        self._classifier: Classifier | None = None
+        self._classifier_takes_position = False
+        for ensemble in ensembles:
+            if ensemble.kind == "classes":
+                self._classifier = load_classifier(ensemble.models)
+                self._classifier_takes_position = ensemble.run.settings.inputs == "position"
+            else:
+                self._runs[ensemble.kind] = list(map(_chest_run, ensemble.files, ensemble.models))
+        self._pretrained = load_models(threads=threads)
         self._points_lps_mm = points_lps_mm
-        self._dicom = dicom
+        self._outputs = outputs
+
+    def read_case(self, case: Case, root: Path) -> Callable[[Path], CasePredictions]:
+        """Return what predicts a scan into a folder. The CT reader opens the scan by itself."""
+        return partial(self.predict, case, root)
 
     def predict(self, case: Case, root: Path, folder: Path) -> CasePredictions:
         """Read a scan of `list_images`, and write its files into a folder.
@@ -92,7 +107,9 @@ class NodulePredictor:
         """
         if case.dropped:
             raise Dropped(*case.dropped)
-        clinical = self._clinical_columns(case)
+        clinical: dict[str, Array] = {}
+        for model in self.models:
+            clinical |= clinical_columns(case, model)
         models = chest_models(self._runs, self._pretrained, clinical)
         reader = ScanReader(models, ReadingConfig(max_findings=len(self._points_lps_mm)))
         try:
@@ -110,9 +127,7 @@ class NodulePredictor:
             if finding.ratings:
                 own.append(_ratings(reading, finding))
             if self._classifier and finding.segmentation and not finding.is_indeterminate:
-                own.append(
-                    _classes(self._classifier, case, reading.scan, finding, clinical, folder)
-                )
+                own.append(self._classes(case, reading.scan, finding, clinical, folder))
             for row in itertools.chain.from_iterable(one.rows for one in own):
                 row.update(image=case.name, finding=finding.rank)
             predictions += own
@@ -121,14 +136,18 @@ class NodulePredictor:
             predictions, lambda: [_draw(case, reading.scan, one) for one in shown]
         )
 
-    def _clinical_columns(self, case: Case) -> dict[str, Array]:
-        ensembles = [[run.model for run in runs] for runs in self._runs.values()]
-        if self._classifier:
-            ensembles.append(self._classifier.ensemble.models)
-        columns: dict[str, Array] = {}
-        for models in ensembles:
-            columns |= clinical_columns(case, [model.run for model in models])
-        return columns
+    def _classes(
+        self, case: Case, scan: Scan, finding: Finding, clinical: Mapping[str, Array], folder: Path
+    ) -> Prediction:
+        assert self._classifier is not None
+        model = self._classifier.model
+        cube = _cut_out(scan, finding, model.crop_vox, model.spacing_zyx_mm[0])
+        case = replace(case, name=f"{case.name}_finding{finding.rank}")
+        constants = clinical_constants(clinical, model)
+        if self._classifier_takes_position:
+            constants = [*position_in_scan(cube.geometry, scan.geometry)[0], *constants]
+        image = ClassifiedImage(self._classifier, prepare_image(case, cube, scan, model), constants)
+        return image.explain(folder) if self._outputs.heat_maps else image.summarize()
 
     def _describe_search(self, reading: ScanReading, clinical_names: Sequence[str]) -> Prediction:
         agreement = lowest(detection_agreements(reading))
@@ -152,8 +171,13 @@ class NodulePredictor:
             if finding.segmentation:
                 structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
                 masks.append(NewMask.of(structure, _on_grid(finding.segmentation, grid)))
-        files = MaskFiles(case.name, grid, ".nii.gz", scans[0] if scans else None, self._dicom)
+        scan = scans[0] if scans else None
+        files = MaskFiles(case.name, grid, ".nii.gz", scan, self._outputs.dicom)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
+
+
+def _chest_run(path: Path, model: TrainedModel) -> ChestRun:
+    return ChestRun(path, model, ScreeningGraph(model).to(choose_device()), model_metadata(model))
 
 
 def _open(case: Case, root: Path) -> Scan:
@@ -214,24 +238,6 @@ def _ratings(reading: ScanReading, finding: Finding) -> Prediction:
     rows += [{"rating": name, "category": word} for name, word in ratings.categories.items()]
     remark = f"{ratings.texture}; radiologists’ suspicion {ratings.mean['malignancy']:.1f} of 5"
     return Prediction("predicted_ratings", rows, lowest(agreements), [remark], {})
-
-
-def _classes(
-    classifier: EnsembleClassifier,
-    case: Case,
-    scan: Scan,
-    finding: Finding,
-    clinical: Mapping[str, Array],
-    folder: Path,
-) -> Prediction:
-    run = classifier.ensemble.run
-    cube = _cut_out(scan, finding, run.settings.crop_vox, run.spacing_mm)
-    case = replace(case, name=f"{case.name}_finding{finding.rank}")
-    image = prepare_image(case, cube, scan, run)
-    if run.settings.inputs == "position":
-        position = position_in_scan(cube.geometry, scan.geometry)
-        image.store.columns["position"] = torch.from_numpy(position[None])
-    return classifier.predict(image, clinical, folder)
 
 
 def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:

@@ -35,16 +35,37 @@ class CasePredictions(NamedTuple):
     predictions: list[Prediction]
     draw: Callable[[], list[Markup]]
     """Returns their pictures, which only the most doubtful images need."""
+    warnings: Sequence[str] = ()
+    """Why the results need a look."""
 
 
 class CaseResult(NamedTuple):
-    """An image as the page lists it."""
+    """An image as the tables and the page list it, in plain values."""
 
     name: str
     expected_quality: float | None
     """The lowest agreement of its predictions."""
     remarks: list[str]
-    pictures: Sequence[Markup] = ()
+    warnings: list[str]
+    rows: dict[str, list[Row]]
+    """By the name of their table."""
+    pictures: Sequence[str] = ()
+    """As HTML."""
+
+    @staticmethod
+    def of(name: str, results: CasePredictions) -> "CaseResult":
+        """Return the record of an image's predictions, without pictures."""
+        predictions = results.predictions
+        rows: dict[str, list[Row]] = {}
+        for prediction in predictions:
+            rows.setdefault(prediction.table, []).extend(prediction.rows)
+        return CaseResult(
+            name,
+            expected_quality=lowest(one.agreement for one in predictions),
+            remarks=[remark for one in predictions for remark in one.remarks],
+            warnings=list(results.warnings),
+            rows=rows,
+        )
 
 
 def lowest(agreements: Iterable[float | None]) -> float | None:

@@ -5,6 +5,7 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 from markupsafe import Markup
 
@@ -14,52 +15,62 @@ from quorum.folders.preview.planes import Outline, central_slices, contour_class
 from quorum.folders.reading import CaseImage
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.inference.results import CaseResult
 from quorum.pages.templating import open_templates, read_style
-from quorum.results.prediction.new_images.ensembles import Ensemble, is_for_nodules
-from quorum.results.prediction.new_images.results import CasePredictions, CaseResult, lowest
 
 _TEMPLATES = Path(__file__).parent / "templates"
+
+
+class ShownEnsemble(NamedTuple):
+    """What the page says of an ensemble."""
+
+    name: str
+    kind: str
+    """What it predicts, such as `masks`."""
+    num_runs: int
+    ranking: str
+    """How well the agreement of its runs has ranked a test set, in words."""
+    is_for_nodules: bool = False
 
 
 class ReviewPage:
     """Keeps the cases in the order in which to check them, with pictures of the first ones."""
 
-    def __init__(self, contour_names: Sequence[str], max_pictured: int) -> None:
+    def __init__(
+        self, ensembles: Sequence[ShownEnsemble], contour_names: Sequence[str], max_pictured: int
+    ) -> None:
+        self._ensembles = ensembles
         self.cases: list[CaseResult] = []
         self._legend = Legend(structures=tuple(map(Structure, contour_names)))
         self._max_pictured = max_pictured
 
-    def add(self, name: str, results: CasePredictions) -> None:
-        """Add an image with its predictions."""
-        remarks = [remark for one in results.predictions for remark in one.remarks]
-        case = CaseResult(name, lowest(one.agreement for one in results.predictions), remarks)
-        rank = bisect.bisect(self.cases, _review_order(case), key=_review_order)
-        if rank < self._max_pictured:
-            case = case._replace(pictures=results.draw())
-        self.cases.insert(rank, case)
+    def shows_pictures_of(self, case: CaseResult) -> bool:
+        """Return whether an image would be among the first ones, if it were added now."""
+        return (
+            bisect.bisect(self.cases, _review_order(case), key=_review_order) < self._max_pictured
+        )
+
+    def add(self, case: CaseResult) -> None:
+        """Add an image."""
+        if not self.shows_pictures_of(case):
+            case = case._replace(pictures=())
+        bisect.insort(self.cases, case, key=_review_order)
         if len(self.cases) > self._max_pictured:
             self.cases[self._max_pictured] = self.cases[self._max_pictured]._replace(pictures=())
 
-    def render(
-        self,
-        ensembles: Sequence[Ensemble],
-        excluded: Mapping[str, DropReason],
-        *,
-        verdicts: Mapping[str, str],
-        files: Sequence[str],
-    ) -> str:
-        """Return the page as HTML. `verdicts` say how well each experiment's ranking worked."""
+    def render(self, excluded: Mapping[str, DropReason], files: Sequence[str]) -> str:
+        """Return the page as HTML, with links to some files."""
         template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
         return template.render(
             style=read_style() + read_style("gallery.css"),
-            ensembles=ensembles,
+            ensembles=self._ensembles,
             cases=self.cases,
-            verdicts=verdicts,
             files=files,
-            has_nodules=is_for_nodules(ensembles[0].models[0]),
+            has_nodules=self._ensembles[0].is_for_nodules,
             excluded=excluded,
             classes=contour_classes(self._legend),
             is_ranked=any(case.expected_quality is not None for case in self.cases),
+            has_warnings=any(case.warnings for case in self.cases),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
         )
 
@@ -80,5 +91,6 @@ def draw_contours(
     return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines, center)
 
 
-def _review_order(case: CaseResult) -> tuple[float, str]:
-    return math.inf if case.expected_quality is None else case.expected_quality, case.name
+def _review_order(case: CaseResult) -> tuple[bool, float, str]:
+    quality = math.inf if case.expected_quality is None else case.expected_quality
+    return not case.warnings, quality, case.name

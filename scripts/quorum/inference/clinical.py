@@ -1,7 +1,7 @@
 """New images' clinical data, from a CSV in their folder as in training."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,7 +12,7 @@ from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.folders.cases import Case
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.formats import case_table
-from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
+from quorum.inference.description import ModelDescription
 
 
 def with_clinical_data(cases: Sequence[Case], root: Path, names: Sequence[str]) -> list[Case]:
@@ -45,19 +45,19 @@ def with_clinical_data(cases: Sequence[Case], root: Path, names: Sequence[str]) 
     return [case if case.dropped else with_labels(case) for case in cases]
 
 
-def clinical_columns(case: Case, runs: Sequence[RunSpec]) -> dict[str, Array]:
+def clinical_columns(case: Case, model: ModelDescription) -> dict[str, Array]:
     """Return the values that an ensemble needs, each as a column (1,); nan or "" if unknown.
 
     Raises:
         Dropped: If a number is none, or no run has seen a category.
     """
     columns: dict[str, Array] = {}
-    for name in runs[0].clinical:
+    for name, categories in model.clinical.items():
         value = case.labels[name]
         text = str(value)
         if isinstance(value, float):
             text = "" if math.isnan(value) else text.removesuffix(".0")
-        if categories := known_categories(runs, name):
+        if categories:
             if text and text not in categories:
                 detail = f"its {name} is {text}, but the model knows {', '.join(categories)}"
                 raise Dropped("other clinical data", detail)
@@ -70,10 +70,12 @@ def clinical_columns(case: Case, runs: Sequence[RunSpec]) -> dict[str, Array]:
     return columns
 
 
-def known_categories(runs: Sequence[RunSpec], name: str) -> list[str]:
-    """Return the values that any run has seen in a clinical column; none if it holds numbers."""
-    categories: set[str] = set()
-    for run in runs:
-        if isinstance(column := run.clinical[name], CategoricalColumn):
-            categories.update(column.values)
-    return sorted(categories)
+def clinical_constants(columns: Mapping[str, Array], model: ModelDescription) -> list[float]:
+    """Return a network's input for columns (1,): a number, a category's index, or else nan."""
+    constants = []
+    for name, categories in model.clinical.items():
+        value = columns[name].item()
+        if isinstance(value, str):
+            value = categories.index(value) if value in categories else math.nan
+        constants.append(float(value))
+    return constants

@@ -1,0 +1,42 @@
+"""What a model says of itself to those who get only its file."""
+
+from quorum.core.data_kinds import DataKind
+from quorum.core.settings import Settings
+
+
+class HeldOutScore(Settings):
+    """A mean over the cases that each run was scored on, and hadn't learned from."""
+
+    measure: str
+    """Such as `dice` or `accuracy`."""
+    of: str
+    """A structure or a class, or `all`."""
+    value: float
+    """The mean."""
+    interval: tuple[float, float] | None
+    """Its 95 % confidence interval, if there is one."""
+    num_patients: int
+    """How many patients it is from."""
+
+
+class ModelCard(Settings):
+    """An ensemble's data, scores and versions. It names no patient, reader or path."""
+
+    experiment: str
+    """The experiment's name."""
+    network: str
+    """The name of its architecture."""
+    data_kind: DataKind
+    """The kind of images that it was trained on."""
+    channels: tuple[str, ...]
+    """Their channels, each with its unit."""
+    num_training_patients: int | None
+    """The mean number that a run learned from, if its study's results were at hand."""
+    runs: tuple[str, ...]
+    """The fold and the seed of each network."""
+    held_out: tuple[HeldOutScore, ...]
+    """The study's scores of exactly these runs, if its results were at hand."""
+    ranking: str
+    """How well the agreement of its runs has ranked a test set, in words."""
+    versions: dict[str, str]
+    """Those of Quorum, Python and the packages that affect results."""

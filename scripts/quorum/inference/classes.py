@@ -1,0 +1,191 @@
+"""Classify new images with an ensemble, and write heat maps."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+from PIL import Image
+
+from quorum.core.arrays import BoolArray, FloatArray, paste
+from quorum.core.errors import InputError
+from quorum.core.files import safe_file_name
+from quorum.core.tables import Row
+from quorum.images.image_files import write_volume
+from quorum.images.mask import Mask
+from quorum.inference.description import ClassifierDescription
+from quorum.inference.networks import Networks
+from quorum.inference.preparation import NewImage
+from quorum.inference.results import Prediction
+from quorum.pages.pictures import display_levels
+
+HOT_REGION = "heat map, at half of its maximum"
+"""The name of a classifier's contour on the page."""
+
+_MAX_OPACITY = 0.6
+# ASSUME: a rim of a tenth of the image may go unseen without a warning (choice).
+_MIN_SHARE_SEEN = 0.9
+
+
+class Classifier(NamedTuple):
+    """An ensemble that classifies an image by its central crop."""
+
+    model: ClassifierDescription
+    networks: Networks
+
+
+class ClassifiedImage:
+    """A new image with an ensemble's classes.
+
+    Args:
+        classifier: It is applied at once.
+        image: Prepared for it.
+        constants: The values of the channels after the image's, such as `clinical_constants`.
+
+    Attributes:
+        names: All classes. Of two exclusive ones, the negative class comes first.
+        probabilities: The runs' mean for each, (class,).
+        is_called: Which of them are predicted, (class,).
+
+    Raises:
+        InputError: If a network's output isn't a probability.
+    """
+
+    def __init__(self, classifier: Classifier, image: NewImage, constants: Sequence[float]) -> None:
+        self.image = image
+        self._model, self._networks = model, networks = classifier
+        self._start = np.subtract(image.prepared.shape_vox, model.crop_vox) // 2
+        self._crop = image.prepared.crop(self._start.tolist(), model.crop_vox, constants)
+        outputs = networks.predict(self._crop[None])
+        by_run = np.concatenate([networks.backend.to_numpy(one) for one in outputs], dtype=float)
+        if np.isnan(by_run).any():
+            raise InputError(
+                "the model's output is not a probability (nan)",
+                "numbers from 0 to 1",
+                "train the run again; its history.csv shows whether it diverged",
+            )
+
+        thresholds = np.array(model.thresholds)
+        mean = by_run.mean(0)
+        is_called = call_classes(mean[None], thresholds.mean(0), model.is_exclusive)[0]
+        calls_by_run = call_classes(by_run, thresholds, model.is_exclusive)
+        self._agreement = share_of_runs_agreeing(calls_by_run, is_called)
+        # The most probable of the predicted outputs, or else of all.
+        self._explained = int(np.argmax(mean + is_called))
+
+        self.names = model.classes
+        self._thresholds = thresholds.mean(0)
+        if model.negative_class:
+            self.names = (model.negative_class, *model.classes)
+            by_run = np.hstack([1 - by_run, by_run])
+            is_called = np.append(~is_called, is_called)
+            self._thresholds = np.append(1 - self._thresholds, self._thresholds)
+        self._by_run = by_run
+        self.probabilities: FloatArray = by_run.mean(0)
+        self.is_called: BoolArray = is_called
+
+    @property
+    def called(self) -> list[str]:
+        """The predicted classes."""
+        return [name for name, is_so in zip(self.names, self.is_called, strict=True) if is_so]
+
+    @property
+    def share_seen(self) -> float:
+        """The share of the image that is inside the crop."""
+        coverage = self.image.prepared.coverage
+        box = map(slice, self._start.clip(min=0), self._start + self._model.crop_vox)
+        return float(np.count_nonzero(coverage[*box]) / np.count_nonzero(coverage))
+
+    @property
+    def warnings(self) -> list[str]:
+        """A sentence if much of the image went unseen."""
+        if self.share_seen >= _MIN_SHARE_SEEN:
+            return []
+        return [f"the classifier saw only the central {self.share_seen:.0%} of the image"]
+
+    def summarize(self) -> Prediction:
+        """Return the classes as rows and in words."""
+        name = self._model.classes[self._explained]
+        index = self.names.index(name)
+        evidence = f"probability of {name} {self.probabilities[index]:.2f}"
+        if not self._model.is_exclusive:
+            evidence += f" (threshold {self._thresholds[index]:.2f})"
+        answer = ", ".join(self.called) or "none of the labels"
+        if self._agreement is not None:
+            num_runs = self._model.num_runs
+            answer += f"; {self._agreement * num_runs:.0f} of {num_runs} runs agree"
+        rows = list(map(self._row, range(len(self.names))))
+        return Prediction("classified_images", rows, self._agreement, [answer, evidence], {})
+
+    def explain(self, folder: Path) -> Prediction:
+        """Write a heat map into `heat_maps` in a folder, and return `summarize` with it."""
+        summary = self.summarize()
+        heat = self._heat_map()
+        if heat is None:
+            return summary._replace(remarks=[*summary.remarks, "the network gives no heat map"])
+        name = self._model.classes[self._explained]
+        _write_heat_map(folder / "heat_maps", self.image, heat, name)
+        return summary._replace(
+            remarks=[*summary.remarks, f"heat map for {name}{'' if heat.any() else ': empty'}"],
+            contours={HOT_REGION: lambda: Mask.of(heat >= 0.5)},
+        )
+
+    def _row(self, index: int) -> Row:
+        threshold = round(float(self._thresholds[index]), 4)
+        return {
+            "image": self.image.case.name,
+            "class": self.names[index],
+            "probability": round(float(self.probabilities[index]), 4),
+            "is_called": bool(self.is_called[index]),
+            "threshold": None if self._model.is_exclusive else threshold,
+            "lowest_probability": round(float(self._by_run[:, index].min()), 4),
+            "highest_probability": round(float(self._by_run[:, index].max()), 4),
+            "share_seen": round(self.share_seen, 3),
+        }
+
+    def _heat_map(self) -> FloatArray | None:
+        """Return the runs' mean map (z, y, x) on the image's own grid, divided by its maximum."""
+        coarse = self._networks.heat_map(self._crop, self._explained)
+        if coarse is None:
+            return None
+        sides = zip(self._model.crop_vox, coarse.shape, strict=True)
+        nearest = [np.arange(side) * coarse_side // side for side, coarse_side in sides]
+        in_crop = coarse.clip(min=0)[np.ix_(*nearest)]
+        heat = self.image.to_own_grid(paste(in_crop, self._start, self.image.prepared.shape_vox))
+        return heat / (float(heat.max()) or 1)
+
+
+def call_classes(
+    probabilities: FloatArray, thresholds: FloatArray, is_exclusive: bool
+) -> BoolArray:
+    """Return which outputs are predicted, for probabilities (n, output).
+
+    Of exclusive classes, that is the most probable one, whatever the thresholds.
+    """
+    if not is_exclusive:
+        return probabilities >= thresholds
+    is_called: BoolArray = np.arange(probabilities.shape[1]) == probabilities.argmax(1)[:, None]
+    return is_called
+
+
+def share_of_runs_agreeing(calls_by_run: BoolArray, calls: BoolArray) -> float | None:
+    """Return the share of runs whose classes (run, class) are the ensemble's; None for one run."""
+    agrees = (calls_by_run == calls).all(axis=1)
+    return round(float(agrees.mean()), 3) if len(agrees) > 1 else None
+
+
+def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name: str) -> None:
+    """Write a volume's map as NIfTI, and a picture's in colour on top of it."""
+    # It is slow to import, and only heat maps need it.
+    import matplotlib as mpl
+
+    folder.mkdir(exist_ok=True)
+    name = safe_file_name(f"{image.case.name}_{class_name}")
+    if image.suffix != ".png":
+        write_volume(folder / f"{name}.nii.gz", heat, image.original.geometry, "heat map")
+        return
+    levels = display_levels(np.nan_to_num(image.original.values), is_hu=False)[0]
+    colours = mpl.colormaps["inferno"](heat[0], bytes=True)[..., :3]
+    opacity = _MAX_OPACITY * heat[0, ..., None]
+    blended = (1 - opacity) * levels + opacity * colours
+    Image.fromarray(blended.round().astype(np.uint8)).save(folder / f"{name}.png")

@@ -1,0 +1,159 @@
+"""Take an image that is in memory, and give results back with its axes."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+import SimpleITK as sitk
+
+from quorum.core.arrays import Array
+from quorum.core.errors import InputError, reading
+from quorum.images.geometry import Geometry
+from quorum.images.legend import COLOURS
+from quorum.images.limits import BadFile
+from quorum.images.volume_files import describe_itk
+
+if TYPE_CHECKING:
+    from nibabel.spatialimages import SpatialImage
+
+_RAS_TO_LPS = np.diag([-1.0, -1.0, 1.0])
+_MM_PER_UNIT = {"meter": 1000.0, "micron": 0.001}
+# Headers round their directions by far less.
+_MAX_SHEAR = 1e-3
+_VOLUME_AXES = (
+    "an array has no orientation, so its axes were taken as (z, y, x), running towards the head, "
+    "the back and the patient's left; to be sure, pass a path, or a SimpleITK or nibabel image"
+)
+_PICTURE_AXES = "the array's axes were taken as (row, column), from the picture's top left"
+
+
+class Axes(NamedTuple):
+    """How the caller's array differs from Quorum's (z, y, x)."""
+
+    is_2d: bool
+    """Whether it lacks z."""
+    is_reversed: bool = False
+    """Whether x comes first, as in nibabel."""
+
+    def arrange(self, values: Array) -> Array:
+        """Return a view of values (z, y, x) with the caller's axes."""
+        values = values[0] if self.is_2d else values
+        return values.T if self.is_reversed else values
+
+
+class GivenImage(NamedTuple):
+    """An image in Quorum's terms."""
+
+    values: Array
+    """(channel, z, y, x)."""
+    geometry: Geometry
+    axes: Axes
+    assumptions: tuple[str, ...] = ()
+
+
+def from_itk(image: sitk.Image) -> GivenImage:
+    """Return an image of SimpleITK. A pixel's components, or a fourth axis, are its channels.
+
+    Raises:
+        InputError: If it has too many axes.
+    """
+    num_components = image.GetNumberOfComponentsPerPixel()
+    with reading("the image", "two to four axes", "pass one image at a time", BadFile):
+        num_channels, geometry = describe_itk(image, num_components)
+    values = sitk.GetArrayFromImage(image)
+    if num_components > 1:
+        values = np.moveaxis(values, -1, 0)
+    values = values.reshape(num_channels, *geometry.shape)
+    return GivenImage(_as_numbers(values), geometry, Axes(is_2d=image.GetDimension() == 2))
+
+
+def from_nibabel(image: "SpatialImage") -> GivenImage:
+    """Return an image of nibabel, placed as its file would be. A fourth axis holds its channels.
+
+    Raises:
+        InputError: If it has too many axes or can't be read, or its axes aren't perpendicular.
+    """
+    if not 2 <= image.ndim <= 4:
+        raise InputError(f"the image has {image.ndim} axes", "two to four", "pass one at a time")
+    with reading("the image", "a complete file", "load it again", (OSError, EOFError, ValueError)):
+        values = _as_numbers(np.asarray(image.dataobj).T)
+    shape = (*image.shape, 1)[:3][::-1]
+    mm_per_unit = 1.0
+    affine = image.affine
+    if hasattr(image.header, "get_xyzt_units"):
+        mm_per_unit = _MM_PER_UNIT.get(image.header.get_xyzt_units()[0], 1.0)
+        if not (image.header["qform_code"] or image.header["sform_code"]):
+            # nibabel makes up a mirrored affine. In a file, these axes would be those of LPS.
+            affine = None
+
+    zooms = image.header.get_zooms()[:3]
+    spacing_mm = spacing_zyx_mm([float(zoom) * mm_per_unit for zoom in reversed(zooms)])
+    direction = np.eye(3)
+    origin_lps_mm = np.zeros(3)
+    if affine is not None:
+        direction = _RAS_TO_LPS @ affine[:3, :3] / np.linalg.norm(affine[:3, :3], axis=0)
+        origin_lps_mm = _RAS_TO_LPS @ affine[:3, 3] * mm_per_unit
+    if not np.allclose(direction.T @ direction, np.eye(3), atol=_MAX_SHEAR):
+        raise InputError(
+            "the image's slices aren't perpendicular to their stack, as after a gantry tilt",
+            "perpendicular axes",
+            "pass the folder of its DICOM files, or resample it",
+        )
+    geometry = Geometry.regular(shape, spacing_mm, origin_lps_mm, direction)
+    return GivenImage(values.reshape(-1, *shape), geometry, Axes(image.ndim == 2, is_reversed=True))
+
+
+def from_array(array: Array, spacing_mm: Sequence[float] | None, num_channels: int) -> GivenImage:
+    """Return an array (z, y, x) or (y, x), whose first or last axis may hold its channels.
+
+    Args:
+        array: The values.
+        spacing_mm: Along its two or three spatial axes, if known.
+        num_channels: How many the model takes.
+
+    Raises:
+        InputError: If its shape fits neither the spacing nor the channels.
+    """
+    steps_mm = (1.0, 1.0, 1.0)
+    if spacing_mm is not None:
+        steps_mm = spacing_zyx_mm(spacing_mm)
+        num_axes = len(spacing_mm)
+    else:
+        has_colours = array.ndim == 3 and array.shape[-1] == len(COLOURS)
+        has_channel_axis = array.ndim > 3 or has_colours or (array.ndim == 3 and num_channels > 1)
+        num_axes = array.ndim - has_channel_axis
+    if num_axes not in (2, 3) or array.ndim - num_axes not in (0, 1) or not array.size:
+        raise InputError(
+            f"the array has the shape {array.shape}, and the spacing {spacing_mm}",
+            "(z, y, x) or (y, x) with a spacing for each, and at most one axis of channels",
+            "pass one image at a time, with its spacing_mm",
+        )
+
+    if array.ndim == num_axes:
+        array = array[None]
+    elif array.shape[0] != num_channels or array.shape[-1] == num_channels:
+        array = np.moveaxis(array, -1, 0)
+    is_2d = num_axes == 2
+    values = _as_numbers(array[:, None] if is_2d else array)
+    geometry = Geometry.regular(values.shape[1:], steps_mm)
+    return GivenImage(values, geometry, Axes(is_2d), (_PICTURE_AXES if is_2d else _VOLUME_AXES,))
+
+
+def spacing_zyx_mm(spacing_mm: Sequence[float]) -> tuple[float, float, float]:
+    """Return a spacing (y, x) or (z, y, x) with three axes.
+
+    Raises:
+        InputError: If it isn't two or three sizes.
+    """
+    if np.shape(spacing_mm) not in ((2,), (3,)) or not all(0 < mm < np.inf for mm in spacing_mm):
+        raise InputError(f"the spacing is {spacing_mm}", "two or three sizes above 0", "correct it")
+    *_, z_mm, y_mm, x_mm = 1.0, *map(float, spacing_mm)
+    return z_mm, y_mm, x_mm
+
+
+def _as_numbers(values: Array) -> Array:
+    """Return a copy in one piece and in this machine's byte order, as files are read."""
+    if values.dtype.kind not in "iuf":
+        raise InputError(f"the image has values of {values.dtype}", "real numbers", "convert it")
+    dtype = np.float32 if values.dtype == np.float16 else values.dtype.newbyteorder("=")
+    return np.array(values, dtype, order="C")

@@ -1,0 +1,210 @@
+"""A new image's masks on its own grid: their sizes and their files."""
+
+import colorsys
+import math
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import IO, Literal, NamedTuple, TypeAlias
+
+import numpy as np
+from PIL import Image
+
+from quorum.core.arrays import FloatArray, IntArray, ReaderBits
+from quorum.core.files import safe_file_name
+from quorum.core.tables import Row
+from quorum.folders.cuts import WHITE
+from quorum.folders.writing import MaskWriter, NewMask
+from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend, Structure
+from quorum.images.resampling import grid_weights
+from quorum.images.scans import Scan
+from quorum.inference.description import SegmenterDescription
+from quorum.inference.postprocessing import SizeUnit
+from quorum.inference.preparation import NewImage
+from quorum.inference.results import Prediction, lowest
+from quorum.inference.segmenting import Segmenter
+
+DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
+
+_METHOD = "Quorum prediction"
+# The golden angle, in turns, keeps the hues of successive labels far apart.
+_HUE_STEP = 0.381966
+
+
+class MaskFiles(NamedTuple):
+    """How the masks of an image are written."""
+
+    name: str
+    geometry: Geometry
+    suffix: str
+    scan: Scan | None
+    dicom_format: DicomFormat
+
+    def write(self, folder: Path, legend: Legend, masks: Iterable[NewMask]) -> None:
+        """Write into `masks` in a folder and, for a series, into `dicom`."""
+        formats = {"masks": self.suffix}
+        if self.scan and self.dicom_format != "none" and (masks := list(masks)):
+            formats["dicom"] = self.dicom_format.upper()
+        for subfolder, file_format in formats.items():
+            writer = MaskWriter(
+                self.name, legend, self.geometry, file_format, self.scan, is_model=True
+            )
+            writer.write_masks(folder / subfolder, masks, _METHOD)
+
+
+class SegmentedImage:
+    """A new image with an ensemble's masks.
+
+    Args:
+        segmenter: It is applied at once.
+        image: Prepared for it.
+        constants: The image's `clinical_constants`.
+        storage: An empty file in which to keep the probabilities, if they are wanted.
+
+    Attributes:
+        legend: The structures, with the labels of the training masks.
+        masks: On the image's own grid.
+        removals: What post-processing took from them.
+    """
+
+    def __init__(
+        self,
+        segmenter: Segmenter,
+        image: NewImage,
+        constants: Sequence[float],
+        storage: IO[bytes] | None,
+    ) -> None:
+        self.image = image
+        self.legend = structure_legend(segmenter.model)
+        self._has_labels = all(structure.values for structure in self.legend.structures)
+        weights = grid_weights(image.prepared_grid, image.upright_grid)
+        upright, self._maps, self._agreements, self.removals = segmenter.segment(
+            image.prepared, constants, weights=weights, storage=storage
+        )
+        values = np.ascontiguousarray(image.orientation.undo(upright.values))
+        self.masks = LabelMap(values, upright.table).without(~image.original.coverage)
+        if self._has_labels:
+            self.masks = LabelMap(self.masks.values, self._as_label_file(self.masks.table))
+
+    @property
+    def has_probabilities(self) -> bool:
+        """Whether they were kept."""
+        return self._maps is not None
+
+    @property
+    def warnings(self) -> list[str]:
+        """The removals that may have been real findings, in words."""
+        return [one.describe(self._size_unit) for one in self.removals if one.is_large]
+
+    def labels(self) -> IntArray:
+        """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""
+        labels = self._labels_of(self.masks.table)
+        dtype = np.result_type(*map(np.min_scalar_type, (labels.min(), labels.max())))
+        by_voxel: IntArray = labels.astype(dtype)[self.masks.values]
+        return by_voxel
+
+    def probability(self, structure: int) -> FloatArray:
+        """Return a structure's probability (z, y, x), if `has_probabilities`."""
+        assert self._maps is not None
+        probability = self.image.orientation.undo(self._maps.of(structure))
+        probability *= self.image.original.coverage
+        return probability
+
+    def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
+        """Write the files of this name into `masks` and `dicom` in a folder."""
+        image = self.image
+        new_masks = (
+            NewMask.of(structure, self.masks.mask(number))
+            for number, structure in enumerate(self.legend.structures)
+        )
+        files = MaskFiles(name, image.original.geometry, image.suffix, image.scan, dicom_format)
+        files.write(folder, self.legend, new_masks)
+
+        labels = [structure.label for structure in self.legend.structures]
+        is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE
+        if image.suffix == ".png" and self._has_labels and is_dark:
+            _add_palette(folder / "masks" / f"{safe_file_name(name)}.png", labels)
+
+    def write_probabilities(self, folder: Path, name: str) -> None:
+        """Write a file per structure into `probabilities` in a folder, one after the other."""
+        writer = MaskWriter(name, self.legend, self.image.original.geometry, self.image.suffix)
+        for number, structure in enumerate(self.legend.structures):
+            probability = self.probability(number)
+            new = NewMask(structure, probability > 0, probability, start=np.zeros(3, int))
+            writer.write_probabilities(folder / "probabilities", [new], _METHOD)
+
+    def summarize(self) -> Prediction:
+        """Return the sizes of the structures, as rows and in words."""
+        unit = self._size_unit
+        structures = self.legend.structures
+        removed_vox = {removal.structure: removal.num_voxels for removal in self.removals}
+        sizes_vox = (self.masks.counts @ self.masks.table).tolist()
+        rows: list[Row] = []
+        remarks = []
+        for structure, size_vox, agreement in zip(
+            structures, sizes_vox, self._agreements, strict=True
+        ):
+            remark = f"{structure.name}: {unit.describe(size_vox) if size_vox else 'not found'}"
+            if agreement is not None:
+                remark += f"; Dice between runs {agreement:.2f}"
+            remarks.append(remark)
+            rows.append(
+                {
+                    "image": self.image.case.name,
+                    "structure": structure.name,
+                    "value": structure.label if self._has_labels else None,
+                    "num_voxels": size_vox,
+                    "volume_ml": unit.volume_ml(size_vox),
+                    "dice_between_runs": agreement,
+                    "removed_voxels": removed_vox.get(structure.name, 0),
+                    "removed_ml": unit.volume_ml(removed_vox.get(structure.name, 0)),
+                }
+            )
+        remarks += [one.describe(unit) for one in self.removals if not one.is_large]
+        contours = {one.name: partial(self.masks.mask, k) for k, one in enumerate(structures)}
+        return Prediction("segmented_images", rows, lowest(self._agreements), remarks, contours)
+
+    @property
+    def _size_unit(self) -> SizeUnit:
+        geometry = self.image.original.geometry
+        is_3d = 1 not in geometry.shape
+        has_volume = is_3d and self.image.has_spacing
+        return SizeUnit(is_3d, math.prod(geometry.spacing_mm) if has_volume else None)
+
+    def _labels_of(self, table: ReaderBits) -> IntArray:
+        """Return the label of each row of a table (value, structure).
+
+        Where regions overlap, that of fewer labels counts.
+        """
+        structures = self.legend.structures
+        labels = np.full(len(table), self.legend.background[0])
+        for number in np.argsort([-len(one.values) for one in structures], kind="stable"):
+            label = structures[number].label if self._has_labels else number + 1
+            labels[table[:, number] > 0] = label
+        return labels
+
+    def _as_label_file(self, table: ReaderBits) -> ReaderBits:
+        """Return a table as a file with one label per voxel holds it: a region has its cores."""
+        labels = self._labels_of(table)
+        is_inside = [np.isin(labels, structure.values) for structure in self.legend.structures]
+        return np.stack(is_inside, 1).astype(np.uint8)
+
+
+def structure_legend(model: SegmenterDescription) -> Legend:
+    """Return a model's legend. If it has no structures, the outputs get the labels from 1."""
+    numbered = (Structure(name, (k,), k) for k, name in enumerate(model.structures, start=1))
+    return replace(model.legend, structures=model.legend.structures or tuple(numbered))
+
+
+def _add_palette(path: Path, labels: Sequence[int]) -> None:
+    """Give a PNG's labels bright colours. Its pixels keep their values."""
+    palette = np.zeros((WHITE + 1, 3), np.uint8)
+    for label in labels:
+        palette[label] = colorsys.hsv_to_rgb(label * _HUE_STEP % 1, 0.7, WHITE)
+    with Image.open(path) as stored:
+        picture = stored.copy()
+    picture.putpalette(palette.tobytes())
+    picture.save(path)

@@ -1,0 +1,369 @@
+"""Apply a segmenter of whole images, a classifier or both to new images."""
+
+import io
+import os
+import tempfile
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, NamedTuple, TypeAlias
+
+import numpy as np
+import SimpleITK as sitk
+
+from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.errors import Dropped, InputError, check_name
+from quorum.core.files import raise_for_disk_error, safe_file_name
+from quorum.core.logs import collecting_warnings
+from quorum.core.tables import write_table
+from quorum.folders.cases import Case, CaseLabel
+from quorum.folders.reading import to_case_image
+from quorum.images.geometry import Geometry
+from quorum.inference.card import ModelCard
+from quorum.inference.classes import HOT_REGION, ClassifiedImage, Classifier
+from quorum.inference.clinical import clinical_columns, clinical_constants
+from quorum.inference.description import ModelDescription
+from quorum.inference.in_memory import (
+    Axes,
+    GivenImage,
+    from_array,
+    from_itk,
+    from_nibabel,
+    spacing_zyx_mm,
+)
+from quorum.inference.listing import list_images, root_of
+from quorum.inference.masks import DicomFormat, SegmentedImage, structure_legend
+from quorum.inference.page import draw_contours
+from quorum.inference.preparation import NewImage, check_and_prepare, read_new_image, with_channels
+from quorum.inference.results import CasePredictions
+from quorum.inference.segmenting import Segmenter
+
+if TYPE_CHECKING:
+    from nibabel.spatialimages import SpatialImage
+
+AnyImage: TypeAlias = "str | os.PathLike[str] | sitk.Image | SpatialImage | Array"
+
+
+@dataclass(frozen=True, eq=False)
+class Result:
+    """What a `Predictor` says of one image.
+
+    Its arrays are on the image's own grid. They have the axes of the array that you passed, those
+    of `get_fdata` for a nibabel image, and otherwise SimpleITK's: (z, y, x), or (y, x) in 2D.
+
+    Attributes:
+        warnings: Why the result needs a look, and what was assumed about the image.
+        geometry: The position, spacing and direction of the image's axes (z, y, x).
+    """
+
+    warnings: tuple[str, ...]
+    geometry: Geometry
+    _segmented: SegmentedImage | None
+    _classified: ClassifiedImage | None
+    _axes: Axes
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The structures or, without a segmenter, the classes, in the order of `probabilities`."""
+        if self._segmented:
+            return tuple(structure.name for structure in self._segmented.legend.structures)
+        return tuple(self.class_probabilities)
+
+    @cached_property
+    def labels(self) -> Array:
+        """Each voxel's label, as in the training masks. Without a segmenter, the `classes`."""
+        if self._segmented:
+            return self._axes.arrange(self._segmented.labels())
+        return np.array(self.classes, str)
+
+    @cached_property
+    def probabilities(self) -> FloatArray:
+        """The probability of each of the `names`: float32 (structure, ..), or (class,).
+
+        It is 0 where post-processing has removed a structure.
+        """
+        if not self._segmented:
+            return np.array(list(self.class_probabilities.values()), np.float32)
+        segmented = self._with_probabilities()
+        maps = map(segmented.probability, range(len(self.names)))
+        return np.stack([self._axes.arrange(one) for one in maps])
+
+    @property
+    def classes(self) -> tuple[str, ...]:
+        """The predicted classes; none without a classifier."""
+        return tuple(self._classified.called) if self._classified else ()
+
+    @property
+    def class_probabilities(self) -> dict[str, float]:
+        """The probability of each class; none without a classifier."""
+        if not self._classified:
+            return {}
+        probabilities = self._classified.probabilities.tolist()
+        return dict(zip(self._classified.names, probabilities, strict=True))
+
+    def mask(self, structure: str) -> BoolArray:
+        """Return one structure's mask. Unlike in `labels`, structures may overlap.
+
+        Raises:
+            InputError: If the model has no such structure.
+        """
+        check_name(structure, self.names if self._segmented else (), "structure", "correct it")
+        assert self._segmented is not None
+        mask = self._segmented.masks.mask(self.names.index(structure))
+        return self._axes.arrange(mask.to_array())
+
+    def write(
+        self,
+        folder: str | os.PathLike[str],
+        name: str,
+        *,
+        probabilities: bool = False,
+        dicom: DicomFormat = "seg",
+    ) -> list[Path]:
+        """Write the files that `quorum predict` would, each atomically, and return their paths.
+
+        Args:
+            folder: It gets `masks`, `dicom`, `probabilities` and `classes`, as far as they apply.
+            name: The image's name in them. Earlier files of this name are replaced.
+            probabilities: Whether to write each structure's.
+            dicom: How the masks of a DICOM series are written besides NIfTI.
+
+        Raises:
+            InputError: If the disk is full, or the folder isn't writable.
+        """
+        folder = Path(folder)
+        try:
+            folder.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(prefix=".", dir=folder) as temporary:
+                self._write_files(Path(temporary), name, probabilities, dicom)
+                return _move_files(Path(temporary), folder)
+        except OSError as error:
+            raise_for_disk_error(error, folder)
+            raise
+
+    def _write_files(
+        self, folder: Path, name: str, probabilities: bool, dicom: DicomFormat
+    ) -> None:
+        if self._segmented:
+            self._segmented.write_masks(folder, name, dicom)
+            if probabilities:
+                self._with_probabilities().write_probabilities(folder, name)
+        if self._classified:
+            summary = self._classified.summarize()
+            rows = [row | {"image": name} for row in summary.rows]
+            write_table(rows, folder / "classes" / f"{safe_file_name(name)}.csv", summary.table)
+
+    def _with_probabilities(self) -> SegmentedImage:
+        if not (self._segmented and self._segmented.has_probabilities):
+            raise InputError(
+                "the probabilities weren't kept",
+                "a result of predict(image)",
+                "remove probabilities=False",
+            )
+        return self._segmented
+
+
+class Outputs(NamedTuple):
+    """Which files `quorum predict` writes besides the masks."""
+
+    dicom: DicomFormat
+    probabilities: bool
+    heat_maps: bool
+
+
+@dataclass(frozen=True)
+class Predictor:
+    """Turns images into results; `quorum.load_predictor` returns one. Threads may share it.
+
+    Attributes:
+        segmenter: The ensemble that segments, if any.
+        classifier: The ensemble that classifies, if any.
+        cards: For each of these: its data, its held-out scores, and the versions that made it.
+    """
+
+    segmenter: Segmenter | None
+    classifier: Classifier | None
+    cards: tuple[ModelCard, ...]
+
+    @property
+    def models(self) -> list[ModelDescription]:
+        """What the ensembles expect of an image, in the order of `cards`."""
+        return [one.model for one in (self.segmenter, self.classifier) if one]
+
+    @property
+    def contour_names(self) -> list[str]:
+        """What the page may draw on an image, besides a heat map's contour."""
+        structures = structure_legend(self.segmenter.model).structures if self.segmenter else ()
+        return [structure.name for structure in structures]
+
+    def predict(
+        self,
+        image: AnyImage,
+        spacing_mm: Sequence[float] | None = None,
+        *,
+        clinical: Mapping[str, str | float] | None = None,
+        probabilities: bool = True,
+    ) -> Result:
+        """Return the result for one image. This writes no file, and prints nothing.
+
+        Args:
+            image: A path (a file, or the folder of a DICOM series or of one file per channel), a
+                SimpleITK or nibabel image, or an array. An array is (z, y, x), running towards the
+                head, the back and the patient's left, or (row, column). Its channels, if any, are
+                its first or last axis, in the order of training.
+            spacing_mm: The size of a voxel along an array's two or three axes. For a file that has
+                none, such as a PNG, it is (y, x) or (z, y, x).
+            clinical: The values of the clinical columns that the model needs; nan if unknown.
+            probabilities: Whether to keep those of the structures. They take up to 4 bytes per
+                voxel and structure.
+
+        Raises:
+            InputError: If the image can't be read, or has other channels, units or scale than those
+                that the model was trained on.
+        """
+        try:
+            with collecting_warnings() as warnings:
+                case = Case("image", "image", labels=self._clinical_labels(clinical or {}))
+                if isinstance(image, str | os.PathLike):
+                    prepared = self._read_path(Path(image), case, spacing_mm)
+                    axes = Axes(is_2d=prepared[0].original.geometry.shape[0] == 1)
+                else:
+                    given = _take(image, spacing_mm, self.models[0].num_channels)
+                    warnings += given.assumptions
+                    prepared = self._prepare_given(given, case, spacing_mm is not None)
+                    axes = given.axes
+                storage = io.BytesIO() if probabilities else None
+                segmented, classified = self._apply(prepared, storage)
+        except Dropped as error:
+            raise InputError(
+                f"the image can't be used ({error})",
+                "an image like those that the model was trained on",
+                "convert it, pass its spacing_mm if it has none, or choose another model",
+            ) from error
+        all_warnings = _join_warnings(warnings, segmented, classified)
+        return Result(all_warnings, prepared[0].original.geometry, segmented, classified, axes)
+
+    def read_case(
+        self, case: Case, root: Path, outputs: Outputs
+    ) -> Callable[[Path], CasePredictions]:
+        """Read an image of `list_images`, and return what predicts it into a folder.
+
+        Raises:
+            Dropped: If it doesn't suit one of the ensembles.
+        """
+        with collecting_warnings() as warnings:
+            prepared = [read_new_image(case, root, model) for model in self.models]
+        return partial(self._predict_case, prepared, warnings, outputs)
+
+    def _predict_case(
+        self, prepared: Sequence[NewImage], warnings: Sequence[str], outputs: Outputs, folder: Path
+    ) -> CasePredictions:
+        shown = prepared[0]
+        predictions = []
+        with tempfile.TemporaryFile(dir=folder) as file:
+            segmented, classified = self._apply(prepared, file if outputs.probabilities else None)
+            if segmented:
+                segmented.write_masks(folder, shown.case.name, outputs.dicom)
+                predictions.append(segmented.summarize())
+            if segmented and outputs.probabilities:
+                segmented.write_probabilities(folder, shown.case.name)
+        if classified:
+            predictions.append(
+                classified.explain(folder) if outputs.heat_maps else classified.summarize()
+            )
+        contours = {name: mask for one in predictions for name, mask in one.contours.items()}
+        all_names = [*self.contour_names, HOT_REGION]
+        draw = partial(draw_contours, shown.case, shown.original, contours, all_names)
+        return CasePredictions(predictions, draw, _join_warnings(warnings, segmented, classified))
+
+    def _apply(
+        self, prepared: Sequence[NewImage], storage: IO[bytes] | None
+    ) -> tuple[SegmentedImage | None, ClassifiedImage | None]:
+        """Apply each ensemble to the image as it is prepared for the same one of the `models`."""
+        case = prepared[0].case
+        constants = [clinical_constants(clinical_columns(case, one), one) for one in self.models]
+        segmented = classified = None
+        if self.segmenter:
+            segmented = SegmentedImage(self.segmenter, prepared[0], constants[0], storage)
+        if self.classifier:
+            classified = ClassifiedImage(self.classifier, prepared[-1], constants[-1])
+        return segmented, classified
+
+    def _read_path(
+        self, path: Path, blank: Case, spacing_mm: Sequence[float] | None
+    ) -> list[NewImage]:
+        cases = list_images(path, self.models[0])
+        usable = [case for case in cases if not case.dropped] or cases[:1]
+        if len(usable) > 1:
+            raise InputError(
+                f"{path} holds {len(usable)} images, such as {usable[0].name} and {usable[1].name}",
+                "one image or DICOM series",
+                "pass one of them, or run quorum predict on the folder",
+            )
+        case = replace(usable[0], labels=blank.labels)
+        if spacing_mm is not None:
+            case = replace(case, spacing_mm=spacing_zyx_mm(spacing_mm))
+        return [read_new_image(case, root_of(path), model) for model in self.models]
+
+    def _prepare_given(self, given: GivenImage, blank: Case, has_spacing: bool) -> list[NewImage]:
+        # It is treated like a file of the format that its masks would get.
+        is_picture = given.axes.is_2d or (bool(given.assumptions) and not has_spacing)
+        case = replace(
+            blank,
+            images=("image.png" if is_picture else "image.nii.gz",),
+            spacing_mm=given.geometry.spacing_mm if has_spacing else None,
+        )
+        prepared = []
+        for model in self.models:
+            own_case = with_channels(case, model)
+            original = to_case_image(given.values, given.geometry, own_case.legend)
+            prepared.append(check_and_prepare(own_case, original, (), model))
+        return prepared
+
+    def _clinical_labels(self, clinical: Mapping[str, str | float]) -> dict[str, CaseLabel]:
+        names = sorted({name for model in self.models for name in model.clinical})
+        if sorted(clinical) != names:
+            raise InputError(
+                f"the clinical data are [{', '.join(sorted(clinical))}]",
+                f"those of the model, [{', '.join(names)}]",
+                "pass these as clinical={name: value}, with nan for what is unknown",
+            )
+        return dict(clinical)
+
+
+def _take(image: object, spacing_mm: Sequence[float] | None, num_channels: int) -> GivenImage:
+    if isinstance(image, np.ndarray):
+        return from_array(image, spacing_mm, num_channels)
+    if spacing_mm is None and isinstance(image, sitk.Image):
+        return from_itk(image)
+    # It is slow to import, and most other inputs don't need it.
+    from nibabel.spatialimages import SpatialImage
+
+    if spacing_mm is None and isinstance(image, SpatialImage):
+        return from_nibabel(image)
+    raise InputError(
+        f"the image is a {type(image).__name__}{'' if spacing_mm is None else ' with spacing_mm'}",
+        "a path, a NumPy array with its spacing_mm, or a SimpleITK or nibabel image without",
+        "convert it to one of these",
+    )
+
+
+def _join_warnings(
+    of_reading: Sequence[str], *parts: SegmentedImage | ClassifiedImage | None
+) -> tuple[str, ...]:
+    """Return all warnings about an image, each once."""
+    warnings = list(of_reading)
+    for part in filter(None, parts):
+        warnings += [*part.image.warnings, *part.warnings]
+    return tuple(dict.fromkeys(warnings))
+
+
+def _move_files(source: Path, folder: Path) -> list[Path]:
+    """Move all files below one folder to the same places below another; return their new paths."""
+    paths = []
+    for file in sorted(filter(Path.is_file, source.rglob("*"))):
+        path = folder / file.relative_to(source)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        paths.append(file.replace(path))
+    return paths

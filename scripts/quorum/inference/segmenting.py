@@ -1,0 +1,232 @@
+"""Segment a whole image with an ensemble, in memory that hardly grows with the structures."""
+
+import itertools
+from collections.abc import Iterator, Mapping, Sequence
+from typing import IO, NamedTuple
+
+import numpy as np
+
+from quorum.core.array_backend import ArrayBackend, DeviceArray
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.errors import InputError
+from quorum.core.overlap import dice_of_counts
+from quorum.images.label_map import LabelMap, LabelMapBuilder
+from quorum.images.mask import Mask
+from quorum.images.resampling import interpolate
+from quorum.images.sliding_windows import Window, overlap_for, stitch
+from quorum.inference.crops import NetworkImage
+from quorum.inference.description import SegmenterDescription
+from quorum.inference.networks import Networks
+from quorum.inference.postprocessing import Removal, keep_largest_components
+from quorum.inference.probabilities import ProbabilityMaps
+
+
+class Segmentation(NamedTuple):
+    """An ensemble's result for a whole image."""
+
+    masks: LabelMap
+    probabilities: ProbabilityMaps | None
+    """If they were asked for. They are 0 where post-processing has removed a structure."""
+    agreements: list[float | None]
+    """For each structure, the mean Dice between two runs; None for a single run."""
+    removals: list[Removal]
+
+
+class Segmenter(NamedTuple):
+    """An ensemble that segments whole images."""
+
+    model: SegmenterDescription
+    networks: Networks
+
+    def segment(
+        self,
+        image: NetworkImage,
+        constants: Sequence[float],
+        *,
+        weights: Sequence[FloatArray] | None = None,
+        storage: IO[bytes] | None = None,
+    ) -> Segmentation:
+        """Segment an image in overlapping windows, with the mean probability of the runs.
+
+        The probabilities are interpolated to the target grid before they are turned into masks, as
+        in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+
+        Args:
+            image: What to segment.
+            constants: Its `clinical_constants`.
+            weights: The `grid_weights` to the target grid; by default, that is the image's.
+            storage: An empty file in which to keep the probabilities, if they are wanted.
+
+        Raises:
+            InputError: If a network's output isn't a probability.
+        """
+        model = self.model
+        backend = self.networks.backend
+        if weights is None:
+            weights = [np.eye(side) for side in image.shape_vox]
+        shape = tuple(len(matrix) for matrix in weights)
+        num_structures = len(model.structures)
+        runs = _RunsOnImage(self, image, constants)
+        overlap = overlap_for(image.shape_vox, model.crop_vox)
+        tiles = stitch(
+            runs.predict, weights, model.crop_vox, num_structures, overlap=overlap, backend=backend
+        )
+
+        rule = MaskRule.of(model)
+        builder = LabelMapBuilder(shape, num_structures)
+        maps = None if storage is None else ProbabilityMaps(shape, num_structures, storage)
+        for tile in tiles:
+            for number, inside in rule.apply(tile.probabilities, backend, tile.weights):
+                builder.add(Mask(shape, tile.box, inside), number)
+            if maps:
+                maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
+
+        found = builder.build()
+        masks, removals = keep_largest_components(found, model.structures, model.largest_component)
+        if maps:
+            for number in (model.structures.index(one.structure) for one in removals):
+                maps.erase(number, _difference(found.mask(number), masks.mask(number)))
+        return Segmentation(masks, maps, runs.agreements(), removals)
+
+
+class MaskRule(NamedTuple):
+    """How probabilities become masks."""
+
+    thresholds: FloatArray | None
+    """The lowest probability inside each mask, (structure,).
+
+    None after a softmax, where a structure has to beat the background, 1 minus the sum of all.
+    """
+    is_exclusive: bool
+    """Whether a voxel only goes to the most probable structure."""
+
+    @staticmethod
+    def of(model: SegmenterDescription, run: int | None = None) -> "MaskRule":
+        """Return the rule of one run or, by default, of the ensemble, with the mean thresholds."""
+        if model.thresholds is None:
+            return MaskRule(None, is_exclusive=True)
+        by_run = np.array(model.thresholds)
+        thresholds = by_run.mean(axis=0) if run is None else by_run[run]
+        return MaskRule(thresholds, model.legend.has_disjoint_labels)
+
+    def apply(
+        self, probabilities: DeviceArray, backend: ArrayBackend, weights: Sequence[FloatArray] = ()
+    ) -> Iterator[tuple[int, BoolArray]]:
+        """Yield the number and the mask (z, y, x) of each structure that may have a voxel.
+
+        Args:
+            probabilities: (structure, z, y, x).
+            backend: The operations on them.
+            weights: The `grid_weights` with which to interpolate them first, if any.
+
+        Raises:
+            InputError: If one is nan.
+        """
+        # Of many structures, few come into question in one place. The others aren't interpolated.
+        highest = backend.highest(probabilities)
+        if np.isnan(highest).any():
+            raise InputError(
+                "the model's output is not a probability (nan)",
+                "numbers from 0 to 1 in every voxel",
+                "train and predict the run again; its history.csv shows whether it diverged",
+            )
+        to_beat: FloatArray | float = 0.0
+        if self.thresholds is None:
+            background = 1 - probabilities.sum(0)
+            # The most probable class has at least the mean probability of all classes.
+            lowest_winner = max(float(background.min()), 1 / (len(probabilities) + 1))
+            limits = np.full(len(probabilities), lowest_winner)
+        else:
+            limits = self.thresholds
+        candidates = np.flatnonzero(highest >= limits).tolist()
+        if not candidates:
+            return
+        if self.thresholds is None:
+            to_beat = interpolate(backend.to_numpy(background), weights)
+
+        values = (interpolate(backend.to_numpy(probabilities[k]), weights) for k in candidates)
+        pairs = zip(candidates, values, strict=True)
+        if not self.is_exclusive:
+            yield from ((number, own >= limits[number]) for number, own in pairs)
+            return
+        winner = np.array(-1, np.int32)
+        for number, own in pairs:
+            wins = own > to_beat
+            if self.thresholds is not None:
+                wins &= own >= limits[number]
+            to_beat = np.where(wins, own, to_beat)
+            winner = np.where(wins, number, winner)
+        yield from ((number, winner == number) for number in candidates)
+
+
+class _RunsOnImage:
+    """The runs' networks on one image. It counts how well their masks agree, window by window."""
+
+    def __init__(
+        self, segmenter: Segmenter, image: NetworkImage, constants: Sequence[float]
+    ) -> None:
+        self._model, self._networks = segmenter
+        self._image = image
+        self._constants = constants
+        num_runs = self._model.num_runs
+        self._rules = [MaskRule.of(self._model, run) for run in range(num_runs)]
+        self._counted_starts: set[tuple[int, ...]] = set()
+        # The voxels that two runs share. The diagonal has each run's own.
+        self._shared = np.zeros((len(self._model.structures), num_runs, num_runs), np.int64)
+
+    def predict(self, windows: Sequence[Window]) -> Iterator[DeviceArray]:
+        """Yield the runs' mean probability (structure, z, y, x) in each window."""
+        batch_size = self._networks.batch_size
+        for first in range(0, len(windows), batch_size):
+            yield from self._predict_batch(windows[first : first + batch_size])
+
+    def agreements(self) -> list[float | None]:
+        """Return each structure's mean Dice of all pairs of runs. Two empty masks agree fully."""
+        first, second = np.triu_indices(self._model.num_runs, k=1)
+        if not len(first):
+            return [None] * len(self._shared)
+        total = self._shared[:, first, first] + self._shared[:, second, second]
+        dice = dice_of_counts(self._shared[:, first, second], total, if_empty=1)
+        return [round(float(value), 3) for value in dice.mean(axis=1)]
+
+    def _predict_batch(self, windows: Sequence[Window]) -> DeviceArray:
+        crop_vox = self._model.crop_vox
+        crops = [self._image.crop(window.start, crop_vox, self._constants) for window in windows]
+        by_run = self._networks.predict(np.stack(crops))
+        if self._model.num_runs == 1:
+            return next(by_run)
+        total: DeviceArray = 0
+        masks_by_run = []
+        for probabilities, rule in zip(by_run, self._rules, strict=True):
+            pairs = zip(windows, probabilities, strict=True)
+            masks_by_run.append([self._core_masks(*pair, rule) for pair in pairs])
+            # This run's array takes the sum, so that no third one is needed.
+            probabilities += total
+            total = probabilities
+        for window, masks in zip(windows, zip(*masks_by_run, strict=True), strict=True):
+            self._count_shared(window, masks)
+        total /= self._model.num_runs
+        return total
+
+    def _core_masks(
+        self, window: Window, probabilities: DeviceArray, rule: MaskRule
+    ) -> dict[int, BoolArray]:
+        """Return one run's masks in a window's core, from its probabilities in all of it."""
+        sides = zip(window.core, window.start, strict=True)
+        in_window = [slice(side.start - start, side.stop - start) for side, start in sides]
+        return dict(rule.apply(probabilities[:, *in_window], self._networks.backend))
+
+    def _count_shared(self, window: Window, masks: Sequence[Mapping[int, BoolArray]]) -> None:
+        """Count the voxels that the runs' masks share in a window's core, unless that is done."""
+        if window.start in self._counted_starts:
+            return
+        self._counted_starts.add(window.start)
+        is_covered = self._image.coverage[window.core]
+        for first, second in itertools.combinations_with_replacement(range(len(masks)), 2):
+            for number in masks[first].keys() & masks[second].keys():
+                is_shared = masks[first][number] & masks[second][number] & is_covered
+                self._shared[number, first, second] += np.count_nonzero(is_shared)
+
+
+def _difference(mask: Mask, other: Mask) -> Mask:
+    return Mask(mask.shape, mask.box, mask.inside & ~other.within(mask.box))

@@ -1,0 +1,142 @@
+"""Apply exported or trained ensembles of any kind to many images, as `quorum predict` does."""
+
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from quorum.core.errors import DropReason, InputError
+from quorum.core.files import sha256_file, sha256_text
+from quorum.core.logs import LOG
+from quorum.core.provenance import current_provenance
+from quorum.folders.cases import Case
+from quorum.inference.batch import Batch, ReadCase
+from quorum.inference.classes import HOT_REGION
+from quorum.inference.description import ModelDescription, SegmenterDescription
+from quorum.inference.onnx_file import load_onnx_predictor
+from quorum.inference.page import ReviewPage, ShownEnsemble
+from quorum.inference.predictor import Outputs, Predictor
+from quorum.inference.results import CaseResult
+from quorum.results.prediction.predictors import exported_files
+from quorum.screening.points import Point
+
+
+class LoadedModels(NamedTuple):
+    """Ensembles for whole images or for nodules, ready for a `Batch`."""
+
+    read: ReadCase
+    models: Sequence[ModelDescription]
+    shown: Sequence[ShownEnsemble]
+    contour_names: Sequence[str]
+    files: Sequence[Path]
+
+    def predict(
+        self, cases: Sequence[Case], root: Path, out_folder: Path, max_pictured: int
+    ) -> tuple[list[CaseResult], dict[str, DropReason]]:
+        """Write the files, tables and page of some cases. Call it within a `step`.
+
+        Args:
+            cases: Those of `list_images`, with their clinical data if the models need any.
+            root: The folder that the files of their series are relative to.
+            out_folder: It is replaced as a whole.
+            max_pictured: Most images to show pictures of.
+
+        Returns:
+            The results, the most doubtful first, and why the other cases are excluded.
+
+        Raises:
+            InputError: If no case suits the models, or the folder can't be written.
+        """
+        recipe = sha256_text(repr((current_provenance(), list(map(sha256_file, self.files)))))
+        page = ReviewPage(self.shown, self.contour_names, max_pictured)
+        excluded = Batch(cases, root, self.read, recipe).predict(page, out_folder)
+        return page.cases, excluded
+
+
+def load_for_many_images(
+    locations: Sequence[Path], outputs: Outputs, threads: int, points_lps_mm: Sequence[Point] = ()
+) -> LoadedModels:
+    """Open the models that `quorum predict` is given. torch is imported only if they need it.
+
+    Args:
+        locations: Exported files, or those of `load_ensembles`.
+        outputs: Which files to write.
+        threads: Number of threads.
+        points_lps_mm: Clicks on nodules in a single scan.
+
+    Raises:
+        InputError: If no model can be applied, or none gives one of the outputs.
+    """
+    if files := exported_files(locations):
+        return _for_whole_images(load_onnx_predictor(files, threads), files, outputs)
+    return _load_with_torch(locations, outputs, points_lps_mm, threads)
+
+
+def _for_whole_images(
+    predictor: Predictor, files: Sequence[Path], outputs: Outputs
+) -> LoadedModels:
+    _require_models_for(outputs, bool(predictor.segmenter), bool(predictor.classifier))
+    classifier = predictor.classifier
+    if outputs.heat_maps and classifier and not classifier.networks.has_heat_maps:
+        raise InputError(
+            "this classifier's heat maps need gradients, which an exported file doesn't give",
+            "the study's results, and PyTorch",
+            "pass these as --models, or remove --heat-maps",
+        )
+    shown = []
+    for model, card in zip(predictor.models, predictor.cards, strict=True):
+        kind = "masks" if isinstance(model, SegmenterDescription) else "classes"
+        shown.append(ShownEnsemble(model.name, kind, model.num_runs, card.ranking))
+        if not model.legend.channels:
+            LOG.warning(
+                "warning: if %s was trained on resized or filtered images, treat yours alike",
+                model.name,
+            )
+    contour_names = [*predictor.contour_names, *([HOT_REGION] if outputs.heat_maps else [])]
+    read = partial(predictor.read_case, outputs=outputs)
+    return LoadedModels(read, predictor.models, shown, contour_names, files)
+
+
+def _load_with_torch(
+    locations: Sequence[Path], outputs: Outputs, points: Sequence[Point], threads: int
+) -> LoadedModels:
+    # These take seconds to import, and exported files need none of them.
+    import torch
+
+    from quorum.results.prediction.new_images.ensembles import (
+        is_for_nodules,
+        load_ensembles,
+        to_predictor,
+    )
+
+    torch.set_num_threads(threads)
+    ensembles = load_ensembles(locations)
+    files = [path for ensemble in ensembles for path in ensemble.files]
+    if not is_for_nodules(ensembles[0].models[0]):
+        return _for_whole_images(to_predictor(ensembles), files, outputs)
+
+    from quorum.results.prediction.new_images.nodules import NodulePredictor
+
+    has_classifier = any(ensemble.kind == "classes" for ensemble in ensembles)
+    _require_models_for(outputs, has_segmenter=False, has_classifier=has_classifier)
+    predictor = NodulePredictor(ensembles, points, outputs, threads)
+    shown = [
+        ShownEnsemble(one.name, one.kind, len(one.models), one.card().ranking, is_for_nodules=True)
+        for one in ensembles
+    ]
+    return LoadedModels(
+        predictor.read_case, predictor.models, shown, predictor.contour_names, files
+    )
+
+
+def _require_models_for(outputs: Outputs, has_segmenter: bool, has_classifier: bool) -> None:
+    if outputs.probabilities and not has_segmenter:
+        raise InputError(
+            "--probabilities was given, but no model segments whole images",
+            "such a model; a classifier's probabilities are always in classes.csv",
+            "remove --probabilities",
+        )
+    if outputs.heat_maps and not has_classifier:
+        raise InputError(
+            "--heat-maps was given, but no model classifies", "a classifier", "remove --heat-maps"
+        )

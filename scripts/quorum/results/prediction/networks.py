@@ -1,0 +1,192 @@
+"""Trained models as the networks of `quorum.inference`. Their export traces the same modules."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+
+from quorum.core.array_backend import ArrayBackend
+from quorum.core.arrays import FloatArray
+from quorum.inference.classes import Classifier
+from quorum.inference.description import ModelDescription
+from quorum.inference.networks import Networks
+from quorum.inference.segmenting import Segmenter
+from quorum.learning.networks import HasClassMap, count_inputs
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.classification.task import ClassificationTask, pool_logits
+from quorum.learning.tasks.segmentation.softmax import softmax_probabilities
+from quorum.learning.tasks.segmentation.whole_images import crops_per_batch, structure_probabilities
+from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.devices import CPU, choose_device
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.precision import choose_speed
+from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
+from quorum.results.prediction.describing import describe_classifier, describe_segmenter
+from quorum.results.prediction.explanations.heat_maps import ClassMap, grad_cam
+
+
+def load_segmenter(models: Sequence[TrainedModel]) -> Segmenter:
+    """Return some runs of an experiment that segments whole images, on this machine's device."""
+    description = describe_segmenter(models)
+    graphs = [SegmenterGraph(model, description, choose_device()) for model in models]
+    batch_size = crops_per_batch(description.crop_vox, len(description.structures))
+    return Segmenter(description, TorchNetworks(graphs, batch_size))
+
+
+def load_classifier(models: Sequence[TrainedModel]) -> Classifier:
+    """Return some runs of an experiment that classifies, on this machine's device."""
+    description = describe_classifier(models)
+    graphs = [ClassifierGraph(model, description, choose_device()) for model in models]
+    return Classifier(description, TorchNetworks(graphs, batch_size=1))
+
+
+class RunGraph(nn.Module):
+    """One run, from crops of `NetworkImage.crop` (batch, channel, z, y, x) to its output.
+
+    Args:
+        run: What it was trained for.
+        ensemble: It numbers the categories of the clinical data.
+    """
+
+    def __init__(self, run: RunSpec, ensemble: ModelDescription) -> None:
+        super().__init__()
+        self.run = run
+        self._categories = ensemble.clinical
+
+    def network_inputs(self, crops: Tensor) -> Tensor:
+        """Return crops as in training: the image from -1 to 1, and the encoded clinical data."""
+        settings = self.run.settings
+        num_channels = 1 if settings.inputs == "coverage" else self.run.num_channels
+        image = normalize(crops[:, :num_channels].clone(), settings.intensity_window)
+        if not self.run.clinical and settings.inputs != "position":
+            return image
+        return torch.cat([image, self.with_encoded_clinical(crops)[:, num_channels:]], 1)
+
+    def with_encoded_clinical(self, crops: Tensor) -> Tensor:
+        """Return crops after `encode_clinical`, in operations that ONNX has."""
+        if not self.run.clinical:
+            return crops
+        start = count_inputs(self.run.settings.inputs, self.run.num_channels)
+        channels = [torch.ones_like(crops[:, 0])]
+        for index, (name, encoding) in enumerate(self.run.clinical.items(), start):
+            values = crops[:, index]
+            if isinstance(encoding, CategoricalColumn):
+                channels += [values == self._categories[name].index(one) for one in encoding.values]
+            else:
+                z_scores = (values - encoding.mean) / encoding.spread
+                channels += [~values.isnan(), z_scores.nan_to_num()]
+        encoded = torch.stack([channel.float() for channel in channels], 1)
+        return torch.cat([crops[:, :start], encoded, crops[:, start + len(self.run.clinical) :]], 1)
+
+
+class SegmenterGraph(RunGraph):
+    """A run that segments whole images, on a device."""
+
+    def __init__(
+        self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
+    ) -> None:
+        super().__init__(model.run, ensemble)
+        # With 100 structures, the detour through log-odds would take longer than a small network.
+        plain = replace(model, run=model.run.with_settings(activation="sigmoid"))
+        self.network = plain.load_network(device)
+
+    def forward(self, crops: Tensor) -> Tensor:
+        """Return the probabilities (batch, structure, z, y, x)."""
+        has_softmax = self.run.settings.activation == "softmax"
+        activate = softmax_probabilities if has_softmax else structure_probabilities
+        return activate(self.network(self.network_inputs(crops)), len(self.run.structures))
+
+
+class ClassifierGraph(RunGraph):
+    """A run that classifies, on a device."""
+
+    def __init__(
+        self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
+    ) -> None:
+        super().__init__(model.run, ensemble)
+        task = model.create_task()
+        assert isinstance(task, ClassificationTask)
+        self._task = task
+        self._class_weights = model.calibration_as(ClassificationCalibration).class_weights
+        self.network = model.load_network(device)
+
+    def network_inputs(self, crops: Tensor) -> Tensor:
+        """Return crops as in training, which downsamples large ones."""
+        return self._task.downsample(super().network_inputs(crops))
+
+    def forward(self, crops: Tensor) -> Tensor:
+        """Return the probabilities (batch, output) by which the run was scored, on the CPU."""
+        logits = pool_logits(self.network(self.network_inputs(crops))).cpu()
+        return self._task.probability_tensor(logits, torch.tensor(self._class_weights)).float()
+
+    def class_maps(self, crops: Tensor) -> Tensor | None:
+        """Return the class activation maps (batch, output, z, y, x), if the network has such."""
+        if not isinstance(self.network, HasClassMap):
+            return None
+        return self.network.class_map(self.network_inputs(crops))
+
+    def heat_map(self, crop: Tensor, output: int) -> FloatArray | None:
+        """Return one crop's class activation map (z, y, x) or, if there is none, Grad-CAM."""
+        with torch.no_grad():
+            maps = self.class_maps(crop)
+        if maps is not None:
+            return maps[0, output].numpy(force=True)
+        inputs = self.network_inputs(crop)
+        return grad_cam(ClassMap(self.network, output), inputs, np.ones(inputs.shape[2:], bool))
+
+
+class TorchBackend(ArrayBackend):
+    """torch's operations, on the tensors' own device."""
+
+    def zeros_like(self, values: Tensor, shape_vox: Sequence[int]) -> Tensor:
+        """Return zeros (channel, *shape_vox) whose channels are laid out as those of the values."""
+        # Adding arrays of different layouts takes several times as long.
+        if values.stride(0) == 1:
+            return values.new_zeros((*shape_vox, len(values))).movedim(-1, 0)
+        return values.new_zeros((len(values), *shape_vox))
+
+    def add_weighted(self, total: Tensor, values: Tensor, weights: FloatArray) -> None:
+        """Add values, times the weights (z, y, x) of their voxels, to a total in place."""
+        total.addcmul_(values, torch.from_numpy(weights).to(values.device))
+
+    def highest(self, values: Tensor) -> FloatArray:
+        """Return each channel's highest value: (channel,)."""
+        return self.to_numpy(values.amax(1).amax(1).amax(1))
+
+    def to_numpy(self, values: Tensor) -> FloatArray:
+        """Return a tensor as an array."""
+        return values.numpy(force=True)
+
+
+class TorchNetworks(Networks):
+    """Graphs on this machine's device. They run in fp32, or results would depend on the machine."""
+
+    backend = TorchBackend()
+    has_heat_maps = True
+
+    def __init__(self, graphs: Sequence[RunGraph], batch_size: int) -> None:
+        self.batch_size = batch_size
+        self._graphs = graphs
+        self._device = choose_device()
+        config = graphs[0].run.settings.speed.replace(precision="fp32")
+        self._speed = choose_speed(config, self._device.type)
+
+    def predict(self, crops: FloatArray) -> Iterator[Tensor]:
+        """Yield each run's probabilities. The crops are copied to the device once."""
+        inputs = torch.from_numpy(crops).to(self._device)
+        for graph in self._graphs:
+            yield torch.no_grad()(self._speed.predictor(graph))(inputs)
+
+    def heat_map(self, crop: FloatArray, output: int) -> FloatArray | None:
+        """Return the runs' mean class activation map or Grad-CAM."""
+        inputs = torch.from_numpy(crop[None]).to(self._device)
+        maps = []
+        for graph in self._graphs:
+            run_map = graph.heat_map(inputs, output) if isinstance(graph, ClassifierGraph) else None
+            if run_map is None:
+                return None
+            maps.append(run_map)
+        mean: FloatArray = np.mean(maps, axis=0)
+        return mean

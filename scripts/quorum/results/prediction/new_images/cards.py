@@ -1,0 +1,90 @@
+"""An ensemble's card, from the results of the study that its files are in."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.provenance import installed_versions
+from quorum.core.tables import read_table
+from quorum.inference.card import HeldOutScore, ModelCard
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.records import load_record
+from quorum.results.evaluation.ranking import describe_ranking
+from quorum.results.prediction.quality import ensemble_digest
+
+_ALL = "all"
+
+
+def make_card(models: Sequence[TrainedModel], files: Sequence[Path]) -> ModelCard:
+    """Return the card of some runs of an experiment, given the model.pt of each."""
+    run = models[0].run
+    return ModelCard(
+        experiment=run.experiment.name,
+        network=run.settings.network.name,
+        data_kind=run.data_kind,
+        channels=[f"{channel.name} [{channel.unit}]" for channel in run.legend.channels],
+        num_training_patients=_num_training_patients(files),
+        runs=[f"fold {one.run.fold} of {one.run.num_folds}, seed {one.run.seed}" for one in models],
+        held_out=_held_out_scores(run.experiment.name, files),
+        ranking=_ranking_verdict(models[0], files),
+        versions={name: version for name, version in installed_versions().items() if version},
+    )
+
+
+def _num_training_patients(files: Sequence[Path]) -> int | None:
+    records = [path.with_name("record.json") for path in files]
+    if not all(map(Path.is_file, records)):
+        return None
+    return round(sum(load_record(path).num_patients for path in records) / len(records))
+
+
+def _held_out_scores(experiment: str, files: Sequence[Path]) -> list[HeldOutScore]:
+    """Return the study's scores, unless they are of other runs, or older than these."""
+    resolved = {path.resolve() for path in files}
+    runs_folder = files[0].resolve().parent.parent
+    if runs_folder.name != experiment or set(runs_folder.glob("*/model.pt")) != resolved:
+        return []
+    results = runs_folder.parent.parent
+    trained_s = max(path.stat().st_mtime for path in files)
+
+    def is_current(path: Path) -> bool:
+        return path.is_file() and path.stat().st_mtime >= trained_s
+
+    if is_current(path := results / "score_other_tasks" / experiment / "classifier_summary.csv"):
+        rows = read_table(path, "classifier_summary")
+        rows = rows[rows["fold"].isna() & (rows["subject"] == "classifier")]
+        return _scores(rows[rows["measure"].isin(["accuracy", "auroc"])], "class")
+    if is_current(path := results / "compare_experiments" / "summary.csv"):
+        rows = read_table(path, "summary").replace({"subset": {"whole": _ALL}})
+        rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]
+        return _scores(rows[rows["measure"] == "dice"], "subset")
+    return []
+
+
+def _scores(rows: pd.DataFrame, subject_column: str) -> list[HeldOutScore]:
+    rows = rows.dropna(subset="value").round(3)
+    return [
+        HeldOutScore(
+            measure=row["measure"],
+            of=row[subject_column],
+            value=row["value"],
+            interval=None if pd.isna(row["low"]) else (row["low"], row["high"]),
+            num_patients=row["num_patients"],
+        )
+        for row in rows.to_dict("records")
+    ]
+
+
+def _ranking_verdict(model: TrainedModel, files: Sequence[Path]) -> str:
+    """Return how well exactly these runs ranked their study's test set, if that was measured."""
+    for folder in files[0].resolve().parents:
+        path = folder / "score_ranking" / model.run.experiment.name / "rankings.csv"
+        if path.is_file():
+            rankings = read_table(path, "rankings")
+            if set(rankings["models_sha256"]) == {ensemble_digest(files)}:
+                return describe_ranking(rankings)
+    verdict = "How well that works wasn't measured for these runs."
+    if model.settings.task.name != "masses":
+        verdict += " A study measures it with the setting judge_fifth_reader.opens_test_set."
+    return verdict

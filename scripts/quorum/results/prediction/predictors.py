@@ -1,0 +1,70 @@
+"""Open a model for new images. torch is imported only if the model needs it."""
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+from quorum.core.errors import InputError
+from quorum.core.logs import collecting_warnings
+from quorum.inference.onnx_file import load_onnx_predictor
+from quorum.inference.predictor import Predictor
+
+ENSEMBLE_SUFFIX = "_ensemble.onnx"
+"""How the name of an exported ensemble's file ends, unless its user has renamed it."""
+
+
+def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
+    """Open a model that segments or classifies whole images, to apply it in Python.
+
+    Example:
+        >>> predictor = quorum.load_predictor("heart.onnx")  # doctest: +SKIP
+        >>> result = predictor.predict("patient7.nii.gz")  # doctest: +SKIP
+        >>> result.labels, result.probabilities, result.warnings  # doctest: +SKIP
+
+    Args:
+        *models: A file of `quorum export onnx`, which needs no torch and may come from anyone. Or
+            a study's results, an experiment's folder in its train_model, or model.pt files. They
+            may hold one ensemble that segments, and one that classifies.
+        threads: Number of threads of ONNX Runtime; 0 for one per core.
+
+    Raises:
+        InputError: If a file is damaged or unsafe, the model is for nodules, or the choice is open.
+    """
+    locations = list(map(Path, models))
+    if files := exported_files(locations):
+        return load_onnx_predictor(files, threads)
+    try:
+        from quorum.results.prediction.new_images.ensembles import load_ensembles, to_predictor
+    except ModuleNotFoundError as error:
+        raise InputError(
+            f"a study's results need the package {error.name}, which is not installed",
+            "an .onnx file, or an installation with the extra train",
+            "export the model with quorum export onnx where it was trained",
+        ) from error
+    # A study's baselines are skipped without a word: the cards say which models were taken.
+    with collecting_warnings():
+        return to_predictor(load_ensembles(locations))
+
+
+def exported_files(locations: Sequence[Path]) -> list[Path]:
+    """Return the ONNX files that some paths name; none if they name models of torch.
+
+    A folder without a model.pt stands for the exported ensembles in it.
+
+    Raises:
+        InputError: If a path doesn't exist, or they name both kinds.
+    """
+    expected = "an .onnx file of quorum export onnx, or a study's results"
+    if not locations:
+        raise InputError("no model is named", expected, "name one")
+    by_location = []
+    for location in locations:
+        if not location.exists():
+            raise InputError(f"the model {location} doesn't exist", expected, "correct its path")
+        if location.is_dir() and not any(location.rglob("model.pt")):
+            by_location.append(sorted(location.glob(f"*{ENSEMBLE_SUFFIX}")))
+        else:
+            by_location.append([location] if location.suffix.lower() == ".onnx" else [])
+    if any(by_location) and not all(by_location):
+        raise InputError("only some of the models are exported", expected, "name only one kind")
+    return [file for files in by_location for file in files]

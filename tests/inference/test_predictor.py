@@ -1,0 +1,323 @@
+"""A model to take away: one ONNX file, applied in Python or by the command, without torch."""
+
+import json
+import subprocess
+import sys
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import nibabel
+import numpy as np
+import onnx
+import pytest
+import SimpleITK as sitk
+import simulated_gpu
+import torch
+from dicom_factory import write_series
+from model_factory import tiny_run_spec
+from workflow_copy import ROOT
+
+import quorum
+from quorum.cli.predict import predict
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.images.legend import Channel, Legend, Structure
+from quorum.inference import onnx_file
+from quorum.inference.crops import NetworkImage
+from quorum.inference.segmenting import Segmenter
+from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.store import MemoryStore
+from quorum.learning.training.task import create_task
+from quorum.results.export.ensembles import export_ensemble
+from quorum.results.prediction.new_images.ensembles import load_ensembles
+
+SPACING_MM = (2.5, 0.8, 1.2)
+HU = np.kron(
+    np.random.default_rng(0).integers(-1000, 400, (3, 5, 4), np.int16), np.ones((4, 5, 5), np.int16)
+)
+LEGEND = Legend(
+    (Channel("CT", "HU"),),
+    (Structure("left", (3,), 3), Structure("right", (7,), 7)),
+    readers=("Dr Secret",),
+    has_spacing=True,
+)
+RUN = tiny_run_spec(crop_vox=(8, 16, 16), target="majority", activation="softmax").replace(
+    structures=["left", "right"], data_kind="scan", spacing_zyx_mm=(2, 1, 1), legend=LEGEND
+)
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory):
+    """Return a study with two folds. Their weights are random, and give all three labels."""
+    folder = tmp_path_factory.mktemp("results")
+    for fold in range(2):
+        weights = create_task(RUN).build_network(seed=fold).state_dict()
+        *_, last_weight, last_bias = weights.values()
+        last_weight.mul_(10)
+        last_bias.zero_()
+        model = TrainedModel(
+            RUN.replace(fold=fold), weights, WholeImageCalibration(thresholds=None)
+        )
+        model.save(folder / f"train_model/tiny/fold{fold}_seed0/model.pt")
+    return folder
+
+
+@pytest.fixture(scope="module")
+def exported(results):
+    (ensemble,) = load_ensembles([results])
+    return export_ensemble(ensemble, results / "onnx").rename(results / "heart.onnx")
+
+
+@pytest.fixture(scope="module")
+def predictor(exported):
+    return quorum.load_predictor(exported, threads=1)
+
+
+@pytest.fixture(scope="module")
+def expected(predictor):
+    return predictor.predict(HU, SPACING_MM)
+
+
+def as_itk(hu=HU):
+    image = sitk.GetImageFromArray(hu)
+    image.SetSpacing(SPACING_MM[::-1])
+    return image
+
+
+def read(path):
+    return sitk.GetArrayFromImage(sitk.ReadImage(path))
+
+
+def test_the_file_gives_what_torch_gives(results, expected):
+    in_torch = quorum.load_predictor(results).predict(HU, SPACING_MM)
+    assert set(np.unique(expected.labels)) == {0, 3, 7}
+    assert (expected.labels == in_torch.labels).mean() > 0.999
+    np.testing.assert_allclose(expected.probabilities, in_torch.probabilities, atol=1e-4)
+    background = 1 - expected.probabilities.sum(0, keepdims=True)
+    most_probable = np.concatenate([background, expected.probabilities]).argmax(0)
+    assert (np.take([0, 3, 7], most_probable) == expected.labels).mean() > 0.999
+
+
+def test_a_crop_is_that_of_training():
+    coverage = np.zeros(HU.shape, bool)
+    coverage[1:7, 3:, :15] = True
+    arrays = {"image": torch.from_numpy(HU)[None, None], "coverage": torch.tensor(coverage[None])}
+    store = MemoryStore(["a"], arrays, {"coverage_box": torch.tensor([[1, 3, 0, 7, 25, 15]])})
+    start = (-2, 1, 9)
+    trained_on = crop_batch(store, plain_draw([0], [start]), (8, 16, 16), RUN.settings).inputs
+    crop = NetworkImage(HU[None], coverage).crop(start, (8, 16, 16))
+    np.testing.assert_allclose(
+        np.interp(crop, RUN.settings.intensity_window, (-1, 1)), trained_on[0], atol=1e-6
+    )
+
+
+def test_every_kind_of_input_gets_the_result_with_its_own_axes(
+    predictor, expected, tmp_path, capfd
+):
+    sagittal = sitk.DICOMOrient(as_itk(), "PIR")
+    labels = sitk.GetArrayFromImage(sitk.DICOMOrient(as_itk(expected.labels), "PIR"))
+    path = tmp_path / "a.nii.gz"
+    sitk.WriteImage(sagittal, path)
+    with ThreadPoolExecutor(3) as pool:
+        of_path, of_itk, of_nibabel = pool.map(
+            predictor.predict, [path, sagittal, nibabel.load(path)]
+        )
+    for own_labels in (of_path.labels, of_itk.labels, of_nibabel.labels.T):
+        assert (own_labels == labels).mean() > 0.999
+    np.testing.assert_allclose(of_nibabel.probabilities[1].T, of_path.probabilities[1], atol=1e-4)
+    assert not of_itk.warnings
+    assert "(z, y, x), running towards the head" in expected.warnings[0]
+    assert list(tmp_path.iterdir()) == [path]
+    assert capfd.readouterr() == ("", "")
+
+    mask, left, _ = of_nibabel.write(tmp_path / "out", "a", probabilities=True)
+    assert np.allclose(nibabel.load(mask).affine, nibabel.load(path).affine, atol=1e-4)
+    assert np.array_equal(nibabel.load(mask).dataobj, of_nibabel.labels)
+    assert np.array_equal(nibabel.load(left).dataobj, of_nibabel.probabilities[0])
+
+
+@pytest.mark.parametrize(
+    ("image", "spacing_mm", "phrase"),
+    [
+        (HU, None, "no spacing"),
+        (HU, (1, 0, 1), "sizes above 0"),
+        (np.stack([HU, HU + 1]), SPACING_MM, "it has 2"),
+        (HU[None, None], SPACING_MM, "has the shape"),
+        (HU > 0, SPACING_MM, "real numbers"),
+        (HU.tolist(), SPACING_MM, "is a list"),
+        ("missing.nii.gz", None, "doesn't exist"),
+    ],
+)
+def test_an_unsuitable_input_is_refused(predictor, image, spacing_mm, phrase):
+    with pytest.raises(InputError, match=phrase):
+        predictor.predict(image, spacing_mm)
+
+
+def test_the_file_is_plain_onnx_and_names_no_reader_or_path(exported, results, predictor):
+    onnx.checker.check_model(exported)
+    for secret in ("Dr Secret", str(results), str(ROOT), "site-packages"):
+        assert secret.encode() not in exported.read_bytes()
+    (card,) = predictor.cards
+    assert card.versions["quorum"] == quorum.__version__
+
+
+def cut_short(proto):
+    return proto.SerializeToString()[:-2000]
+
+
+def flip_a_weight(proto):
+    weight = max(proto.graph.initializer, key=lambda one: len(one.raw_data))
+    weight.raw_data = bytes([weight.raw_data[0] ^ 1]) + weight.raw_data[1:]
+    return proto.SerializeToString()
+
+
+def signed(proto, **changes):
+    """Return a file's content with a right checksum, which anyone can compute."""
+    metadata = json.loads(proto.metadata_props[0].value)
+    metadata["segmenter"] |= changes
+    text = json.dumps(metadata)
+    checksum = onnx_file.checksum(proto.graph.SerializeToString(), text.encode())
+    onnx.helper.set_model_props(proto, {"quorum_model": text, "quorum_sha256": checksum})
+    return proto.SerializeToString()
+
+
+def add_a_loop(proto):
+    body = onnx.helper.make_graph([], "forever", [], [])
+    proto.graph.node.append(onnx.helper.make_node("Loop", ["", ""], [], body=body))
+    return signed(proto)
+
+
+def read_another_file(proto):
+    onnx.external_data_helper.set_external_data(proto.graph.initializer[0], "secret.txt")
+    return signed(proto)
+
+
+def call_python(proto):
+    proto.graph.node.append(onnx.helper.make_node("PyOp", [], [], domain="ai.onnx.contrib"))
+    return signed(proto)
+
+
+@pytest.mark.parametrize(
+    ("damage", "phrase"),
+    [
+        (cut_short, "can't be read"),
+        (flip_a_weight, "damaged or changed"),
+        (add_a_loop, "has a loop"),
+        (read_another_file, "in another file"),
+        (call_python, "outside ONNX's standard"),
+        (lambda proto: signed(proto, crop_vox=[9999] * 3), "too large"),
+        (lambda proto: signed(proto, thresholds=[[0.5]]), "one threshold per output"),
+        (lambda proto: signed(proto, num_runs=3), "can't be read"),
+    ],
+)
+def test_a_damaged_or_hostile_file_gets_one_line(exported, tmp_path, damage, phrase):
+    (tmp_path / "bad.onnx").write_bytes(damage(onnx.load(exported)))
+    with pytest.raises(InputError, match=phrase) as error:
+        quorum.load_predictor(tmp_path / "bad.onnx", threads=1).predict(HU, SPACING_MM)
+    assert "\n" not in str(error.value)
+
+
+def test_a_large_removal_is_reported_and_ranks_its_image_first(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(
+        TrainedModel, "load_network", lambda *_: lambda x: 20 * torch.cat([x, -x], 1)
+    )
+    calibration = WholeImageCalibration(thresholds=None, largest_component=["left"])
+    model = tmp_path / "model.pt"
+    TrainedModel(RUN, {"unused": torch.zeros(1)}, calibration).save(model)
+    (tmp_path / "images").mkdir()
+    hu = np.full((8, 16, 16), -1000, np.int16)
+    for name, box in {"one": np.s_[1:4, 2:6, 2:6], "two": np.s_[5:7, 9:12, 9:12]}.items():
+        hu[box] = 400
+        image = sitk.GetImageFromArray(hu)
+        image.SetSpacing((1, 1, 2))
+        sitk.WriteImage(image, tmp_path / f"images/{name}.nii.gz")
+    out = tmp_path / "out"
+    predict(images=tmp_path / "images", models=[model], out_folder=out, threads=1)
+
+    result = quorum.load_predictor(model).predict(image)
+    assert result.mask("left").sum() == (result.probabilities[0] > 0.5).sum() == 48
+    (warning,) = result.warnings
+    assert "removed 0.036 ml of left" in warning
+    sizes = read_table(out / "structures.csv", "segmented_images")
+    assert sizes["removed_voxels"].tolist() == [0, 0, 18, 0]
+    cases = read_table(out / "cases.csv", "predicted_cases")
+    assert (cases["image"][0], cases["warnings"][0]) == ("two", warning)
+    assert warning in (out / "index.html").read_text(encoding="utf-8")
+    assert warning in capsys.readouterr().out
+
+
+def test_an_interrupted_folder_resumes_with_what_is_missing_or_changed(
+    exported, expected, tmp_path, monkeypatch
+):
+    images = tmp_path / "images"
+    images.mkdir()
+    for name in "abcd":
+        sitk.WriteImage(as_itk(HU[::-1] if name == "b" else HU), images / f"{name}.nii.gz")
+    (images / "bad.nii.gz").write_bytes(b"damaged")
+    segment = Segmenter.segment
+    calls = []
+
+    def interrupt_the_fourth(*args, **kwargs):
+        calls.append(1)
+        if len(calls) == 4:
+            raise KeyboardInterrupt
+        return segment(*args, **kwargs)
+
+    monkeypatch.setattr(Segmenter, "segment", interrupt_the_fourth)
+    out = tmp_path / "out"
+    options = {"models": [exported], "out_folder": out, "probabilities": True, "max_cases": 1}
+    with pytest.raises(KeyboardInterrupt):
+        predict(images=images, threads=1, **options)
+    assert not out.exists()
+    sitk.WriteImage(as_itk(), images / "b.nii.gz")
+    next(tmp_path.glob(".out*/*/files/masks/c.nii.gz")).write_bytes(b"")
+
+    predict(images=images, threads=1, **options)
+    assert len(calls) == 4 + 3, "only a was kept"
+    for name in "abcd":
+        assert (read(out / f"masks/{name}.nii.gz") == expected.labels).mean() > 0.999
+        probability = read(out / f"probabilities/{name}/right.nii.gz")
+        np.testing.assert_allclose(probability, expected.probabilities[1], atol=1e-3)
+    assert len(read_table(out / "structures.csv", "segmented_images")) == 4 * 2
+    assert read_table(out / "cases.csv", "predicted_cases")["reason"].count() == 1
+    assert "<svg" in (out / "index.html").read_text(encoding="utf-8")
+    assert sorted(tmp_path.iterdir()) == [images, out]
+
+
+@pytest.mark.slow
+def test_the_command_predicts_a_series_without_importing_what_only_training_installs(
+    exported, tmp_path
+):
+    uids = {"StudyInstanceUID": "2.25.7", "FrameOfReferenceUID": "2.25.8"}
+    write_series(tmp_path / "ct", range(len(HU)), HU, **uids)
+    code = f"""
+import sys
+sys.path.insert(0, {str(ROOT / "scripts")!r})
+from quorum.cli import main
+main(["predict", "ct", "--probabilities", "--models", {str(exported)!r}, "--threads", "1"])
+assert not {{"torch", "monai", "h5py", "onnx", "sklearn", "skimage"}} & sys.modules.keys()
+"""
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=True)
+    for name in ("dicom/ct.dcm", "masks/ct.nii.gz", "probabilities/ct/left.nii.gz"):
+        assert (tmp_path / "predictions" / name).is_file()
+
+
+def test_on_a_gpu_the_windows_are_stitched_there(results, monkeypatch):
+    to_numpy = simulated_gpu.GpuTensor.numpy
+    num_copied = Counter()
+
+    def count(tensor, **options):
+        num_copied["values"] += tensor.numel()
+        return to_numpy(tensor, **options)
+
+    monkeypatch.setattr(simulated_gpu.GpuTensor, "numpy", count)
+    path = next(results.rglob("model.pt"))
+    on_cpu = quorum.load_predictor(path).predict(HU, (2, 1, 1))
+    with simulated_gpu.simulated_gpu():
+        on_gpu = quorum.load_predictor(path).predict(HU, (2, 1, 1), probabilities=False)
+    assert (on_gpu.labels == on_cpu.labels).mean() > 0.999
+    # Two structures, the background and a few maxima. All windows would be several times as much.
+    assert 0 < num_copied["values"] < 3.1 * HU.size
