@@ -15,7 +15,7 @@ luna16/luna16_detection:
     name: centre_map
     dimensions: 3
     channels: [16, 32, 48]
-  start_from: {weights: null, sha256: null, frozen_steps: 0}
+  start_from: {study: null, weights: null, sha256: null, frozen_steps: 0}
   target: majority
   losses: {cross_entropy: 1.0, dice: 1.0}
   crop_vox: [40, 40, 40]
@@ -82,7 +82,7 @@ recipe2021/recipe2021:
     num_res_units: 2
     dropout: 0.0
     norm: instance
-  start_from: {weights: null, sha256: null, frozen_steps: 0}
+  start_from: {study: null, weights: null, sha256: null, frozen_steps: 0}
   target: majority
   losses: {cross_entropy: 1.0, dice: 1.0}
   crop_vox: [32, 64, 64]

@@ -134,6 +134,7 @@ def make_data_set(
         structure_agreement=[paths["out_structure_agreement"] for paths in outputs],
         dropped=[paths["out_dropped"] for paths in outputs],
         **{f"out_{name}": folder / f"{name}.csv" for name in CHECKED_TABLES},
+        out_fingerprint=folder / "fingerprint.yaml",
     )
     return open_shards(shards), folder
 

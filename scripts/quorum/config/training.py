@@ -93,6 +93,12 @@ _WEIGHT_SUFFIXES = (".safetensors", ".pt", ".pth", ".pth.tar", ".bin", ".ckpt", 
 class PretrainedConfig(Settings):
     """Pretrained weights to start from."""
 
+    study: str | None = None
+    """The results folder of an earlier study of your own, whose model is fine-tuned.
+
+    Its weights, spacing, channels' units, intensity window, network and crops are inherited, unless
+    you set them. Labels and channels are matched by name. Its patients are never held out.
+    """
     weights: str | None = None
     """Where the weights come from; empty for a random initialisation.
 

@@ -5,6 +5,7 @@ import re
 import statistics
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
@@ -66,6 +67,27 @@ def describe_channels(
             unit, origin = _find_unit(name, values, names)
         channels[_channel(name, unit, list(values.values()))] = origin
     return channels
+
+
+def inherit_scaling(own: Sequence[Channel], earlier: Sequence[Channel]) -> tuple[Channel, ...]:
+    """Return channels that are scaled like their namesakes in an earlier study, where they can be.
+
+    A study's single channel counts as the namesake of any. Bytes and values of an unnamed unit can
+    be scaled image by image, but nothing becomes HU or bytes, and a CT stays one.
+    """
+    by_name = {channel.name.casefold(): channel for channel in earlier}
+    single = earlier[0] if len(earlier) == 1 else None
+
+    def inherit(channel: Channel) -> Channel:
+        other = by_name.get(channel.name.casefold(), single)
+        if other is None:
+            return channel
+        is_rescaled = other.unit == RELATIVE and channel.unit in (EIGHT_BIT, ABSOLUTE)
+        if is_rescaled or other.unit == channel.unit:
+            return replace(channel, unit=other.unit, magnitude=other.magnitude)
+        return channel
+
+    return tuple(map(inherit, own))
 
 
 def require_like(channel: Channel, values: ChannelValues, modality: str | None = None) -> None:

@@ -109,6 +109,20 @@ class FolderDescription:
             or len({prints[name].digest for name in group}) < len(group)
         )
 
+    def scaled_like(self, earlier: Sequence[Channel]) -> "FolderDescription":
+        """Return it with the scaling of an earlier study's channels, unless the user gave units."""
+        if not earlier or self.settings.channels:
+            return self
+        inherited = channels.inherit_scaling(self.channels, earlier)
+        origins = {
+            f"channel {channel.name}": "the study that is fine-tuned"
+            for channel in inherited
+            if channel not in self.channels
+        }
+        legend = replace(self.legend, channels=inherited)
+        cases = tuple(replace(case, legend=legend) for case in self.cases)
+        return replace(self, legend=legend, cases=cases, origins={**self.origins, **origins})
+
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""
         if self.cases:

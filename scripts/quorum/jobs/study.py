@@ -14,6 +14,7 @@ from quorum.core.paths import CONFIG, PROJECT, find_own_files
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.download.catalog import ManualCollection, catalog_entry
 from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.jobs.earlier_study import EarlierStudy
 from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import StudyConfig
 
@@ -49,6 +50,7 @@ class Study:
         config: Its settings.
         needed: The study whose outputs it needs, if any.
         paper_studies: The studies that its `papers` name. The Snakefile includes their rules.
+        earlier: The study whose models it fine-tunes, if any.
         flags: If another study has loaded this one, the flags with which Snakemake runs it alone.
     """
 
@@ -56,6 +58,7 @@ class Study:
     needed: "Study | None"
     paper_studies: PaperStudies
     _content: Block = field(repr=False)
+    earlier: EarlierStudy | None = None
     flags: tuple[str, ...] = ()
     _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
 
@@ -77,15 +80,25 @@ class Study:
         _require_manual_files(source)
         if source.root or source.series_rule == "find_images":
             source.require_root()
-        if defaults := source.study_defaults():
+        defaults = source.study_defaults()
+        earlier = None
+        if path := _earlier_study_path(content):
+            earlier = EarlierStudy.read(path)
+            defaults = merge(defaults, earlier.study_defaults(source))
+        if defaults:
             # Snakemake takes the folders from the configuration files, whatever the defaults are.
             folders = {"pathvars": content.get("pathvars", {})}
             given = content if overrides is None else merge(folders, overrides)
             content = merge(merge(content, defaults), given)
         config = StudyConfig.parse(content, origin="the configuration")
         study = cls(
-            config, _load_needed_study(config, depth), _load_paper_studies(config, depth), content
+            config,
+            _load_needed_study(config, depth),
+            _load_paper_studies(config, depth),
+            content,
+            earlier,
         )
+        study._check_earlier_study()
         study._check_crops()
         study._check_native_images()
         study._check_planned_network()
@@ -94,7 +107,10 @@ class Study:
     def experiment(self, name: str) -> Experiment:
         """Return an experiment with its full settings. It needn't be one that the study lists."""
         if name not in self._experiments:
-            self._experiments[name] = self.config.experiment(name)
+            experiment = self.config.experiment(name)
+            if self.earlier and experiment.settings.method == "network":
+                experiment = self.earlier.hand_down(experiment, self._content["train_model"])
+            self._experiments[name] = experiment
         return self._experiments[name]
 
     def experiments(self) -> list[Experiment]:
@@ -180,6 +196,22 @@ class Study:
         content["experiments"] = self.config.experiment_names()
         return {key: _without_folders(value) for key, value in content.items()}
 
+    def _check_earlier_study(self) -> None:
+        """Check that a study to start from is named for all experiments, and isn't overwritten."""
+        if self.earlier and self.earlier.results.resolve() == self.config.results.resolve():
+            raise InputError(
+                f"this study would overwrite {self.config.results}, which it starts from",
+                "another results folder",
+                "add --config 'pathvars={results: results/studies/tuned}'",
+            )
+        for experiment in self.experiments():
+            if experiment.settings.start_from.study != self.config.train_model.start_from.study:
+                raise InputError(
+                    f"the experiment {experiment.name} sets start_from.study",
+                    "it in the study's block train_model, since all experiments share the samples",
+                    "move it there",
+                )
+
     def _check_crops(self) -> None:
         """Check that each experiment's crop fits into the samples' cubes, unless it is `auto`."""
         cube_vox = self.config.make_samples.shape_vox
@@ -258,6 +290,14 @@ def read_config_file(path: Path) -> Block:
     errors = (OSError, TypeError, ValueError, yaml.YAMLError)
     with reading(f"the configuration {path}", "settings in YAML", "name an existing file", errors):
         return dict(load_yaml(path) or {})
+
+
+def _earlier_study_path(content: Block) -> str | None:
+    """Return `train_model.start_from.study` of a configuration that isn't validated yet."""
+    value: object = content
+    for key in ("train_model", "start_from", "study"):
+        value = value.get(key) if isinstance(value, dict) else None
+    return None if value in (None, "null") else str(value)
 
 
 def _require_manual_files(source: SourceConfig) -> None:

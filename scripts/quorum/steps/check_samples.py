@@ -19,7 +19,7 @@ from quorum.data.samples.alignment import judge_alignment
 from quorum.data.samples.checks import Check, MaskSizes
 from quorum.data.samples.description import DataSetDescription, read_description
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.splits.split import never_trained_parts
+from quorum.data.splits.split import fold_name, never_trained_parts
 from quorum.folders.copies import Fingerprint
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.fingerprint import extract_fingerprint
@@ -173,6 +173,9 @@ def _volume_rows(cubes: SampleSet, index: int, size: MaskSizes) -> list[Row]:
 
 def _check_split(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
     results = checks.check_patients(splits, listed)
+    if fold_name(0) not in set(splits["part"]):
+        # The patients are too few for folds, so no class is scored.
+        return results
     if listed["class"].notna().any():
         results += checks.check_classes(splits, listed)
     return results

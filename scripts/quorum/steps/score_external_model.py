@@ -98,8 +98,8 @@ def _count_seen(
 ) -> int | None:
     """Return how many of the patients any model may have learned from; None if that is unknown.
 
-    A pretrained model lists the digests of its patients' IDs. For any other model, all patients of
-    the study that trained it count.
+    A model lists the digests of its patients' IDs. If it doesn't, all patients of the study that
+    trained it count.
     """
     seen_ids: set[str] = set()
     for model, path in zip(models, paths, strict=True):

@@ -14,6 +14,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.seen_patients import patient_digest
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
 from quorum.data.splits.stratification import (
     count_strata,
@@ -22,6 +23,7 @@ from quorum.data.splits.stratification import (
     patient_sites,
     published_parts,
 )
+from quorum.learning.training.records import load_record
 
 _NEW_SPLIT = "remove split_patients/assignments.json from the results to draw a new split"
 
@@ -30,6 +32,8 @@ _NEW_SPLIT = "remove split_patients/assignments.json from the results to draw a 
 def split_patients(
     *,
     samples: Path,
+    earlier_records: Sequence[Path] = (),
+    earlier_assignments: Path | None = None,
     out_splits: Path,
     out_assignments: Path | None = None,
     needs_folds: bool = True,
@@ -50,6 +54,10 @@ def split_patients(
 
     Args:
         samples: Table `listed_samples`, one row per sample.
+        earlier_records: The `record.json` of each model that is fine-tuned. Their patients get the
+            part `train`, and so are never scored.
+        earlier_assignments: The `assignments.json` of those models' study, by which renamed
+            patients are recognised.
         out_splits: Table `splits` to write, one row per patient.
         out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
             then updated.
@@ -69,7 +77,9 @@ def split_patients(
 
     sample_table = read_table(samples, "listed_samples")
     counts = count_strata(sample_table)
-    part_of = _divide(sample_table, listed, earlier_parts, config, needs_folds=needs_folds)
+    renames = Assignments.read(earlier_assignments) if earlier_assignments else None
+    seen = _seen_patients(listed, earlier_records, renames or Assignments(config=config))
+    part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
     _warn_of_moves(part_of, recorded.parts_of(listed))
 
@@ -108,15 +118,38 @@ def _handed_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[s
     )
 
 
+def _seen_patients(
+    listed: Sequence[ListedSample], records: Sequence[Path], earlier: Assignments
+) -> set[str]:
+    """Return the patients whom the models of these records have learned from, under any ID."""
+    digests = {digest for path in records for digest in load_record(path).patients}
+    if not digests:
+        return set()
+    seen = {
+        patient_id
+        for patient_id, ids in earlier.earlier_ids(listed).items()
+        if not digests.isdisjoint(map(patient_digest, ids))
+    }
+    if seen:
+        LOG.warning(
+            "warning: the earlier model has learned from %d of these patients, such as %s, so they "
+            "are never held out. If they only share their names, rename them",
+            len(seen),
+            min(seen),
+        )
+    return seen
+
+
 def _divide(
     sample_table: pd.DataFrame,
     listed: Sequence[ListedSample],
     earlier_parts: Mapping[str, set[str]],
+    seen: set[str],
     config: SplitConfig,
     *,
     needs_folds: bool,
 ) -> dict[str, str]:
-    """Return each patient's part: the published one, an earlier one, or a new one."""
+    """Return each patient's part: the published one, `train` if `seen`, an earlier or a new one."""
     # Patients are split by their original IDs, since pseudonyms follow a random key.
     original_ids = sample_table["original_patient_id"].fillna(sample_table["patient_id"])
     listed_id_of = dict(zip(original_ids, sample_table["patient_id"], strict=True))
@@ -135,15 +168,18 @@ def _divide(
         groups: dict[str, list[str]] = {}
         for patient_id in unassigned.index:
             groups.setdefault(first_of[patient_id], []).append(listed_id_of[patient_id])
+        trained = [first for first, members in groups.items() if not seen.isdisjoint(members)]
+        joined = joined.drop(index=trained)
         earlier_part_of = {
             first: part
-            for first, members in groups.items()
-            if (part := _shared_part(members, earlier_parts))
+            for first in joined.index
+            if (part := _shared_part(groups[first], earlier_parts))
         }
         if part_of:
             # If any part is published, no test set is drawn: the other patients all go to folds.
             config = config.replace(test_fraction=0.0)
         assigned = extend_split(joined, earlier_part_of, config, needs_folds=needs_folds)
+        assigned |= dict.fromkeys(trained, TRAINING_PART)
         part_of |= {patient_id: assigned[first_of[patient_id]] for patient_id in unassigned.index}
     return {listed_id_of[patient_id]: part for patient_id, part in part_of.items()}
 

@@ -85,6 +85,8 @@ rule split_patients:
     input:
         optional_path(CONFIG.split_patients.from_file, "split_patients.from_file") or [],
         samples=rules.list_samples.output.samples,
+        earlier_records=STUDY.earlier.records if STUDY.earlier else [],
+        earlier_assignments=(STUDY.earlier and STUDY.earlier.assignments) or [],
     output:
         splits="<results>/split_patients/splits.csv",
     log:
@@ -97,6 +99,7 @@ rule split_patients:
     params:
         script=script("split_patients"),
         code=step_code("split_patients"),
+        optional=optional_inputs("earlier_records", "earlier_assignments"),
         # It isn't declared as an output, because Snakemake deletes those before each job.
         assignments=resolve("<results>/split_patients/assignments.json"),
         folds=untracked_flags(needs_folds=bool(CONFIG.run_folds)),
@@ -104,6 +107,7 @@ rule split_patients:
     shell:
         "python {params.script:q}"
         " --samples {input.samples:q}"
+        " {params.optional}"
         " --out-splits {output.splits:q}"
         " --out-assignments {params.assignments:q}"
         " {params.folds}"

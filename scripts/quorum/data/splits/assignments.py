@@ -53,25 +53,30 @@ class Assignments(BaseModel):
         """Write the file."""
         write_text(path, self.model_dump_json(indent=1) + "\n")
 
-    def parts_of(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
-        """Return the recorded parts of each known patient, by the ID that the samples give them.
+    def earlier_ids(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
+        """Return the IDs that each of the samples' patients may have in this record.
 
         A patient is known by their ID, by a case's name, or by the content of a renamed case's
-        files. They have several parts if they were several patients before.
+        files. They have several IDs if they were several patients before.
         """
         owners_by_digest = defaultdict(set)
         for case in self.cases.values():
             owners_by_digest[case.files_digest].add(case.patient_id)
-        parts: dict[str, set[str]] = {}
+        ids_of = {sample.patient_id: {sample.patient_id} for sample in samples}
         for sample in samples:
-            earlier_ids = {sample.patient_id}
             if sample.sample_id in self.cases:
-                earlier_ids.add(self.cases[sample.sample_id].patient_id)
+                ids_of[sample.patient_id].add(self.cases[sample.sample_id].patient_id)
             elif sample.files_digest:
-                earlier_ids |= owners_by_digest[sample.files_digest]
-            for patient_id in earlier_ids & self.parts.keys():
-                parts.setdefault(sample.patient_id, set()).add(self.parts[patient_id])
-        return parts
+                ids_of[sample.patient_id] |= owners_by_digest[sample.files_digest]
+        return ids_of
+
+    def parts_of(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
+        """Return the recorded parts of those of the samples' patients who aren't new."""
+        return {
+            patient_id: parts
+            for patient_id, ids in self.earlier_ids(samples).items()
+            if (parts := {self.parts[one] for one in ids if one in self.parts})
+        }
 
     def binding_under(self, config: SplitConfig) -> "Assignments":
         """Return what still binds a split with these settings.

@@ -52,6 +52,8 @@ class TrainingData:
 
     samples: SampleSet
     parts: RunSamples
+    earlier_patients: tuple[str, ...] = ()
+    """The `patient_digest` of each patient that the starting weights have learned from."""
 
     @property
     def num_loaded(self) -> int:

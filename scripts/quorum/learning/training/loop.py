@@ -21,6 +21,7 @@ from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import progress
 from quorum.learning.training.batches import BatchKey, Draw, Stream
 from quorum.learning.training.checkpoints import list_checkpoints, save_checkpoint
+from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.monitoring import TensorBoardWriter
 from quorum.learning.training.optimizers import learning_rate
 from quorum.learning.training.precision import Speed, choose_speed
@@ -30,7 +31,7 @@ from quorum.learning.training.state import Checkpoint, TrainerState
 from quorum.learning.training.step_sequence import Step, Steps
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask, Metrics
-from quorum.learning.training.transfer import freeze_layers, load_pretrained
+from quorum.learning.training.transfer import freeze_layers
 from quorum.learning.training.trial_steps import measure_compiling
 
 # ASSUME: a loss this many times that of the first step (or 1, if that is more) has exploded.
@@ -95,7 +96,7 @@ class Trainer:
 
         self.network = task.build_network(self.seed, self.device.type).to(self.device)
         if checkpoint is None:
-            load_pretrained(self.network, self.settings, task.run.num_channels)
+            load_start(self.network, task.run)
         self.speed.guard_long_kernels(self.network)
         self.predict = self.speed.predictor(self.speed.compile(self.network))
         self.optimizers = task.build_optimizers(self.network)

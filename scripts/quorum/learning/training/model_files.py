@@ -74,7 +74,7 @@ class TrainedModel:
     numbers: BaselineNumbers = field(default_factory=dict)
     """The parameters of a baseline; empty for a network."""
     patients: tuple[str, ...] = field(default=(), repr=False)
-    """SHA-256 of each training patient's id. Only pretrained models list them."""
+    """The `patient_digest` of each patient whom it or its starting weights have learned from."""
 
     @property
     def settings(self) -> TrainingConfig:

@@ -127,6 +127,8 @@ class RunRecord(Settings):
     """What was chosen on the validation fold."""
     num_patients: int
     """Number of training patients."""
+    patients: tuple[str, ...] = ()
+    """As in the model's file: the digest of each patient whom it has learned from."""
     duration_s: float
     """Time of the last job [s]."""
     hardware: HardwareUsage

@@ -16,6 +16,7 @@ from quorum.core.provenance import current_provenance
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.seen_patients import patient_digest
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
 from quorum.inference.domain import Intensities, TrainingDomain
 from quorum.learning.planning.fingerprint import spread_out
@@ -90,7 +91,7 @@ def prepare_run(
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
     task.run = task.run.replace(clinical=clinical, domain=_measure_domain(samples, parts.train))
-    return task, TrainingData(samples, parts)
+    return task, TrainingData(samples, parts, start.patients)
 
 
 def write_run(
@@ -116,18 +117,21 @@ def write_run(
     """
     run = result.model.run.replace(experiment=experiment)
     write_table(_history_table(result, run), out_history, "history")
+    # A strategy may have to keep secret who took part.
+    patients = _seen_patients(data) if run.settings.strategy is None else ()
     record = RunRecord(
         run=run,
         training=result.statistics,
         calibration=result.model.calibration.summary(),
         num_patients=len({str(data.samples.patient_id[index]) for index in data.parts.train}),
+        patients=patients,
         duration_s=round(duration_s, 1),
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
         git=git_state(PACKAGE),
         made_by=cast(dict[str, JsonValue], current_provenance()),
     )
     record.save(out_record)
-    replace(result.model, run=run).save(out_model)
+    replace(result.model, run=run, patients=patients).save(out_model)
     if result.checkpoint_folder is not None:
         remove_folder(result.checkpoint_folder)
 
@@ -142,6 +146,13 @@ def _measure_domain(samples: SampleSet, indices: Iterable[int]) -> TrainingDomai
         for index in spread_out(ordered, _NUM_MEASURED_IMAGES)
     ]
     return TrainingDomain.of(grids, images, samples.legend)
+
+
+def _seen_patients(data: TrainingData) -> tuple[str, ...]:
+    """Return the digests of all patients that a model or its starting weights have learned from."""
+    patient_ids = set(data.samples.patient_id[data.parts.train + data.parts.validate])
+    digests = {patient_digest(str(patient_id)) for patient_id in patient_ids}
+    return tuple(sorted(digests.union(data.earlier_patients)))
 
 
 def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:

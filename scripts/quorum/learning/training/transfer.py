@@ -93,6 +93,8 @@ def inspect_start(settings: TrainingConfig) -> StartingPoint:
         return StartingPoint(may_have_seen_patients=not is_from_photographs)
     model = load_model(path)
     source = model.settings.network
+    if settings.start_from.study and source == settings.network:
+        return StartingPoint(model.run.encoder, model.patients)
     if not isinstance(source, FeatureSourceConfig):
         return StartingPoint(patients=model.patients)
 

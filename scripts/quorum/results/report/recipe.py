@@ -56,6 +56,8 @@ def describe_start(settings: TrainingConfig) -> str:
     start = settings.start_from
     if not start.weights:
         return "randomly initialised weights"
+    if start.study:
+        return f"weights that started from the study {PurePath(start.study).name}"
     if start.experiment:
         return f"weights that started from the experiment {start.experiment}"
     name = start.weights.partition("@")[0] if start.is_hub_name else start.weights

@@ -13,7 +13,7 @@ from quorum.data.samples.fields import SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.folders.settings import FolderSettings, read_settings
-from quorum.images.legend import Legend
+from quorum.images.legend import Channel, Legend
 
 if TYPE_CHECKING:
     from quorum.data.datasets.folder.splits_file import SplitsFile
@@ -68,6 +68,8 @@ class FolderSource(FolderSettings, CaseSource):
 
     `auto` looks for it in the folder, and in `nnUNet_preprocessed` under the folder's name.
     """
+    inherited_channels: tuple[Channel, ...] = ()
+    """Filled in by `start_from.study`: its channels, whose scaling those of the same name get."""
 
     @property
     def refuses_losses(self) -> bool:
@@ -150,4 +152,5 @@ class FolderSource(FolderSettings, CaseSource):
     def _description(self) -> FolderDescription:
         from quorum.folders.description import describe_folder
 
-        return describe_folder(self.require_root(), self)
+        description = describe_folder(self.require_root(), self)
+        return description.scaled_like(self.inherited_channels)

@@ -1,0 +1,116 @@
+"""The finished study that `start_from.study` names, and the settings that are inherited from it."""
+
+import csv
+import dataclasses
+from dataclasses import dataclass
+from pathlib import Path
+
+from quorum.config.experiment import Experiment
+from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.types import expand_path
+from quorum.core.errors import InputError, reading
+from quorum.core.yaml_files import Block, merge
+from quorum.data.datasets.folder import FolderSource
+from quorum.data.samples.source import SourceConfig
+from quorum.learning.training.records import load_record
+from quorum.learning.training.run_spec import RunSpec
+
+_KEY = "train_model.start_from.study"
+_EXPECTED = "the results of a finished study, such as results/studies/my_folder"
+
+
+@dataclass(frozen=True)
+class EarlierStudy:
+    """A finished study whose models are fine-tuned.
+
+    Attributes:
+        results: Its results folder.
+        runs: The first run of each of its networks, by the run's folder.
+    """
+
+    results: Path
+    runs: dict[Path, RunSpec]
+
+    @classmethod
+    def read(cls, path: str) -> "EarlierStudy":
+        """Read a study's records.
+
+        Raises:
+            InputError: If the folder has no finished study, or that trained no network.
+        """
+        results = expand_path(path, _KEY)
+        # Unlike the folder train_model, this table has no runs of earlier settings.
+        table = results / "list_runs" / "runs.csv"
+        folders: dict[str, Path] = {}
+        errors = (OSError, KeyError, ValueError, csv.Error)
+        with reading(table, _EXPECTED, f"correct {_KEY}", errors):
+            for row in csv.DictReader(table.read_text(encoding="utf-8").splitlines()):
+                if row["method"] == "network":
+                    run = f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}"
+                    folders.setdefault(row["experiment"], results / "train_model" / run)
+        if not folders:
+            raise InputError(f"{results} has no trained network", _EXPECTED, f"correct {_KEY}")
+        runs = {folder: load_record(folder / "record.json").run for folder in folders.values()}
+        return cls(results, runs)
+
+    @property
+    def records(self) -> list[Path]:
+        """The records of the `runs`, which list their patients."""
+        return [folder / "record.json" for folder in self.runs]
+
+    @property
+    def assignments(self) -> Path | None:
+        """The record of its split, unless that was removed."""
+        path = self.results / "split_patients" / "assignments.json"
+        return path if path.is_file() else None
+
+    def study_defaults(self, source: SourceConfig) -> Block:
+        """Return the settings that make a data set's samples like this study's."""
+        run = next(iter(self.runs.values()))
+        defaults: Block = {"make_samples": {"spacing_mm": list(run.spacing_zyx_mm)}}
+        if isinstance(source, FolderSource):
+            channels = [dataclasses.asdict(channel) for channel in run.legend.channels]
+            defaults["source"] = {"inherited_channels": channels}
+        return defaults
+
+    def hand_down(self, experiment: Experiment, given: Block) -> Experiment:
+        """Return an experiment with the weights, network and window of the same task's model.
+
+        Args:
+            experiment: One that trains a network.
+            given: The study's block `train_model`. What it or the experiment sets isn't changed.
+
+        Raises:
+            InputError: If no model has learned the experiment's task.
+        """
+        folder, run = self._run_for(experiment)
+        earlier = run.settings.to_dict()
+        given = merge(given, experiment.changes)
+        keys = ["intensity_window"]
+        if "network" not in given:
+            keys.append("network")
+        inherited: Block = {}
+        if not given.keys() & {"network", "crop_vox", "training_crop_vox"}:
+            keys += ["crop_vox", "training_crop_vox"]
+            if isinstance(run.settings.task, ImageLevelTaskConfig):
+                downsampling = {"downsampling": earlier["task"]["downsampling"]}
+                inherited["task"] = merge(downsampling, given.get("task", {}))
+        inherited |= {key: earlier[key] for key in keys if key not in given}
+        if not given["start_from"].get("weights"):
+            inherited["start_from"] = {"weights": str(folder / "model.pt")}
+        settings = experiment.settings.with_changes(inherited, str(self.results))
+        return experiment.replace(settings=settings)
+
+    def _run_for(self, experiment: Experiment) -> tuple[Path, RunSpec]:
+        """Return the run of the experiment's namesake, or else the last one of the same task."""
+        task = experiment.settings.task.name
+        runs = {folder: run for folder, run in self.runs.items() if run.settings.task.name == task}
+        if not runs:
+            raise InputError(
+                f"{self.results} has no network for {task}, which {experiment.name} learns",
+                "an earlier model of the same task",
+                f"correct {_KEY}, or remove {experiment.name} from experiments",
+            )
+        namesakes = [one for one, run in runs.items() if run.experiment.name == experiment.name]
+        folder = (namesakes or list(runs))[-1]
+        return folder, runs[folder]

@@ -1,0 +1,130 @@
+"""Start a network from the model of an earlier study, whose channels and labels may differ.
+
+Channels and labels are matched by name. A new label starts from random weights, and a new channel
+has no effect at first. If no channel has a known name, the channels are taken in their order; if
+their number differs too, each gets an equal share of the earlier weights.
+"""
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.learning.training.model_files import TrainedModel, Weights, load_model
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.task import create_task
+from quorum.learning.training.transfer import backbone_names, find_start, load_pretrained
+
+
+def load_start(network: nn.Module, run: RunSpec) -> None:
+    """Load the weights of `start_from` into a run's network, if its settings name any.
+
+    Raises:
+        InputError: If the weights don't fit the network, or the images have another unit than the
+            inherited window.
+    """
+    if run.settings.start_from.study:
+        earlier = load_model(find_start(run.settings))
+        _require_same_units(earlier.run, run)
+        initial = network.state_dict()
+        weights = _matched_weights(earlier, run, initial)
+        if weights.keys() >= set(backbone_names(initial)):
+            network.load_state_dict(weights, strict=False)
+            LOG.info("starting from %d of %d weights", len(weights), len(initial))
+            return
+    load_pretrained(network, run.settings, run.num_channels)
+
+
+def _require_same_units(earlier: RunSpec, run: RunSpec) -> None:
+    known = {channel.unit for channel in earlier.legend.channels} or {earlier.image_unit}
+    units = {channel.unit for channel in run.legend.channels} or {run.image_unit}
+    has_same_window = run.settings.intensity_window == earlier.settings.intensity_window
+    if has_same_window and units.isdisjoint(known):
+        raise InputError(
+            f"the images' unit is {min(units)}, but that of {run.settings.start_from.study} was "
+            f"{min(known)}",
+            "the same unit, since the intensity window is inherited",
+            "correct `channels` in the folder's quorum.yaml, or set "
+            "train_model.intensity_window to auto",
+        )
+
+
+def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> Weights:
+    """Return the earlier weights that fit the network whose state dict is `initial`."""
+    weights = {name: weight for name, weight in earlier.weights.items() if name in initial}
+
+    old_channels, channels = _channel_names(earlier.run), _channel_names(run)
+    if channels != old_channels:
+        mixing = _mix_channels(old_channels, channels)
+        wider = run.replace(num_channels=run.num_channels + 1)
+        for name, (axis, width) in _growing_axes(initial, wider).items():
+            if name in weights:
+                zeros = torch.zeros_like(initial[name])
+                weights[name] = _mix(weights[name], zeros, mixing, axis, width)
+
+    field = "classes" if run.classes or earlier.run.classes else "structures"
+    old_labels, labels = getattr(earlier.run, field), getattr(run, field)
+    if labels != old_labels:
+        mixing = _match(old_labels, labels)
+        if len(labels) == len(old_labels) == 1:
+            mixing.fill_(1)
+        new_labels = [label for label, row in zip(labels, mixing, strict=True) if not row.any()]
+        LOG.info("new labels: %s", ", ".join(new_labels) or "none")
+        # A single output has no names.
+        longer = run.replace(**{field: (*(labels or ("first",)), "one more")})
+        for name, (axis, width) in _growing_axes(initial, longer).items():
+            if name in weights:
+                weights[name] = _mix(weights[name], initial[name], mixing, axis, width)
+
+    return {name: one for name, one in weights.items() if one.shape == initial[name].shape}
+
+
+def _channel_names(run: RunSpec) -> list[str]:
+    names = [channel.name for channel in run.legend.channels]
+    return names or [f"channel {number}" for number in range(run.num_channels)]
+
+
+def _match(old: Sequence[str], new: Sequence[str]) -> Tensor:
+    """Return (new, old): 1 where two names are the same but for their case, and otherwise 0."""
+    matches = [[name.casefold() == other.casefold() for other in old] for name in new]
+    return torch.tensor(matches, dtype=torch.float32).reshape(len(new), len(old))
+
+
+def _mix_channels(old: Sequence[str], new: Sequence[str]) -> Tensor:
+    """Return (new, old): how much of each old channel's weights a new channel gets."""
+    matches = _match(old, new)
+    if matches.any():
+        return matches
+    return torch.eye(len(new)) if len(new) == len(old) else torch.full_like(matches, 1 / len(new))
+
+
+def _growing_axes(initial: Weights, larger: RunSpec) -> dict[str, tuple[int, int]]:
+    """Return the weights that grow with one more channel or label: the axis, and by how much."""
+    with torch.random.fork_rng(devices=[]):
+        grown = create_task(larger).build_network(larger.seed).state_dict()
+    return {
+        name: (axis, grown_size - size)
+        for name, weight in initial.items()
+        for axis, (size, grown_size) in enumerate(zip(weight.shape, grown[name].shape, strict=True))
+        if grown_size != size
+    }
+
+
+def _mix(old: Tensor, fallback: Tensor, mixing: Tensor, axis: int, width: int) -> Tensor:
+    """Return a weight for new channels or labels, each of which has `width` entries along an axis.
+
+    Those without a part in `mixing` (new, old) get the entries of `fallback`, and so does the whole
+    weight if it has another layout. Entries after those of the channels stay as they are.
+    """
+    num_new, num_old = mixing.shape
+    old_rows = old.movedim(axis, 0)
+    rows = fallback.cpu().movedim(axis, 0).clone()
+    num_further = len(rows) - num_new * width
+    if num_further < 0 or old_rows.shape != (num_old * width + num_further, *rows.shape[1:]):
+        return fallback
+    row_mixing = torch.block_diag(torch.kron(mixing, torch.eye(width)), torch.eye(num_further))
+    is_known = row_mixing.any(dim=1)
+    rows[is_known] = torch.tensordot(row_mixing[is_known], old_rows, dims=1)
+    return rows.movedim(0, axis)

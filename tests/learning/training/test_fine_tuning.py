@@ -1,0 +1,159 @@
+"""`start_from.study`: what is inherited, how labels and channels are matched, who is held out."""
+
+import shutil
+
+import pytest
+import torch
+from labelled_folders import LABELS, ct, save, save_pairs
+from sample_steps import make_data_set
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.folders.channels import inherit_scaling
+from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
+from quorum.jobs.study import Study
+from quorum.learning.training.fine_tuning import load_start
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.task import create_task
+from quorum.steps.list_runs import list_runs
+from quorum.steps.plan_experiment import plan_experiment
+from quorum.steps.split_patients import split_patients
+from quorum.steps.train_model import train_model
+
+NETWORK = {"name": "compact_unet", "channels": [4, 8]}
+SPACING_MM = (1.0, 1.5, 1.5)
+
+
+def study_of(data, **settings) -> Study:
+    return Study.from_config({"source": {"kind": "folder", "root": str(data)}, **settings})
+
+
+def train(study: Study, results):
+    """Call a study's steps up to one model from all patients, and return that model."""
+    config = study.config
+    source = config.source.model_dump(include={"kind", "root", "inherited_channels"})
+    make_data_set(results, spacing_mm=config.make_samples.spacing_mm, **source)
+    splits = results / "split_patients/splits.csv"
+    split_patients(
+        samples=results / "listed.parquet",
+        earlier_records=study.earlier.records if study.earlier else (),
+        earlier_assignments=study.earlier.assignments if study.earlier else None,
+        out_splits=splits,
+        out_assignments=splits.with_name("assignments.json"),
+        needs_folds=False,
+        config=config.split_patients,
+    )
+    plan = results / "unet.yaml"
+    fingerprint = results / "fingerprint.yaml"
+    plan_experiment(
+        experiment=study.experiment("unet"), fingerprint=fingerprint, out_experiment=plan
+    )
+    run = results / "train_model/unet/fold5_seed0"
+    train_model(
+        experiment=plan,
+        splits=splits,
+        shards=[results / "shard00.h5"],
+        out_model=run / "model.pt",
+        out_history=run / "history.csv",
+        out_record=run / "record.json",
+        fold=5,
+        num_folds=5,
+        seed=0,
+    )
+    list_runs(records=[run / "record.json"], out_runs=results / "list_runs/runs.csv")
+    return load_model(run / "model.pt")
+
+
+@pytest.fixture(scope="module")
+def first(tmp_path_factory):
+    """A folder with two patients' images in `data`, and a study of them in `results`."""
+    folder = tmp_path_factory.mktemp("first")
+    save_pairs(folder / "data", [LABELS] * 2)
+    (folder / "data/quorum.yaml").write_text("structures: {organ: 1, lesion: 2}")
+    training = {"network": NETWORK, "max_steps": 3, "intensity_window": [-700, 300]}
+    study = study_of(folder / "data", train_model=training, make_samples={"spacing_mm": SPACING_MM})
+    train(study, folder / "results")
+    return folder
+
+
+def tuning(first, **settings):
+    return {"start_from": {"study": str(first / "results")}, "max_steps": 1, **settings}
+
+
+def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(first, tmp_path):
+    data = shutil.copytree(first / "data", tmp_path / "data")
+    for folder in ("images", "masks"):
+        (data / folder / "c1.nii.gz").rename(data / folder / "renamed.nii.gz")
+    for number in range(2, 7):
+        save(data / f"images/c{number}.nii.gz", ct(number))
+        save(data / f"masks/c{number}.nii.gz", LABELS)
+    model = train(study_of(data, train_model=tuning(first)), tmp_path / "results")
+
+    assert model.run.spacing_zyx_mm == SPACING_MM
+    assert model.settings.network.channels == (4, 8)
+    assert model.settings.intensity_window == (-700, 300)
+    splits = read_table(tmp_path / "results/split_patients/splits.csv", "splits")
+    assert set(splits.query("part == 'train'")["patient_id"]) == {"c0", "renamed"}
+    assert len(model.patients) == 8, "the seven patients here, and c1 under its earlier name"
+
+
+def test_what_the_user_sets_is_not_inherited(first):
+    training = tuning(first, network={"name": "vnet"}, intensity_window="auto")
+    study = study_of(first / "data", train_model=training, make_samples={"spacing_mm": [2, 2, 2]})
+    settings = study.experiment("unet").settings
+    assert study.config.make_samples.spacing_mm == (2, 2, 2)
+    assert settings.network.name == "vnet"
+    assert {"intensity_window", "crop_vox"} <= set(settings.auto)
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        (lambda first: {"pathvars": {"results": str(first / "results")}}, "would overwrite"),
+        (lambda first: {"experiments": ["classes"]}, "no network for classification"),
+        (lambda first: {"train_model": {"start_from": {"study": str(first)}}}, "finished study"),
+    ],
+)
+def test_an_unusable_earlier_study_is_refused(first, settings, message):
+    with pytest.raises(InputError, match=message):
+        study_of(first / "data", **{"train_model": tuning(first)} | settings(first))
+
+
+def started(first, **changes):
+    """Return the earlier network, and one that starts from it in a run with these changes."""
+    path = first / "results/train_model/unet/fold5_seed0/model.pt"
+    model = load_model(path)
+    start_from = {"study": str(first / "results"), "weights": str(path)}
+    # Without a softmax, each output can be compared by itself.
+    run = model.run.with_settings(activation="sigmoid")
+    earlier = create_task(run).build_network(seed=0)
+    earlier.load_state_dict(model.weights)
+    run = run.with_settings(start_from=start_from).replace(**changes)
+    network = create_task(run).build_network(seed=1)
+    load_start(network, run)
+    return earlier.eval(), network.eval()
+
+
+def test_labels_keep_their_outputs_when_one_is_added_and_their_order_changes(first):
+    earlier, network = started(first, structures=("lesion", "cyst", "Organ"))
+    image = torch.randn(1, 1, 8, 16, 16)
+    torch.testing.assert_close(network(image)[:, [2, 0]], earlier(image))
+
+
+def test_a_known_channel_keeps_its_weights_and_a_new_one_has_no_effect_at_first(first):
+    legend = {"channels": [{"name": "PET", "unit": "SUV"}, {"name": "image", "unit": HU}]}
+    earlier, network = started(first, num_channels=2, legend=legend)
+    image = torch.randn(1, 2, 8, 16, 16)
+    torch.testing.assert_close(network(image), earlier(image[:, 1:]))
+
+
+def test_the_window_of_a_ct_is_not_applied_to_mr(first):
+    with pytest.raises(InputError, match="unit is relative"):
+        started(first, legend={"channels": [{"name": "T2", "unit": RELATIVE}]})
+
+
+def test_channels_are_scaled_like_their_namesakes_but_a_ct_stays_one():
+    earlier = [Channel("t2", RELATIVE), Channel("PET", "SUV", 10), Channel("CT", RELATIVE)]
+    own = [Channel("PET", "SUV", 100), Channel("T2", EIGHT_BIT), Channel("CT", HU)]
+    expected = (Channel("PET", "SUV", 10), Channel("T2", RELATIVE), Channel("CT", HU))
+    assert inherit_scaling(own, earlier) == expected
