@@ -98,6 +98,7 @@ nav:
       - explanations/evaluation.md
       - explanations/shards.md
       - explanations/planner.md
+      - explanations/untrusted-folders.md
       - explanations/glossary.md
       - explanations/tested.md
   - Extensions:

@@ -217,7 +217,7 @@ def assert_only_true_phrases(text: str, wanted: dict[str, object]):
 def test_text_from_dicom_headers_is_escaped(real):
     """The manufacturer is "GE <script>1|2". Its bar would end a cell in Markdown."""
     page = (real / "model_card.html").read_text()
-    assert "<td>GE &lt;script&gt;1/2</td>" in page
+    assert "<td>GE &lt;script&gt;1&#124;2</td>" in page
     assert "<script" not in page
 
 

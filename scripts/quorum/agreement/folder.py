@@ -70,6 +70,8 @@ class ComparedFolder:
             root, settings, needs_images=False, skipped_folders=list(models.values())
         )
         description.require_cases()
+        for warning in description.outside_warnings:
+            LOG.warning("warning: %s", warning)
         for name, folder in models.items():
             description = add_reader(description, name, folder)
         facts = list_facts(description)

@@ -1,6 +1,5 @@
 """The command `quorum compare`."""
 
-import sys
 from pathlib import Path
 
 import tyro
@@ -17,6 +16,7 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import Comparison
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
+from quorum.core.terminal import say
 from quorum.folders.settings import settings_from_flags
 
 
@@ -72,8 +72,8 @@ def compare_folder(
     _print_results(comparison)
     if (comparison.cases["num_readers"] == 2).any():
         kind = "union" if config.ties == "inside" else "intersection"
-        print(f"With --ties {config.ties}, the written majority of two readers is their {kind}.")
-    print(f"\nOpen {out_folder / 'index.html'}")
+        say(f"With --ties {config.ties}, the written majority of two readers is their {kind}.")
+    say("", f"Open {out_folder / 'index.html'}")
 
 
 def _parse_models(values: tuple[str, ...]) -> dict[str, Path]:
@@ -86,28 +86,24 @@ def _parse_models(values: tuple[str, ...]) -> dict[str, Path]:
     return models
 
 
-def _emphasize(text: str) -> str:
-    """Return text in bold for a terminal."""
-    return f"\033[1m{text}\033[0m" if sys.stdout.isatty() else text
-
-
 def _print_results(comparison: Comparison) -> None:
     for sentence in overall_verdicts(comparison):
-        print(f"\n{_emphasize(sentence)}")
+        say("", sentence, is_bold=True)
     sections = structure_sections(comparison)
     for section in sections:
         prefix = f"{section.name}: " if len(sections) > 1 else ""
         for statement in section.statements.values():
             headline, *details = statement.lines()
-            print(f"\n{_emphasize(prefix + headline)}", *details, sep="\n")
+            say("", prefix + headline, is_bold=True)
+            say(*details)
             if statement.lacks_patients and section.power:
-                print(f"  {section.sample_size_advice()} The page plots this chance.")
-        print(f"\n{prefix}{section.headline()}", *section.model_scores(), sep="\n")
+                say(f"  {section.sample_size_advice()} The page plots this chance.")
+        say("", f"{prefix}{section.headline()}", *section.model_scores())
     ratings = ratings_table(comparison).rows
     for rating, scale in rating_scales(comparison).items():
-        print(f"\n{rating} ({scale})")
+        say("", f"{rating} ({scale})")
         for row in ratings:
             if (row["Rating"], row["Subgroup"]) == (rating, ALL_CASES):
-                print(f"  {row['Statistic']} {row['Agreement']}: {row['Value']}")
+                say(f"  {row['Statistic']} {row['Agreement']}: {row['Value']}")
     for reason, count in comparison.skipped["reason"].value_counts().items():
-        print(f"Skipped ({reason}): {count}")
+        say(f"Skipped ({reason}): {count}")

@@ -4,6 +4,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from quorum.core.terminal import say
 from quorum.jobs import readiness
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
@@ -30,10 +31,10 @@ def doctor(
     call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
     is_ready = True
     for check in _run_checks(call):
-        print(check, flush=True)
+        say(*str(check).split("\n"))
         if check.level == Level.ERROR:
             is_ready = False
-    print("ready" if is_ready else "not ready: fix the errors above")
+    say("ready" if is_ready else "not ready: fix the errors above")
     if not is_ready:
         sys.exit(1)
 

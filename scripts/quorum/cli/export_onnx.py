@@ -6,6 +6,7 @@ from pathlib import Path
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
+from quorum.core.terminal import say
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
 from quorum.results.export.screening_models import export_screening_model, metadata_class, why_unfit
@@ -51,7 +52,7 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
             role = metadata_class(model).role
             if role not in by_role:
                 by_role[role] = model
-                print(f"{export_screening_model(model, out_folder)}: from {path}")
+                say(f"{export_screening_model(model, out_folder)}: from {path}")
             if not is_same_experiment(model.run, by_role[role].run):
                 LOG.info("skipped %s for %s.onnx, which has a model", path, role)
             elif is_applicable and not _may_lack_role(model):
@@ -59,7 +60,7 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     for ensemble in group_runs(sorted(members, key=lambda member: member[0])):
         if len(ensemble.models) > 1 or _may_lack_role(ensemble.models[0]):
             folds = ", ".join(str(model.run.fold) for model in ensemble.models)
-            print(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
+            say(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
     if not by_role and not members:
         raise InputError(
             f"{', '.join(map(str, models))} holds no network that can be exported",

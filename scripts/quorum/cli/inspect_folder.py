@@ -8,6 +8,7 @@ import tyro
 from quorum.core.files import atomic_folder, check_replaceable, write_text
 from quorum.core.logs import recording_libraries
 from quorum.core.provenance import step
+from quorum.core.terminal import say
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import TABLE_NAME, to_csv
 from quorum.folders.names import plain_name
@@ -62,6 +63,6 @@ def inspect_folder(
         write_text(temporary / TABLE_NAME, to_csv(final_rows(described)))
         if log.getvalue():
             write_text(temporary / "log.txt", log.getvalue())
-    print(*summarize(described), f"odd cases: {len(oddities)}", sep="\n")
-    print(f"\nOpen {out_folder / 'index.html'}", flush=True)
+    say(*summarize(described), f"odd cases: {len(oddities)}")
+    say("", f"Open {out_folder / 'index.html'}")
     described.require_cases()

@@ -13,6 +13,7 @@ from quorum.core import advice
 from quorum.core.errors import InputError
 from quorum.core.files import remove
 from quorum.core.logs import LOG
+from quorum.core.terminal import say
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.console import failed_job_lines
 from quorum.jobs.launch import run_workflow
@@ -75,7 +76,7 @@ def plan(
 
     call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
     for estimate in estimate_run(call):
-        print("\n".join(estimate.lines()))
+        say(*estimate.lines())
 
 
 def status(*, folder: Path = Path()) -> None:
@@ -115,7 +116,7 @@ def status(*, folder: Path = Path()) -> None:
     lines += status_lines(run)
     if run.uses_cluster and not run.has_ended:
         lines += cluster_lines(folder, read_queue())
-    print("\n".join(lines))
+    say(*"\n".join(lines).split("\n"))
 
 
 def clean(*, results: Path = Path("results")) -> None:

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from quorum.core.files import atomic_folder
+from quorum.core.terminal import say
 from quorum.screening.models.loading import load_models
 from quorum.screening.models.metadata import Metadata, WholeImageMetadata
 from quorum.screening.models.network import Network
@@ -33,7 +34,7 @@ def write_page(*, models: Path | None = None, out_folder: Path = Path("results/p
     networks = _load_networks(models)
     with atomic_folder(out_folder, kind="page") as folder:
         page.write_page(folder / _PAGE_NAME, networks)
-    print(f"page: {(out_folder / _PAGE_NAME).resolve()}")
+    say(f"page: {(out_folder / _PAGE_NAME).resolve()}")
 
 
 def _load_networks(folder: Path | None) -> list[Network[Metadata]]:

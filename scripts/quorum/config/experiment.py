@@ -121,11 +121,17 @@ def experiment_paths() -> dict[str, Path]:
     directory. Of two files of the same name, the later one counts, and one outside a group wins.
     """
     own_folder = Path("config", "experiments").resolve()
-    paths = [
-        *CONFIG.glob("experiments/**/*.yaml"),
-        *extension_files("config/experiments/**/*.yaml"),
-        *sorted(own_folder.glob("*/*.yaml")),
-        *own_folder.glob("*.yaml"),
-    ]
+    paths = [*_bundled_paths(), *sorted(own_folder.glob("*/*.yaml")), *own_folder.glob("*.yaml")]
     paths_by_name = {path.stem: path for path in paths}
     return dict(sorted(paths_by_name.items()))
+
+
+def replacing_files() -> list[Path]:
+    """Return the files in the working directory that take the place of bundled experiments."""
+    bundled = _bundled_paths()
+    paths = experiment_paths()
+    return sorted({paths[path.stem] for path in bundled}.difference(bundled))
+
+
+def _bundled_paths() -> list[Path]:
+    return [*CONFIG.glob("experiments/**/*.yaml"), *extension_files("config/experiments/**/*.yaml")]

@@ -23,6 +23,7 @@ import tyro
 from quorum.core.errors import InputError, Preempted, reading
 from quorum.core.files import raise_for_disk_error
 from quorum.core.logs import LIBRARY_LOG
+from quorum.core.terminal import PrintableFormatter, say
 
 EXIT_INPUT_ERROR = 1
 EXIT_PREEMPTED = 75
@@ -35,6 +36,7 @@ _FLAG_STYLE = (
     tyro.conf.FlagConversionOff,
     tyro.conf.AvoidSubcommands,
 )
+_SAFE_PATH = "PYTHONSAFEPATH"
 _Result = TypeVar("_Result")
 
 # Importing torch or pandas creates a million objects, none of them garbage. A script imports this
@@ -120,11 +122,14 @@ def as_command() -> Iterator[None]:
     """Run a block as a whole program, which logs to stderr.
 
     An `InputError`, SIGTERM's `Preempted` or Ctrl-C ends the process with a one-line message and
-    its own exit status, instead of a traceback.
+    its own exit status, instead of a traceback. No Python that the block starts, however
+    indirectly, imports from the working directory.
     """
-    logging.basicConfig(level=logging.INFO, format="%(message)s", stream=sys.stderr)
+    handler = logging.StreamHandler(sys.stderr)
+    handler.setFormatter(PrintableFormatter())
+    logging.basicConfig(level=logging.INFO, handlers=[handler])
     try:
-        with _explaining_disk_errors():
+        with _explaining_disk_errors(), _safe_import_path():
             yield
             _flush_stdout()
     except InputError as error:
@@ -174,6 +179,22 @@ def _separate_flags(argv: list[str], own_flags: set[str]) -> tuple[list[str], li
 
 
 @contextlib.contextmanager
+def _safe_import_path() -> Iterator[None]:
+    """Give every Python that starts during the block the flag `-P`, through its variable.
+
+    Otherwise `python -m` and `python -c` look in the working directory first, which may be a
+    download. Snakemake's jobs on a cluster and multiprocessing's workers start in these ways.
+    """
+    previous = os.environ.get(_SAFE_PATH, "")
+    os.environ[_SAFE_PATH] = "1"
+    try:
+        yield
+    finally:
+        # Python treats an empty variable as unset.
+        os.environ[_SAFE_PATH] = previous
+
+
+@contextlib.contextmanager
 def _explaining_disk_errors() -> Iterator[None]:
     """Turn a full disk or a missing permission in the block into an `InputError`."""
     try:
@@ -188,7 +209,7 @@ def _exit(status: int, message: str) -> NoReturn:
         _flush_stdout()
     except OSError:
         _discard_stdout()
-    print(message, file=sys.stderr)
+    say(*message.split("\n"), file=sys.stderr)
     sys.exit(status)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.core.advice import note_on_flags
+from quorum.core.terminal import printable
 
 _MAX_LISTED_NAMES = 100
 _MIN_SIMILARITY = 0.5
@@ -29,7 +30,7 @@ class InputError(Exception):
 
     def __str__(self) -> str:
         note = note_on_flags(self.fix)
-        return f"{self.what}; expected {self.expected}; to fix it, {self.fix}.{note}"
+        return printable(f"{self.what}; expected {self.expected}; to fix it, {self.fix}.") + note
 
 
 class Dropped(Exception):

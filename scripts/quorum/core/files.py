@@ -9,6 +9,7 @@ import json
 import os
 import re
 import shutil
+import stat
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -169,10 +170,28 @@ def make_new_folder(path: Path) -> Path:
             return folder
 
 
+def read_text(path: str | Path, max_mb: int, encoding: str = "utf-8") -> str:
+    """Return the text of an untrusted file.
+
+    Raises:
+        OSError: If it can't be read.
+        ValueError: If it is too large, in another encoding, or a pipe or device, which may not end.
+    """
+    status = os.stat(path)
+    if not stat.S_ISREG(status.st_mode):
+        raise ValueError("not a regular file")
+    if status.st_size > max_mb << 20:
+        raise ValueError(f"more than {max_mb} MB")
+    with open(path, encoding=encoding) as stream:
+        # Files in /proc have more content than their size says.
+        return stream.read(status.st_size)
+
+
 def write_text(path: str | Path, text: str) -> None:
     """Write a text file in UTF-8, atomically."""
     with atomic_file(path) as temporary:
-        temporary.write_text(text, encoding="utf-8")
+        # Names from files may have characters that UTF-8 can't hold.
+        temporary.write_text(text, encoding="utf-8", errors="backslashreplace", newline="")
 
 
 def is_file_name(text: str) -> bool:
@@ -250,6 +269,11 @@ def listing_digest(folder: str | Path) -> str:
     return sha256_text(repr(content))[:16]
 
 
+def leads_above(link: Path, root: str | Path) -> bool:
+    """Return whether a path is a link to a folder that contains `root`, such as `..` or `/`."""
+    return link.is_symlink() and link.resolve() in Path(root).resolve().parents
+
+
 def list_files(folder: str | Path) -> list[ListedFile]:
     """Return all files below a folder, sorted. Links are followed, but not in circles.
 
@@ -266,7 +290,9 @@ def list_files(folder: str | Path) -> list[ListedFile]:
             # A link leads here again. This folder's own files are listed under this path too,
             # but emptying the list stops `os.walk` from going deeper.
             subfolders.clear()
-        subfolders.sort()
+        subfolders[:] = sorted(
+            name for name in subfolders if not leads_above(Path(parent, name), folder)
+        )
         visited_folders.add(real_parent)
         for name in names:
             path = os.path.join(parent, name)

@@ -78,7 +78,7 @@ class Settings(BaseModel):
         Raises:
             InputError: If the file is missing, isn't YAML, or has a wrong setting.
         """
-        errors = (OSError, UnicodeDecodeError, yaml.YAMLError)
+        errors = (OSError, yaml.YAMLError)
         with reading(path, "a YAML file", "name an existing file, in valid YAML", errors):
             content = load_yaml(path)
         return cls.parse(content, origin=str(path))

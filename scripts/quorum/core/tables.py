@@ -4,6 +4,7 @@ Next to a CSV file is `<name>.csv-metadata.json` (named as in W3C's "CSV on the 
 columns' units and the table's provenance. A Parquet file holds the same in its own metadata.
 """
 
+import csv
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -27,9 +28,10 @@ _TEXT_TYPES = ("string", "strings")
 _LIST_ROWS_PER_GROUP = 2048
 
 # Spreadsheets run a text that starts like this as a formula, unless a quote precedes it.
-_FORMULA = r"(?='*(?:[=@\t\r]|[+-](?!\d*\.?\d*$)))"
+_FORMULA = r"(?='*(?:[=@\t\r]|[+-](?!\d*+\.?\d*$)))"
 _BARE_FORMULA = re.compile(f"^{_FORMULA}")
 _QUOTED_FORMULA = re.compile(f"^'{_FORMULA}")
+_NEW_CELL = re.compile(r"\r|[;\t][=@+-]")
 
 
 def write_table(
@@ -183,8 +185,24 @@ def read_benchmarks(folder: Path) -> pd.DataFrame:
 
 def csv_text(frame: pd.DataFrame) -> str:
     """Return any table as CSV that is safe to open in a spreadsheet."""
-    cells = frame.map(lambda cell: _BARE_FORMULA.sub("'", cell) if isinstance(cell, str) else cell)
-    return str(cells.to_csv(index=False, lineterminator="\n"))
+    return _to_csv(frame.map(_quote_formula).rename(columns=_quote_formula))
+
+
+def unquote_formula(cell: str) -> str:
+    """Return a cell without the quote that `csv_text` puts before a formula."""
+    return _QUOTED_FORMULA.sub("", cell) if cell.startswith("'") else cell
+
+
+def _quote_formula(cell: object) -> object:
+    return _BARE_FORMULA.sub("'", cell) if isinstance(cell, str) else cell
+
+
+def _to_csv(frame: pd.DataFrame) -> str:
+    text = str(frame.to_csv(index=False, lineterminator="\n"))
+    # Python leaves these unquoted, but a spreadsheet may start a new cell after them.
+    if _NEW_CELL.search(text):
+        return str(frame.to_csv(index=False, lineterminator="\n", quoting=csv.QUOTE_NONNUMERIC))
+    return text
 
 
 def _frame_from_rows(rows: Sequence[Mapping[str, object]], table: str) -> pd.DataFrame:
@@ -232,8 +250,7 @@ def _write_csv(frame: pd.DataFrame, path: Path, columns: list[Column], table: st
             frame[column.name] = _replace_at_start(frame[column.name], _BARE_FORMULA, "'")
     metadata = {"url": path.name, "table": table, **_metadata(columns)}
     write_text(_metadata_path(path), json.dumps(metadata, indent=1, sort_keys=True) + "\n")
-    with atomic_file(path) as temporary:
-        frame.to_csv(temporary, index=False, lineterminator="\n")
+    write_text(path, _to_csv(frame))
 
 
 def _write_parquet(frame: pd.DataFrame, path: Path, columns: list[Column]) -> None:

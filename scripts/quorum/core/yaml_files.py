@@ -2,11 +2,15 @@
 
 import copy
 import functools
+import re
 from collections.abc import Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeAlias
 
 import yaml
+
+from quorum.core.files import read_text
 
 Block: TypeAlias = dict[str, Any]
 """A mapping from YAML or JSON that hasn't been validated yet; see `Settings.parse`."""
@@ -14,16 +18,44 @@ Block: TypeAlias = dict[str, Any]
 # The safe loader in C is ten times as fast, but not every build of PyYAML has it.
 _SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
+_MAX_MB = 1
+_MAX_DEPTH = 50
+# The number of values and characters, with each alias counted as what it stands for.
+_MAX_SIZE = 2_000_000
+# Python takes quadratic time to read such a number, and refuses to print it.
+_HUGE_NUMBER = re.compile(r"[-+]*\d\S{1000,}")
+
+
+@dataclass
+class _Extent:
+    """How large and how deeply nested a value is, once its aliases are expanded."""
+
+    anchor: str | None = None
+    size: int = 1
+    depth: int = 0
+
 
 def load_yaml(path: str | Path) -> Any:
-    """Return the content of a YAML file. No tag in it can run code.
+    """Return the content of a YAML file; see `parse_yaml`.
 
     Raises:
         OSError: If the file can't be read.
-        yaml.YAMLError: If it isn't YAML.
+        yaml.YAMLError: If it isn't YAML, or is too large.
     """
-    text = Path(path).read_text(encoding="utf-8")
-    return copy.deepcopy(_parse_yaml(text))
+    try:
+        text = read_text(path, _MAX_MB)
+    except ValueError as error:
+        raise yaml.YAMLError(str(error)) from error
+    return parse_yaml(text)
+
+
+def parse_yaml(text: str) -> Any:
+    """Return the content of untrusted YAML. No tag in it can run code.
+
+    Raises:
+        yaml.YAMLError: If it isn't YAML, or is too large or too deeply nested.
+    """
+    return copy.deepcopy(_parse_once(text))
 
 
 def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> Block:
@@ -38,5 +70,45 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> Block:
 
 
 @functools.lru_cache(maxsize=512)
-def _parse_yaml(text: str) -> Any:
-    return yaml.load(text, Loader=_SafeLoader)
+def _parse_once(text: str) -> Any:
+    try:
+        _check_extent(text)
+        return yaml.load(text, Loader=_SafeLoader)
+    except (AttributeError, LookupError, OverflowError, TypeError, ValueError) as error:
+        # PyYAML raises these for values such as the date 2020-13-01, or `!!bool maybe`.
+        raise yaml.YAMLError(f"a value is malformed: {error}") from error
+
+
+def _check_extent(text: str) -> None:
+    """Refuse YAML that would overflow the loader's stack, or whose aliases multiply its size."""
+    anchored: dict[str | None, _Extent] = {}
+    unfinished = [_Extent()]
+    for event in yaml.parse(text, Loader=_SafeLoader):
+        if isinstance(event, yaml.CollectionStartEvent):
+            unfinished.append(_Extent(event.anchor))
+            _check_depth(len(unfinished))
+            continue
+        if isinstance(event, yaml.CollectionEndEvent):
+            value = unfinished.pop()
+        elif isinstance(event, yaml.ScalarEvent):
+            if _HUGE_NUMBER.match(event.value.strip()):
+                raise yaml.YAMLError("a number is too long")
+            value = _Extent(event.anchor, size=1 + len(event.value))
+        elif isinstance(event, yaml.AliasEvent):
+            if event.anchor not in anchored:
+                raise yaml.YAMLError(f"the alias *{event.anchor} is unknown, or contains itself")
+            value = anchored[event.anchor]
+        else:
+            continue
+        anchored[value.anchor] = value
+        parent = unfinished[-1]
+        parent.size += value.size
+        parent.depth = max(parent.depth, value.depth + 1)
+        _check_depth(parent.depth)
+        if parent.size > _MAX_SIZE:
+            raise yaml.YAMLError(f"its aliases expand to more than {_MAX_SIZE:,} characters")
+
+
+def _check_depth(depth: int) -> None:
+    if depth > _MAX_DEPTH:
+        raise yaml.YAMLError(f"it is nested more than {_MAX_DEPTH} levels deep")

@@ -1,7 +1,10 @@
 """Read the CSV files of a folder, as spreadsheets and scripts write them."""
 
 import csv
+import io
+import os
 import re
+import warnings
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,6 +12,8 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.core.errors import reading
+from quorum.core.files import read_text
+from quorum.core.tables import unquote_formula
 from quorum.folders.names import is_hidden
 
 PATIENT_COLUMNS = ("patient(id)?", "(subject|participant)(id)?", "pid", "lesionid")
@@ -20,6 +25,10 @@ _DELIMITERS = ",;\t"
 _ENCODINGS = ("utf-8-sig", "utf-16", "cp1252")
 # The header alone may not show the encoding.
 _SNIFFED_CHARACTERS = 1 << 20
+_MAX_MB = 256
+# As in Excel. The module csv limits the length of a cell.
+_MAX_COLUMNS = 16_384
+_MAX_CELLS = 20_000_000
 # Lines count from 1, and the first is the header.
 _LINE_OF_FIRST_ROW = 2
 
@@ -39,25 +48,43 @@ class CsvFile:
         """Return its cells as text, indexed by the number of each row's line in the file.
 
         Raises:
-            InputError: If it is damaged.
+            InputError: If it is damaged, or too large.
         """
-        with reading(self.path, "a CSV", "correct it"):
+        errors = (OSError, ValueError, csv.Error, pd.errors.ParserWarning)
+        with (
+            reading(self.path, "a CSV", "correct it", errors),
+            # pandas only warns as it drops the cells that have no column.
+            warnings.catch_warnings(action="error", category=pd.errors.ParserWarning),
+        ):
+            text = read_text(self.path, _MAX_MB, self.encoding)
+            self._check_size(text)
             table = pd.read_csv(
-                self.path,
-                encoding=self.encoding,
+                io.StringIO(text),
                 sep=self.delimiter,
                 skiprows=self.num_skipped_lines,
                 skip_blank_lines=False,  # They count as lines.
+                index_col=False,
                 dtype=str,
                 keep_default_na=False,  # Words such as None and NA are text.
                 skipinitialspace=True,
             )
+            table = table.rename(columns=lambda name: unquote_formula(name.strip()).lower())
+            if table.columns.has_duplicates:
+                raise ValueError("two columns have the same name")
         first_line = self.num_skipped_lines + _LINE_OF_FIRST_ROW
         table.index = pd.RangeIndex(first_line, first_line + len(table))
-        table = table.rename(columns=lambda name: str(name).strip().lower())
-        table = table.apply(lambda column: column.str.strip())
+        table = table.map(lambda cell: unquote_formula(cell.strip())).astype(str)
         # Spreadsheets leave empty rows at the end.
         return table[(table != "").any(axis=1)]
+
+    def _check_size(self, text: str) -> None:
+        """Raise a `ValueError` if the table is too large. pandas fills up every short row."""
+        rows = csv.reader(io.StringIO(text), delimiter=self.delimiter, skipinitialspace=True)
+        num_columns = 0
+        for num_rows, row in enumerate(rows, start=1):
+            num_columns = max(num_columns, len(row))
+            if num_columns > _MAX_COLUMNS or num_rows * num_columns > _MAX_CELLS:
+                raise ValueError(f"more than {_MAX_COLUMNS:,} columns or {_MAX_CELLS:,} cells")
 
 
 def find_csv_files(root: Path) -> list[CsvFile]:
@@ -75,6 +102,9 @@ def find_column(columns: Iterable[str], patterns: Sequence[str]) -> str | None:
 
 def sniff_csv(path: Path) -> CsvFile | None:
     """Return a CSV file with its encoding and delimiter; None if it can't be read."""
+    # Opening a pipe would wait for ever.
+    if not os.path.isfile(path):
+        return None
     for encoding in _ENCODINGS:
         try:
             with open(path, encoding=encoding) as stream:

@@ -6,18 +6,22 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from quorum.core.errors import InputError, reading
+from quorum.core.files import read_text
 from quorum.core.yaml_files import Block
 from quorum.folders.names import image_stem, is_mask_name, natural_order, visible_folders
 from quorum.images.legend import colour_label
 
 DATASET_JSON = "dataset.json"
 """nnU-Net's description of a data set, in version 1 or 2."""
+MALFORMED = (AttributeError, LookupError, OverflowError, RecursionError, TypeError, ValueError)
+"""What a JSON file of the wrong shape causes."""
 
-_MAX_JSON_MB = 64
+_MAX_FILE_MB = 64
+_ESCAPED_SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
 _CLASS_NAMES = "class_names.txt"
 _VOC_VOID = 255
 _LABELMAP = "labelmap.txt"
-_LABELMAP_LINE = re.compile(r"^([^#:\n]+):(\d+),(\d+),(\d+):", re.MULTILINE)
+_LABELMAP_LINE = re.compile(r"^([^#:\n]+):(\d{1,3}),(\d{1,3}),(\d{1,3}):", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -53,7 +57,7 @@ def read_declaration(root: Path) -> Declaration:
     ignored = labels.pop("ignore", ())
     background = labels.pop("background", (0,))
     structures = {name: values for name, values in labels.items() if values != background}
-    with reading(path, "nnU-Net's format", "correct it", (TypeError, ValueError)):
+    with reading(path, "nnU-Net's format", "correct it", MALFORMED):
         # Version 1 calls them modalities.
         channels = dict(content.get("channel_names") or content.get("modality") or {})
         class_order = tuple(map(int, content.get("regions_class_order") or ()))
@@ -84,7 +88,7 @@ def read_instance_classes(mask: Path) -> dict[int, int] | None:
     try:
         instances = read_json_object(instances_file(mask))["instances"]
         return {int(label): int(category) for label, category in instances.items()}
-    except (InputError, AttributeError, KeyError, TypeError, ValueError):
+    except (InputError, *MALFORMED):
         # There is none, or it is another program's.
         return None
 
@@ -97,9 +101,11 @@ def instances_file(mask: Path) -> Path:
 def read_json_object(path: Path) -> Block:
     """Return the object in a JSON file; raises an `InputError` for anything else."""
     with reading(path, "a JSON object", "correct it", (OSError, ValueError, RecursionError)):
-        if path.stat().st_size > _MAX_JSON_MB << 20:
-            raise ValueError(f"more than {_MAX_JSON_MB} MB")
-        content = json.loads(path.read_text(encoding="utf-8-sig"))
+        text = read_text(path, _MAX_FILE_MB, "utf-8-sig")
+        content = json.loads(text)
+        if _ESCAPED_SURROGATE.search(text):
+            # Raises for half of a pair, which is no character, and can't be written anywhere.
+            json.dumps(content, ensure_ascii=False).encode()
         if not isinstance(content, dict):
             raise ValueError("not an object")
     return content
@@ -111,7 +117,7 @@ def _parse_labels(labels: object, path: Path) -> dict[str, tuple[int, ...]]:
     Version 1 has {"1": "liver"}, version 2 {"liver": 1}, and for a region {"liver": [1, 2]}.
     """
     expected = '{"background": 0, "liver": 1} or, of version 1, {"0": "background", "1": "liver"}'
-    with reading(f"the labels of {path}", expected, "correct them", (TypeError, ValueError)):
+    with reading(f"the labels of {path}", expected, "correct them", MALFORMED):
         if not isinstance(labels, dict):
             raise TypeError("they are no JSON object")
         if all(str(key).isdigit() for key in labels):
@@ -137,11 +143,8 @@ def _read_class_names(path: Path) -> Declaration:
     """Return what labelme's export to Pascal VOC's layout declares, if the file is from it."""
     if not path.is_file():
         return Declaration()
-    with (
-        reading(path, "labelme's list of classes", "correct it"),
-        open(path, encoding="utf-8") as file,
-    ):
-        names = file.read(_MAX_JSON_MB << 20).strip().splitlines()
+    with reading(path, "labelme's list of classes", "correct it"):
+        names = read_text(path, _MAX_FILE_MB).strip().splitlines()
     if names[:1] != ["_background_"]:
         return Declaration()
     structures = {name.strip(): (label,) for label, name in enumerate(names) if label}
@@ -149,11 +152,8 @@ def _read_class_names(path: Path) -> Declaration:
 
 
 def _read_labelmap(path: Path) -> Declaration:
-    with (
-        reading(path, "CVAT's list of colours", "correct it"),
-        open(path, encoding="utf-8") as file,
-    ):
-        lines = _LABELMAP_LINE.findall(file.read(_MAX_JSON_MB << 20))
+    with reading(path, "CVAT's list of colours", "correct it"):
+        lines = _LABELMAP_LINE.findall(read_text(path, _MAX_FILE_MB))
     labels = {name: colour_label(*map(int, colour)) for name, *colour in lines}
     background = labels.get("background", 0)
     structures = {name: (label,) for name, label in labels.items() if label != background}

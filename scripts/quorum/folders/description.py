@@ -15,7 +15,7 @@ from quorum.folders import channels, checks, readers, segments, structures, tria
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.copies import find_copies
 from quorum.folders.declarations import read_declaration
-from quorum.folders.file_table import FileTable, FolderQuery
+from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
 from quorum.folders.formats import annotations, case_table
 from quorum.folders.grouping import to_cases
 from quorum.folders.listing import list_files
@@ -122,6 +122,18 @@ class FolderDescription:
         legend = replace(self.legend, channels=inherited)
         cases = tuple(replace(case, legend=legend) for case in self.cases)
         return replace(self, legend=legend, cases=cases, origins={**self.origins, **origins})
+
+    @functools.cached_property
+    def outside(self) -> dict[str, str]:
+        """The real path of each file that is outside the folder; those with a role come first."""
+        # Files without a role count too: an .mhd file's voxels are in one.
+        rows = sorted(self.files.rows, key=lambda row: row.role == "unused")
+        return outside_files(self.root, (row.path for row in rows))
+
+    @property
+    def outside_warnings(self) -> list[str]:
+        """A sentence on the files that are outside the folder, if there are any."""
+        return [outside_warning(self.outside, is_private=self.is_private)] if self.outside else []
 
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""

@@ -1,23 +1,24 @@
 """The table of files: the role of each file or segment in a folder, or why it is unused."""
 
-import csv
 import difflib
 import functools
-import io
 import os
 import re
 import unicodedata
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal, TypeAlias
 
+import pandas as pd
+
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.files import MANIFEST_NAME
+from quorum.core.tables import csv_text
 from quorum.folders.cases import CaseLabel, Coding
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidden
-from quorum.folders.outlines import has_outlines
+from quorum.folders.outlines import file_of, has_outlines
 from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.settings import FolderSettings
 from quorum.images.image_files import SUFFIXES
@@ -35,6 +36,7 @@ _NOT_DICOM = re.compile(
     r"\.(?:json(?:#[^/]+)?|xml|txt|[ct]sv|xlsx?|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$",
     re.IGNORECASE,
 )
+_NUM_NAMED_OUTSIDE = 4
 _NUM_NEAREST_PATHS = 3
 _MAX_COMPARED_PATHS = 500
 
@@ -145,6 +147,26 @@ def may_be_dicom(path: str) -> bool:
     return not is_image and not _NOT_DICOM.search(path)
 
 
+def outside_files(root: Path, paths: Iterable[str]) -> dict[str, str]:
+    """Return the real paths of those files that a link, `..` or an absolute path puts elsewhere.
+
+    Args:
+        root: The folder that they seem to belong to.
+        paths: Relative to it, or absolute. They are the keys of the result.
+    """
+    inside = os.path.join(os.path.realpath(root), "")
+    files = (path for path in dict.fromkeys(map(file_of, paths)) if os.path.isfile(root / path))
+    real_paths = {path: os.path.realpath(root / path) for path in files}
+    return {path: real for path, real in real_paths.items() if not real.startswith(inside)}
+
+
+def outside_warning(real_paths: Mapping[str, str], *, is_private: bool = False) -> str:
+    """Return a sentence on some `outside_files`. It names none if they are private."""
+    count = "1 file is" if len(real_paths) == 1 else f"{len(real_paths)} files are"
+    named = [f"{path} ({real})" for path, real in real_paths.items()][:_NUM_NAMED_OUTSIDE]
+    return f"{count} outside the folder" + ("" if is_private else f", such as {', '.join(named)}")
+
+
 def match_patterns(
     query: FolderQuery, patterns: FolderSettings, *, strict: bool = True
 ) -> list[FileRow]:
@@ -168,9 +190,9 @@ def match_patterns(
         remaining += filter(has_outlines, query.paths)
     for pattern, role in compiled:
         unmatched = []
-        for path in remaining:
-            # macOS writes letters and their accents apart.
-            values = pattern.match(unicodedata.normalize("NFC", path))
+        # macOS writes letters and their accents apart.
+        matches = pattern.match_each([unicodedata.normalize("NFC", path) for path in remaining])
+        for path, values in zip(remaining, matches, strict=True):
             if values is None:
                 unmatched.append(path)
                 continue
@@ -185,16 +207,14 @@ def match_patterns(
 def to_csv(rows: Sequence[FileRow]) -> str:
     """Return rows as the text of a files.csv, which `formats.files_csv` reads back."""
     label_names = list(dict.fromkeys(name for row in rows for name in row.labels or ()))
-    text = io.StringIO()
-    writer = csv.writer(text, lineterminator="\n")
-    writer.writerow([*COLUMNS, *label_names])
+    lines = []
     for row in rows:
         # A file's name need not be UTF-8.
         path = os.fsencode(row.path).decode(errors="replace")
         cells = {"path": path, "class": row.category, "merge": "yes" if row.merge else ""}
         own = [cells[name] if name in cells else getattr(row, name) for name in COLUMNS]
-        writer.writerow([*own, *(_cell((row.labels or {}).get(name)) for name in label_names)])
-    return text.getvalue()
+        lines.append([*own, *(_cell((row.labels or {}).get(name)) for name in label_names)])
+    return csv_text(pd.DataFrame(lines, columns=[*COLUMNS, *label_names], dtype=object))
 
 
 def _cell(value: CaseLabel | None) -> str:
@@ -216,7 +236,8 @@ def _dicom_candidates(query: FolderQuery) -> list[str]:
 
 def _no_match_error(pattern: Pattern, query: FolderQuery) -> InputError:
     what = f"the pattern {pattern.text} matches no file in {query.root}"
-    if path := next(filter(pattern.regex.fullmatch, query.paths), None):
+    matches = zip(query.paths, pattern.match_each(query.paths), strict=True)
+    if path := next((path for path, values in matches if values is not None), None):
         if path in query.image_paths or may_be_dicom(path):
             return InputError(
                 f"the pattern {pattern.text} only matches files of another pattern, such as {path}",

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from quorum.core.terminal import printable
 from quorum.folders.cases import Case
 from quorum.folders.survey import MaskValues
 
@@ -18,7 +19,7 @@ class Fact(NamedTuple):
     origin: str
 
     def __str__(self) -> str:
-        return f"{self.topic}: {self.value} ({self.origin})"
+        return printable(f"{self.topic}: {self.value} ({self.origin})")
 
 
 def treatment_facts(

@@ -10,6 +10,7 @@ from typing import TypeAlias
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
 from quorum.folders.names import natural_order
+from quorum.folders.patterns import names_match
 from quorum.folders.settings import FolderSettings, StructureRule, open_question
 from quorum.folders.structures import BINARY_LABELS
 from quorum.images.legend import FIRST_COLOUR, Structure, format_label
@@ -35,7 +36,7 @@ def match_by_rules(rules: Mapping[str, StructureRule], names: Collection[str]) -
         if isinstance(rule, tuple):
             matches[structure] = rule
             continue
-        found = [name for name in names if rule and re.search(rule, name, re.IGNORECASE)]
+        found = [name for name in names if rule and names_match(rule, name)]
         found = found or [name for name in names if words_of(name) == words_of(structure)]
         if found:
             matches[structure] = tuple(sorted(found))

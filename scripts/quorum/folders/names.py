@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from quorum.core.errors import InputError
+from quorum.core.time_limits import matching_in_time
 from quorum.images.image_files import SUFFIXES
 
 UNSUPPORTED_SUFFIXES = (".avif", ".h5", ".hdr", ".heic", ".jp2", ".mgz", ".npy", ".npz", ".webp")
@@ -66,7 +67,7 @@ def group_like_paths(paths: Iterable[str]) -> list[list[str]]:
 
 def natural_order(name: str) -> list[str | int]:
     """Return a key that sorts `reader2` before `reader10`."""
-    return [int(part) if part.isdecimal() else part for part in re.split(r"(\d+)", name)]
+    return [int(part) if part.isdecimal() else part for part in re.split(r"(\d{1,100})", name)]
 
 
 def is_hidden(relative_path: str) -> bool:
@@ -122,11 +123,13 @@ def find_patient(name: str, pattern: str | None) -> str:
     """
     if pattern is None:
         return name
-    match = re.search(pattern, name)
-    if match is None:
+    with matching_in_time(pattern):
+        match = re.search(pattern, name)
+    patient = match and match[1 if match.re.groups else 0]
+    if patient is None:
         raise InputError(
             f"the setting patient, {pattern!r}, doesn't match the name {name}",
             r"a regular expression that matches the patient in every file's name, such as 'p\d+'",
             "correct it, or omit it if each image is from another patient",
         )
-    return match[1] if match.re.groups else match[0]
+    return patient

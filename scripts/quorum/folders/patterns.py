@@ -1,17 +1,19 @@
 """Patterns with wildcards as in Snakemake, such as `{part}/images/{case}_*.tif`."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
 from quorum.core.errors import suggest_name
+from quorum.core.time_limits import matching_in_time
 
 WILDCARDS = ("case", "patient", "reader", "repeat", "structure", "channel", "class", "part", "site")
 
 PatternEntry: TypeAlias = str | dict[str, str | bool]
 """A pattern as users write it: a text, or `{pattern: text}` with fixed values and `merge`."""
 
+_MAX_LENGTH = 4000
 # A wildcard's regular expression may have braces of its own, as in {case,\d{3}}.
 _SYNTAX = re.compile(
     r"\{\s*(?P<name>\w+)\s*(?:,\s*(?P<regex>(?:[^{}]|\{\d+(?:,\d*)?\})*))?\}"
@@ -45,8 +47,36 @@ class Pattern:
 
     def match(self, name: str) -> dict[str, str] | None:
         """Return the values of the wildcards if the pattern matches a whole name, or else None."""
-        found = self.regex.fullmatch(name)
-        return {**self.fixed, **found.groupdict()} if found else None
+        return self.match_each([name])[0]
+
+    def match_each(self, names: Sequence[str]) -> list[dict[str, str] | None]:
+        """Return `match` for each name; raises an `InputError` if that takes too long."""
+        with matching_in_time(self.text, len(names)):
+            matches = [self.regex.fullmatch(name) for name in names]
+        return [{**self.fixed, **found.groupdict("")} if found else None for found in matches]
+
+
+def compile_regex(expression: str) -> re.Pattern[str]:
+    """Compile an untrusted regular expression. Match it within `matching_in_time`.
+
+    Raises:
+        ValueError: If it is malformed.
+    """
+    try:
+        return re.compile(expression)
+    except (re.error, OverflowError, RecursionError) as error:
+        reason = error.msg if isinstance(error, re.error) else error
+        raise ValueError(f"the regular expression is wrong: {reason}") from error
+
+
+def names_match(rule: str, name: str) -> bool:
+    """Return whether a structure's regular expression is found in a name, in any case.
+
+    Raises:
+        InputError: If that takes too long.
+    """
+    with matching_in_time(rule):
+        return bool(re.search(rule, name, re.IGNORECASE))
 
 
 def parse_pattern(entry: PatternEntry) -> Pattern:
@@ -64,6 +94,8 @@ def parse_pattern(entry: PatternEntry) -> Pattern:
     merges = str(options.pop("merge", False)).lower() == "true"
     if not text:
         raise ValueError("the pattern is missing; put it in quotes if it starts with a brace")
+    if len(text) > _MAX_LENGTH:
+        raise ValueError(f"a pattern has at most {_MAX_LENGTH} characters")
     if text.startswith(("/", "~")) or ".." in text.split("/"):
         raise ValueError("a pattern is relative to the folder, and can't leave it")
     for name in options:
@@ -113,10 +145,10 @@ def _compile(text: str, pieces: list[re.Match[str]]) -> re.Pattern[str]:
             _require_wildcard(name)
             seen.add(name)
             regex += f"(?P<{name}>{piece['regex'] or '[^/]+'})"
-    try:
-        return re.compile(regex + re.escape(text[position:]))
-    except re.error as error:
-        raise ValueError(f"a wildcard's regular expression is wrong: {error.msg}") from error
+    compiled = compile_regex(regex + re.escape(text[position:]))
+    for name in compiled.groupindex:
+        _require_wildcard(name)
+    return compiled
 
 
 def _require_wildcard(name: str) -> None:

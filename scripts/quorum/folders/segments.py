@@ -8,6 +8,7 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 
 from quorum.folders.cases import Case, MaskSource
+from quorum.folders.patterns import names_match
 from quorum.folders.settings import StructureRule, open_question
 from quorum.images.legend import Structure
 
@@ -76,7 +77,7 @@ def match_segment(source: MaskSource, rules: Mapping[str, StructureRule]) -> lis
         replace(source, structure=name)
         for name, rule in rules.items()
         if (
-            re.search(rule, source.structure, re.IGNORECASE)
+            names_match(rule, source.structure)
             if isinstance(rule, str)
             else _plain(name) == _plain(source.structure)
         )

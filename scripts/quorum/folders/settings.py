@@ -11,7 +11,7 @@ from pydantic import AfterValidator, BeforeValidator, PositiveFloat
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.folders.patterns import PatternEntry, parse_pattern
+from quorum.folders.patterns import PatternEntry, compile_regex, parse_pattern
 from quorum.images.legend import colour_label
 
 SETTINGS_FILE = "quorum.yaml"
@@ -21,7 +21,7 @@ def _parse_label(value: object) -> object:
     if isinstance(value, str) and re.fullmatch("#[0-9a-fA-F]{6}", value):
         return colour_label(*bytes.fromhex(value[1:]))
     # Snakemake's --config passes numbers as text.
-    return int(value) if isinstance(value, str) and re.fullmatch(r"-?\d+", value) else value
+    return int(value) if isinstance(value, str) and re.fullmatch(r"-?\d{1,18}", value) else value
 
 
 def _parse_labels(value: object) -> object:
@@ -33,11 +33,7 @@ def _parse_labels(value: object) -> object:
 
 
 def _check_regex(pattern: str) -> str:
-    try:
-        re.compile(pattern)
-    except re.error as error:
-        raise ValueError(f"not a regular expression: {error}") from error
-    return pattern
+    return compile_regex(pattern).pattern
 
 
 def _parse_entries(value: object) -> object:

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from quorum.core.terminal import printable
 from quorum.folders.description import FolderDescription
 from quorum.folders.file_table import FileRow
 from quorum.folders.findings import split_findings
@@ -28,6 +29,7 @@ _GIVEN_KEYS = {
     "scale_of",
     "empty_slices",
 }
+_CHECK_OUTSIDE = "`quorum inspect` lists them; check that they are meant to be read"
 
 
 def list_facts(description: FolderDescription) -> list[Fact]:
@@ -67,6 +69,7 @@ def list_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
     facts += _unused_facts(description.files.with_role("unused"))
     facts += [Fact("warning", text, "check the roles") for text in description.warnings]
+    facts += [Fact("warning", text, _CHECK_OUTSIDE) for text in description.outside_warnings]
     return facts + [fact for model in description.models.values() for fact in model]
 
 
@@ -208,4 +211,6 @@ def _labels(values: Sequence[int]) -> str:
 
 
 def _quoted(value: object) -> str:
-    return json.dumps(value, ensure_ascii=False)
+    text = json.dumps(value, ensure_ascii=False)
+    # YAML has the same escapes as Python.
+    return printable(text)

@@ -4,9 +4,8 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from typing import NamedTuple, TypeAlias
 
-import yaml
-
 from quorum.core.errors import InputError
+from quorum.core.yaml_files import parse_yaml
 from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.offers import FolderOffers
 from quorum.folders.settings import (
@@ -130,7 +129,7 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
 
 
 def _parse(lines: Iterable[str]) -> FolderSettings:
-    return FolderSettings.parse(yaml.safe_load("\n".join(lines)), "an offered line")
+    return FolderSettings.parse(parse_yaml("\n".join(lines)), "an offered line")
 
 
 def _summarize(rows: Sequence[FileRow]) -> str:

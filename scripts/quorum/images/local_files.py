@@ -19,7 +19,7 @@ import pandas as pd
 from pydicom.dataset import Dataset
 from pydicom.uid import MediaStorageDirectoryStorage
 
-from quorum.core.files import MANIFEST_NAME, sha256_file, sha256_text
+from quorum.core.files import MANIFEST_NAME, leads_above, sha256_file, sha256_text
 from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
 from quorum.images.dicom.files import (
@@ -164,7 +164,8 @@ def walk(root: str | Path) -> Iterator[str | UnusedFile]:
     """Yield the relative path of every plain file below a folder.
 
     For what can't be read or is no plain file, such as a pipe, an `UnusedFile` is yielded instead.
-    Links are followed; each folder is visited once, so a circle of links ends.
+    Links are followed; each folder is visited once, so a circle of links ends. A link to a
+    folder above the root isn't followed, because it would bring in all of the root's neighbours.
     """
     visited = set()
     folders = [Path(root)]
@@ -188,9 +189,14 @@ def walk(root: str | Path) -> Iterator[str | UnusedFile]:
             if entry.name == MANIFEST_NAME:
                 continue
             path, name = entry.path, prefix + entry.name
-            if entry.is_dir() and entry.is_symlink():
+            is_link = entry.is_symlink()
+            # Unlike `entry.is_dir`, this doesn't raise for a link to itself.
+            is_folder = os.path.isdir(path) if is_link else entry.is_dir()
+            if is_folder and leads_above(Path(path), root):
+                yield UnusedFile(name, "no plain file", "a link to a folder above this one")
+            elif is_folder and is_link:
                 linked_folders.append(Path(path))
-            elif entry.is_dir():
+            elif is_folder:
                 folders.append(Path(path))
             elif os.path.isfile(path):
                 yield name

@@ -16,7 +16,7 @@ from quorum.core.advice import STARTED_BY
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG, PACKAGE, PROJECT
-from quorum.core.yaml_files import Block, merge
+from quorum.core.yaml_files import Block, merge, parse_yaml
 from quorum.jobs.gpus import GPU_SHARE
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.needs import ASSUME_NEEDED_FILES, find_prerequisites
@@ -24,6 +24,18 @@ from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
 
 _SNAKEMAKE = (sys.executable, "-m", "snakemake", "--snakefile", str(PROJECT / "Snakefile"))
+_DEFAULT_FLAGS = (
+    # Snakemake would prefer a profile in the working directory, and a profile can run code.
+    f"--workflow-profile={DEFAULT_PROFILE}",
+    # That profile says why.
+    "--scheduler=greedy",
+    # Under PYTHONSAFEPATH, a script finds the package beside it only through PYTHONPATH.
+    "--conda-not-block-search-path-envvars",
+    "--rerun-incomplete",
+    "--nolock",
+)
+# Snakemake imports the plugins in this folder as it starts. It only fills it inside cloud jobs.
+_DEPLOYED_PACKAGES = Path(".snakemake", "pip-deployments")
 
 # The exit status of argparse.
 _EXIT_WRONG_FLAG = 2
@@ -58,9 +70,12 @@ class SnakemakeCall:
         before the user's, because Snakemake would otherwise drop them all.
 
         Raises:
-            InputError: If there is no such study, or the profile can't be read.
+            InputError: If there is no such study, the profile can't be read, or the working
+                directory holds packages that Snakemake would import.
         """
         flags = list(flags)
+        for folder in (Path(), cls(tuple(flags)).folder):
+            _refuse_deployed_packages(folder)
         if data:
             source = f"source={{kind: folder, root: {json.dumps(str(data.absolute()))}}}"
             flags = _with_first_values(flags, "--config", source)
@@ -134,9 +149,7 @@ class SnakemakeCall:
         flags = _with_first_values(flags, "--logger", "quorum")
         end = flags.index("--") if "--" in flags else len(flags)
         flags[end:end] = last_flags
-        # profiles/default/config.yaml says why the scheduler is greedy.
-        defaults = ["--scheduler=greedy", "--rerun-incomplete", "--nolock"]
-        return [*_SNAKEMAKE, *self.cores_flags(), *defaults, *flags]
+        return [*_SNAKEMAKE, *self.cores_flags(), *_DEFAULT_FLAGS, *flags]
 
     def load_profile(self) -> Profile | None:
         """Return the profile, if the flags name one by its path.
@@ -162,7 +175,7 @@ class SnakemakeCall:
             with reading(
                 f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError
             ):
-                overrides = merge(overrides, {key: yaml.safe_load(value)})
+                overrides = merge(overrides, {key: parse_yaml(value)})
         config = merge(read_config_file(DEFAULT_CONFIG), overrides)
         with contextlib.chdir(self.folder):
             return Study.from_config(config, overrides)
@@ -253,6 +266,16 @@ def find_study(name: str) -> Path:
     paths = study_paths()
     check_name(name, paths, "study", "correct the name, or pass your own file with --configfile")
     return paths[name]
+
+
+def _refuse_deployed_packages(folder: Path) -> None:
+    packages = folder / _DEPLOYED_PACKAGES
+    if packages.exists():
+        raise InputError(
+            f"Snakemake would run the Python packages in {packages.absolute()}",
+            "a working directory without that folder",
+            "remove it, or start the run in another folder",
+        )
 
 
 def _split_flags(flags: Sequence[str]) -> tuple[list[str], list[str]]:

@@ -15,6 +15,7 @@ from rich.text import Text
 from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
 from quorum.core import advice
 from quorum.core.data_kinds import label_of
+from quorum.core.terminal import printable, say
 from quorum.jobs.call import failure_message
 from quorum.jobs.repeats import outdated_sample_lines
 from quorum.jobs.status import Job, RunStatus, format_duration
@@ -42,7 +43,8 @@ class TerminalProgress:
             lines = [status.progress_line(), *status.running_lines()]
         else:
             lines = ["planning the run"]
-        self._live.update(Text("\n".join(lines), no_wrap=True, overflow="ellipsis"), refresh=True)
+        text = "\n".join(map(printable, lines))
+        self._live.update(Text(text, no_wrap=True, overflow="ellipsis"), refresh=True)
 
     def close(self) -> None:
         """Clear the display."""
@@ -63,7 +65,7 @@ class LogProgress:
         if not jobs and now_s - self._last_line_s > _REMIND_EVERY_S:
             jobs = status.jobs_in("running")
         for rule in dict.fromkeys(job.rule for job in jobs):
-            print(f"{status.progress_line()}: {rule}", flush=True)
+            say(f"{status.progress_line()}: {rule}")
             self._announced_rules.add(rule)
             self._last_line_s = now_s
 
@@ -87,7 +89,7 @@ class Warnings:
             if self._counts[source] > _MAX_WARNINGS_PER_RULE:
                 line = f"warning: there are more warnings in the logs of {source}"
             if line not in self.shown:
-                print(line, file=sys.stderr, flush=True)
+                say(line, file=sys.stderr)
                 self.shown.add(line)
 
 

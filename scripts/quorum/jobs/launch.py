@@ -13,6 +13,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from types import FrameType
 
+from quorum.config.experiment import replacing_files
+from quorum.core.terminal import say
 from quorum.jobs.call import SnakemakeCall, snakemake_environment
 from quorum.jobs.console import (
     Warnings,
@@ -58,11 +60,14 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     study = call.load_study()
 
     warnings = Warnings()
+    with contextlib.chdir(call.folder):
+        for path in replacing_files():
+            say(f"{path} replaces Quorum's experiment {path.stem}")
     needed_calls = call.needed_calls(study)
     for each, each_call in [*needed_calls, (study, call)]:
         if needed_calls:
             role = "this study" if each is study else "a study that is needed first"
-            print(f"{role}: {each.config.results}", flush=True)
+            say(f"{role}: {each.config.results}")
         _look_ahead(each_call, warnings)
         if exit_status := _run_snakemake(each_call, call.folder / each.config.results, warnings):
             return exit_status
@@ -70,7 +75,7 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     results = call.folder / study.config.results
     for line in other_study_lines(study, call.folder) + outcome_lines(results):
         if line not in warnings.shown:
-            print(line)
+            say(line)
     return 0
 
 
@@ -85,7 +90,7 @@ def _look_ahead(call: SnakemakeCall, warnings: Warnings) -> None:
     except DryRunError:
         return  # The run itself will fail, and say why.
     for line in repeat_lines(plan.jobs, call.folder):
-        print(line, flush=True)
+        say(line)
     if not needs_checks:
         return
     if call.executor == "slurm":
@@ -115,15 +120,16 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
     output = captured.getvalue().decode(errors="replace")
 
     if status.jobs:
-        print(closing_line(status), flush=True)
+        say(closing_line(status))
     if received_signals:
-        print("interrupted; run again to continue", file=sys.stderr)
+        say("interrupted; run again to continue", file=sys.stderr)
         return _EXIT_BY_SIGNAL + received_signals[0]
     if snakemake.returncode:
-        print("\n".join(error_lines(status, snakemake.returncode, output)), file=sys.stderr)
+        errors = "\n".join(error_lines(status, snakemake.returncode, output))
+        say(*errors.split("\n"), file=sys.stderr)
     elif not status.num_jobs:
         # A dry run, or nothing to be done.
-        print(output, end="")
+        say(*output.splitlines())
     return snakemake.returncode
 
 
@@ -179,7 +185,7 @@ def _follow(
             ):
                 is_described = True
                 for line in description_lines(results):
-                    print(f"  {line}", flush=True)
+                    say(f"  {line}")
             progress.show(status)
             if has_ended:
                 return status

@@ -18,6 +18,7 @@ from markupsafe import Markup
 from matplotlib.axes import Axes
 
 from quorum.core.data_kinds import label_of
+from quorum.core.terminal import printable_lines
 from quorum.pages.templating import read_style, render_fragment
 
 # The palette. These are the light theme's values of the variables in charts.css.
@@ -168,7 +169,7 @@ class Canvas:
         """Render the drawing as SVG, and return it as a `Figure` that a page can embed."""
         stream = io.BytesIO()
         self.figure.savefig(stream, format="svg")
-        root = ElementTree.fromstring(stream.getvalue())
+        root = ElementTree.fromstring(printable_lines(stream.getvalue().decode()))
         for element in list(root.iter()):
             self._adapt(element)
         # The root's other children are metadata with a date, and a style for the whole page.
@@ -205,10 +206,10 @@ class Canvas:
         """
         anchor.attrib.clear()
         if link:
-            anchor.attrib.update({"href": link, "aria-label": text})
+            anchor.attrib.update({"href": link, "aria-label": printable_lines(text)})
         else:
             anchor.tag = "g"
-        ElementTree.SubElement(anchor, "title").text = text
+        ElementTree.SubElement(anchor, "title").text = printable_lines(text)
 
 
 @contextlib.contextmanager
@@ -217,7 +218,7 @@ def open_canvas(name: str, width: float = WIDTH, height: float = HEIGHT) -> Iter
     # The salt makes the ids in the SVG repeatable, and unique to this figure.
     style = _STYLE | {"svg.hashsalt": name}
     with matplotlib.style.context(style, after_reset=True), warnings.catch_warnings():
-        warnings.filterwarnings("ignore", "Glyph .* missing")  # the browser has the fonts
+        warnings.filterwarnings("ignore", "(?s)Glyph .* missing")  # the browser has the fonts
         yield Canvas(name, width, height)
 
 

@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from quorum.core.errors import InputError, reading
 from quorum.core.logs import LOG
-from quorum.folders.declarations import read_json_object
+from quorum.folders.declarations import MALFORMED, read_json_object
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.names import PART_NAME, image_stem
-from quorum.folders.outlines import MALFORMED, CocoFile, file_of, read_coco
+from quorum.folders.outlines import CocoFile, file_of, read_coco
 
 _NUM_OPENED_FILES = 20
 _HEAD_BYTES = 1 << 14

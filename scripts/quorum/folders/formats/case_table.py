@@ -1,5 +1,6 @@
 """A CSV with a row per image: its patient, each reader's mask, its class, boxes and more."""
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -65,7 +66,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
             if cells[name]
         ]
         for row in (image, *masks):
-            if not (query.root / row.path).exists():
+            if not os.path.exists(query.root / row.path):
                 row.reason = "missing file"
                 row.detail = f"line {table.index[index]} names {query.root / row.path}"
             rows.append(row)
@@ -129,7 +130,7 @@ def _find_tables(root: Path, index: "_FileIndex") -> dict[CsvFile, pd.DataFrame]
         else:
             has_targets |= "class" in table and not index.has_masks
             paths = (root / index.find(cell) for cell in table["image"])
-            lists_images = has_targets and any(map(Path.is_file, paths))
+            lists_images = has_targets and any(map(os.path.isfile, paths))
         if lists_images:
             tables[file] = table
     return {file: table for file, table in tables.items() if "image" in file.columns} or tables

@@ -1,5 +1,6 @@
 """A JSON file that lists images with their masks, as MONAI's data lists do."""
 
+import os
 from pathlib import Path
 
 from quorum.core.errors import InputError, reading
@@ -46,7 +47,7 @@ def _find_list(root: Path) -> Block | None:
         except InputError:
             continue
         masks = [root / entry["label"] for entry in _entries(content, "training")]
-        if any(mask.is_file() and mask.parent.name != "labelsTr" for mask in masks):
+        if any(os.path.isfile(mask) and mask.parent.name != "labelsTr" for mask in masks):
             return content
     return None
 

@@ -1,7 +1,7 @@
 """A table of files, as `quorum inspect` writes it and a user hands it back."""
 
+import os
 import typing
-from pathlib import Path
 
 from quorum.core.errors import InputError, check_name
 from quorum.folders.csv_files import CsvFile, find_csv_files, sniff_csv
@@ -44,7 +44,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
         row.labels = own_labels
         if role == "unused":
             row.reason = values["reason"] or f"{file.path.name} says so"
-        elif not (query.root / file_of(row.path)).is_file():
+        elif not os.path.isfile(query.root / file_of(row.path)):
             row.reason, row.detail = "missing file", f"line {line} names {row.path}"
         rows.append(row)
 
@@ -64,7 +64,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
 def _find_table(query: FolderQuery) -> CsvFile | None:
     if not query.settings.files:
         return next(filter(_lists_files, find_csv_files(query.root)), None)
-    path = query.root / Path(query.settings.files).expanduser()
+    path = query.root / os.path.expanduser(query.settings.files)
     file = sniff_csv(path)
     if file is None or not _lists_files(file):
         raise InputError(

@@ -38,7 +38,10 @@ def hardware_usage(*, uses_gpu: bool) -> HardwareUsage:
 
 
 def git_state(folder: Path) -> GitState | None:
-    """Return the state of the clone that a folder is in; None if there is none, or no git."""
+    """Return the state of a clone; None if the folder isn't the top of one, or there is no git."""
+    # A repository further up is someone else's, and its configuration can make git run commands.
+    if not (folder / ".git").exists():
+        return None
     argv = [
         "git",
         "-C",

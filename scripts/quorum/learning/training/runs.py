@@ -11,7 +11,7 @@ from pydantic import JsonValue
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
-from quorum.core.paths import PACKAGE
+from quorum.core.paths import PROJECT
 from quorum.core.provenance import current_provenance
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
@@ -127,7 +127,7 @@ def write_run(
         patients=patients,
         duration_s=round(duration_s, 1),
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
-        git=git_state(PACKAGE),
+        git=git_state(PROJECT),
         made_by=cast(dict[str, JsonValue], current_provenance()),
     )
     record.save(out_record)

@@ -44,7 +44,7 @@ class Cards(NamedTuple):
 
 
 def card_templates() -> jinja2.Environment:
-    """Return the cards' templates. They are Markdown: pass foreign text through `untrusted`."""
+    """Return the cards' templates."""
     return open_templates(
         CARD_TEMPLATES,
         is_html=False,
@@ -62,7 +62,6 @@ def card_templates() -> jinja2.Environment:
         losses=recipe.describe_losses,
         regularization=recipe.describe_regularization,
         choice=recipe.describe_selection,
-        untrusted=_escape_cell,
     )
 
 
@@ -100,8 +99,7 @@ def make_cards(facts: StudyFacts) -> Cards:
 
     files = {"references.bib": references.bibliography(facts)}
     for name, page in pages.items():
-        # Names of classes and structures come from users' files.
-        text = _CITATION_AFTER_STOP.sub(r" \1.", _escape_tags(page))
+        text = _CITATION_AFTER_STOP.sub(r" \1.", page)
         files[f"{name}.md"] = text
         files[f"{name}.html"] = _to_html(text, templates)
     return Cards(files, all_rows)
@@ -164,18 +162,6 @@ def _describe_recipes(facts: StudyFacts) -> list[str]:
     *omitted, _ = names_by_recipe.values()
     others = f"The other {sum(map(len, omitted))} experiments"
     return [sentences[-1], f"{others} differ in the settings that the report lists for every run."]
-
-
-def _escape_cell(text: object) -> str:
-    """Return untrusted text, such as that of a DICOM header, made safe for a Markdown table.
-
-    A `<` that would open an HTML tag is escaped, and a `|`, which would end the cell, becomes `/`.
-    """
-    return _escape_tags(str(text)).replace("|", "/")
-
-
-def _escape_tags(text: str) -> str:
-    return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", text)
 
 
 def _format_mean(row: Record | None) -> str:

@@ -11,6 +11,7 @@ from tqdm.contrib.logging import logging_redirect_tqdm
 
 from quorum.core.logs import LOG
 from quorum.core.paths import PRETRAINED
+from quorum.core.terminal import say
 from quorum.screening.findings import Finding
 from quorum.screening.reading import ScanReading, Stage
 
@@ -36,15 +37,15 @@ def progress_bar() -> Iterator[Callable[[Stage], None]]:
 
 def print_summary(result: ScanReading, out_folder: Path) -> None:
     """Print a line per finding, what may be missed, and where the outputs are."""
-    print(f"Findings listed: {len(result.findings)}.")
+    say(f"Findings listed: {len(result.findings)}.")
     for finding in result.findings:
-        print(f"  {finding.rank}. {_describe(finding)}")
-    print(result.known_misses)
+        say(f"  {finding.rank}. {_describe(finding)}")
+    say(result.known_misses)
     if any(network.path.parent == PRETRAINED for network in result.models.networks):
-        print(f"model card: {PRETRAINED / 'card.md'}")
-    print(f"table: {(out_folder / 'findings.csv').resolve()}")
+        say(f"model card: {PRETRAINED / 'card.md'}")
+    say(f"table: {(out_folder / 'findings.csv').resolve()}")
     if (out_folder / "report.html").is_file():
-        print(f"report: {(out_folder / 'report.html').resolve()}")
+        say(f"report: {(out_folder / 'report.html').resolve()}")
 
 
 def _describe(finding: Finding) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -89,7 +90,7 @@ class FolderSource(FolderSettings, CaseSource):
         """Return the folder, and any splits_final.json or table of files."""
         splits = [self._splits_file.path] if self._splits_file else []
         files = read_settings(self.require_root(), self).files
-        tables = [self.require_root() / Path(files).expanduser()] if files else []
+        tables = [self.require_root() / os.path.expanduser(files)] if files else []
         return super().watched_folders() + splits + tables
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
@@ -126,7 +127,8 @@ class FolderSource(FolderSettings, CaseSource):
         """Return the description's warnings, without their examples."""
         from quorum.folders.checks import without_example
 
-        return tuple(map(without_example, self._description.warnings))
+        description = self._description
+        return tuple(map(without_example, [*description.warnings, *description.outside_warnings]))
 
     def legend(self) -> Legend:
         """Return the folder's channels, structures and readers."""
