@@ -59,6 +59,7 @@ nav:
       - Train:
           - guides/own-images.md
           - guides/predict.md
+          - guides/take-a-model-away.md
           - guides/describe-a-folder.md
           - guides/mask-formats.md
           - guides/public-data.md

@@ -52,7 +52,7 @@ def test_the_commands_of_an_extra_load_without_the_other_extras(tmp_path, extra,
 
 
 def test_reading_and_comparing_load_without_any_extra(tmp_path):
-    code = "from quorum import compare, read_scan"
+    code = "from quorum import compare, load_predictor, read_scan"
     run_without(NOT_IN_PLAIN_INSTALL, code, tmp_path)
 
 

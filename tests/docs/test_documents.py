@@ -38,7 +38,7 @@ def site(tmp_path_factory):
 
 def test_the_site_has_the_public_names_with_their_docstrings(site):
     page = (site / "reference/api.html").read_text(encoding="utf-8")
-    for name in ("read_scan", "load_model", "SampleDataset", "InputError"):
+    for name in ("read_scan", "load_predictor", "load_model", "SampleDataset", "InputError"):
         assert re.search(rf'id="quorum[\w.]+\.{name}"', page), name
 
 

@@ -40,7 +40,7 @@ _PREDICTION_BYTES_PER_VOX = 12
 # A window's logits, their copies in the network's head, and its tiles, in float32.
 _WINDOW_BYTES_PER_VALUE = 16
 _WINDOW_MIN_CHANNELS = 32
-# `stitching.MAX_WAITING_BYTES` for the layers of windows, and half as much again for their rows.
+# `sliding_windows.MAX_WAITING_BYTES` for the layers of windows, and half as much for their rows.
 _MAX_OVERLAP_MB = 3200
 
 

@@ -1,0 +1,232 @@
+"""Measure an exported model: its speed, and whether it gives what torch and the report give.
+
+    python tests/bench/bench_inference.py RESULTS IMAGES --before CLONE
+
+RESULTS is the results folder of a study on a user's folder, such as one of bench_public_sets.py's
+with --work. IMAGES is a folder of new images, such as the folder held_out that it leaves there.
+CLONE is a clone of version 1.0.0, which gets the same weights.
+
+For each ensemble of the study, it prints:
+
+    speed    CPU seconds of the whole command for one image and for all, beside CLONE's and beside
+             the network alone: ONNX Runtime on as many crops, with its start
+    torch    the Dice between the file's masks and torch's, or the number of equal classes
+    report   the report's score beside that of the file, which gets the held-out cases' own files.
+             Both are scored on the samples' grid
+"""
+
+import argparse
+import json
+import shutil
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from unittest import mock
+
+import numpy as np
+import pandas as pd
+import torch
+from bench_public_sets import ROOT, cpu_seconds
+
+import quorum
+from quorum.core.overlap import dice
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.shards import open_shards
+from quorum.inference.listing import list_images
+from quorum.inference.onnx_file import OnnxNetworks
+from quorum.inference.predictor import Predictor
+from quorum.inference.preparation import read_new_image
+from quorum.results.export.ensembles import export_ensemble
+from quorum.results.prediction.new_images.ensembles import Ensemble, load_ensembles, to_predictor
+from quorum.results.prediction.prediction_files import Predictions
+
+NETWORK_ALONE = """
+import sys, numpy, onnxruntime
+options = onnxruntime.SessionOptions()
+options.intra_op_num_threads = 1
+session = onnxruntime.InferenceSession(sys.argv[1], options)
+crop = numpy.random.default_rng(0).random(session.get_inputs()[0].shape, numpy.float32)
+for _ in range(int(sys.argv[2])):
+    session.run(["output"], {"image": crop})
+"""
+# What version 1.0.0 needs to apply a model. It refuses keys that it doesn't know.
+OLD_KEYS = {
+    "run": "fold num_folds seed data_kind spacing_zyx_mm image_unit num_channels structures "
+    "num_readers classes clinical encoder",
+    "legend": "channels structures readers background ignored has_spacing common_size_px",
+    "settings": "method task network inputs crop_vox activation target",
+    "calibration": "thresholds class_weights negative_class",
+}
+
+
+def save_for_version_1(path: Path, out: Path) -> None:
+    """Write a model.pt with the same network in the format of version 1.0.0."""
+
+    def old_part(block: dict, name: str) -> dict:
+        return {key: block[key] for key in OLD_KEYS[name].split() if key in block}
+
+    content = torch.load(path, weights_only=True)
+    run = content["run"]
+    experiment = run["experiment"]
+    settings = old_part(experiment["settings"], "settings")
+    settings["hu_window"] = experiment["settings"]["intensity_window"]
+    settings["largest_component"] = content["calibration"].get("largest_component", [])
+    content["run"] = old_part(run, "run") | {
+        "legend": old_part(run["legend"], "legend"),
+        "experiment": {"name": experiment["name"], "consensus": "majority", "settings": settings},
+    }
+    content["calibration"] = old_part(content["calibration"], "calibration")
+    torch.save(content, out)
+
+
+def command_s(clone: Path, images: Path, models: Sequence[Path], work: Path) -> float:
+    """Return the CPU time of a clone's `quorum predict`, with its default outputs [s]."""
+    shutil.rmtree(work / "out", ignore_errors=True)
+    flags = ["--models", *models, "--out-folder", "out", "--threads", 1]
+    command = [sys.executable, "-m", "quorum", "predict", images, *flags]
+    return round(cpu_seconds(command, work, PYTHONPATH=str(clone / "scripts")), 1)
+
+
+def count_crops(predictor: Predictor, files: Sequence[Path]) -> int:
+    """Return how often the network runs for some images, without running it."""
+    (model,) = predictor.models
+    if predictor.classifier:
+        return len(files)
+    nothing = np.zeros((1, len(model.structures), *model.crop_vox), np.float32)
+    with mock.patch.object(OnnxNetworks, "predict") as predict:
+        predict.side_effect = lambda _: (nothing.copy() for _ in range(model.num_runs))
+        for file in files:
+            predictor.predict(file, probabilities=False)
+    return predict.call_count
+
+
+def measure_speed(
+    ensemble: Ensemble, exported: Path, files: Sequence[Path], before: Path | None, work: Path
+) -> dict[str, float]:
+    images = work / "images"
+    shutil.rmtree(images, ignore_errors=True)
+    images.mkdir()
+    for file in files:
+        shutil.copy(file, images)
+    row = {"images": len(files), "file": command_s(ROOT, images, [exported], work)}
+    num_crops = count_crops(quorum.load_predictor(exported), files)
+    alone = [sys.executable, "-c", NETWORK_ALONE, exported, num_crops]
+    row["network alone"] = round(cpu_seconds(alone, work), 1)
+    row["over network"] = round(row["file"] / row["network alone"], 2)
+    if before:
+        old_files = [work / f"old{number}.pt" for number in range(len(ensemble.files))]
+        for path, old_file in zip(ensemble.files, old_files, strict=True):
+            save_for_version_1(path, old_file)
+        row["before"] = command_s(before, images, old_files, work)
+        row["over before"] = round(row["file"] / row["before"], 2)
+    return row
+
+
+def compare_with_torch(
+    ensemble: Ensemble, predictor: Predictor, files: Sequence[Path]
+) -> dict[str, object]:
+    in_torch = to_predictor([ensemble])
+    scores = []
+    for file in files:
+        ours, theirs = (one.predict(file, probabilities=False) for one in (predictor, in_torch))
+        if predictor.classifier:
+            scores.append(ours.classes == theirs.classes)
+        else:
+            scores += [dice(ours.mask(name), theirs.mask(name), if_empty=1) for name in ours.names]
+    if predictor.classifier:
+        return {"equal classes": f"{sum(scores)} of {len(scores)}"}
+    return {"images": len(files), "lowest Dice": min(scores), "mean Dice": float(np.mean(scores))}
+
+
+def compare_with_report(
+    results: Path, experiment: str, predictor: Predictor, max_cases: int | None
+) -> dict[str, object]:
+    """Return the score of the report's predictions and of the file's. It takes a single run."""
+    listed = read_listing(results / "list_samples/samples.parquet")
+    file_of = {one.sample_id: Path(one.recipe["images"][0]) for one in listed if not one.dropped}
+    if predictor.classifier:
+        table = pd.read_csv(results / "score_other_tasks" / experiment / "classifier_scores.csv")
+        table = table[table["sample_id"].isin(table["sample_id"].unique()[:max_cases])]
+        answers = {name: predictor.predict(file_of[name]) for name in set(table["sample_id"])}
+        pairs = list(zip(table["sample_id"], table["class"], strict=True))
+        table["in_file"] = [name in answers[sample].classes for sample, name in pairs]
+        probabilities = [answers[sample].class_probabilities[name] for sample, name in pairs]
+        true = table[table["is_true"]]
+        return {
+            "cases": len(answers),
+            "report": true["is_called"].mean(),
+            "file": true["in_file"].mean(),
+            "largest difference of probabilities": (table["probability"] - probabilities)
+            .abs()
+            .max(),
+        }
+
+    (model,) = predictor.models
+    samples = open_shards(sorted(results.glob("make_samples/*.h5")))
+    (path,) = results.glob(f"predict_samples/{experiment}/fold*.h5")
+    predictions = Predictions(path)
+    indices = predictions.indices_in(samples)[:max_cases]
+    rows = []
+    for index in indices:
+        name = samples.sample_id[index]
+        (case,) = list_images(file_of[name], model)
+        image = read_new_image(case, file_of[name].parent, model).prepared
+        masks = predictor.segmenter.segment(image, ()).masks
+        masks = masks.without(samples.array("coverage", index) == 0)
+        for number, column in enumerate(predictions.central):
+            truth = samples.consensus_map(index, "majority").mask(number).to_array()
+            found = {
+                "report": predictions.masks(name, column),
+                "file": masks.mask(number).to_array(),
+            }
+            if truth.any():
+                rows.append({key: dice(mask, truth, if_empty=1) for key, mask in found.items()})
+    return {"cases": len(indices), **pd.DataFrame(rows).mean().round(5).to_dict()}
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("results", type=Path)
+    parser.add_argument("images", type=Path)
+    parser.add_argument("--before", type=Path, metavar="CLONE")
+    parts = ["speed", "torch", "report"]
+    parser.add_argument("--parts", nargs="+", choices=parts, default=parts)
+    parser.add_argument("--kinds", nargs="+", default=["masks", "classes"])
+    parser.add_argument("--max-images", type=int)
+    return parser.parse_args()
+
+
+def main() -> None:
+    options = parse_options()
+    torch.set_num_threads(1)
+    files = sorted(options.images.resolve().iterdir())[: options.max_images]
+    before = options.before and options.before.resolve()
+    with tempfile.TemporaryDirectory() as temporary:
+        work = Path(temporary)
+        for ensemble in load_ensembles([options.results]):
+            if ensemble.kind not in options.kinds:
+                continue
+            exported = export_ensemble(ensemble, work)
+            predictor = quorum.load_predictor(exported, threads=1)
+            rows = []
+            if "speed" in options.parts:
+                # The first start compiles Python's files.
+                command_s(ROOT, files[0], [exported], work)
+                for some in (files[:1], files):
+                    rows.append(("speed", measure_speed(ensemble, exported, some, before, work)))
+            if "torch" in options.parts:
+                rows.append(("torch", compare_with_torch(ensemble, predictor, files)))
+            if "report" in options.parts:
+                row = compare_with_report(
+                    options.results, ensemble.name, predictor, options.max_images
+                )
+                rows.append(("report", row))
+            for part, row in rows:
+                print(f"{ensemble.name}, {part}: {json.dumps(row)}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
