@@ -210,7 +210,8 @@ def call_python(proto):
         (call_python, "outside ONNX's standard"),
         (lambda proto: signed(proto, crop_vox=[9999] * 3), "too large"),
         (lambda proto: signed(proto, thresholds=[[0.5]]), "one threshold per output"),
-        (lambda proto: signed(proto, num_runs=3), "can't be read"),
+        (lambda proto: signed(proto, num_runs=3), "lacks the output"),
+        (lambda proto: signed(proto, legend={"background": [1 << 70]}), "32 bits"),
     ],
 )
 def test_a_damaged_or_hostile_file_gets_one_line(exported, tmp_path, damage, phrase):

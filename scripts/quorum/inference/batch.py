@@ -92,6 +92,11 @@ class Batch:
                 page.add(_predict_case(case, read, folders[case.name], page))
             except Dropped as error:
                 excluded[case.name] = DropReason(error.reason, error.detail)
+            except InputError as error:
+                # A full disk would fail all further images too.
+                if isinstance(error.__cause__, OSError):
+                    raise
+                excluded[case.name] = DropReason("failed", error.what)
             except MemoryError:
                 excluded[case.name] = DropReason("too large", "this machine's memory ran out")
         return excluded

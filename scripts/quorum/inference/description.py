@@ -12,6 +12,9 @@ from quorum.inference.domain import TrainingDomain
 # Far beyond any real model: the limits for files of unknown origin.
 _MAX_CHANNELS = 64
 _MAX_CROP_VALUES = 1 << 28
+_MAX_RUNS = 200
+_MAX_STRUCTURES = 2000
+_MAX_LABEL = (1 << 31) - 1
 
 _Threshold = Annotated[float, Field(ge=0, le=1)]
 
@@ -21,7 +24,7 @@ class ModelDescription(Settings):
 
     name: str
     """The experiment's name."""
-    num_runs: PositiveInt
+    num_runs: int = Field(ge=1, le=_MAX_RUNS)
     """The number of networks in the ensemble."""
     legend: Legend
     """The channels' units and the structures' labels in the user's files, if known."""
@@ -42,15 +45,29 @@ class ModelDescription(Settings):
     def _require_plausible_input(self) -> Self:
         if (self.num_channels + len(self.clinical)) * math.prod(self.crop_vox) > _MAX_CROP_VALUES:
             raise ValueError("the network's input is too large")
-        if not self.legend.background:
-            raise ValueError("the legend has no background")
+        return self
+
+    @model_validator(mode="after")
+    def _require_plausible_legend(self) -> Self:
+        legend = self.legend
+        labels = [*legend.background, *(structure.label for structure in legend.structures)]
+        if not legend.background or max(map(abs, labels)) > _MAX_LABEL:
+            raise ValueError("the legend needs a background, and labels of 32 bits")
+        sizes = [
+            *(channel.magnitude for channel in legend.channels),
+            *(legend.common_size_px or ()),
+        ]
+        if not all(0 < size < math.inf for size in sizes):
+            raise ValueError("the legend's magnitudes and sizes must be above 0")
+        if len(legend.channels) not in (0, self.num_channels):
+            raise ValueError("the legend has other channels than the network")
         return self
 
 
 class SegmenterDescription(ModelDescription):
     """An ensemble that segments whole images."""
 
-    structures: tuple[str, ...] = Field(min_length=1)
+    structures: tuple[str, ...] = Field(min_length=1, max_length=_MAX_STRUCTURES)
     """The name of each output."""
     thresholds: tuple[tuple[_Threshold, ...], ...] | None
     """The lowest probability inside a mask, (run, structure); None after a softmax."""

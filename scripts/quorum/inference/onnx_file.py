@@ -129,8 +129,10 @@ class OnnxNetworks(Networks):
             content = path.read_bytes()
             self.metadata = _read_checked_metadata(content)
             self._session = open_session(content, threads)
+            outputs = {output.name for output in self._session.get_outputs()}
+            if not outputs.issuperset(run_outputs(self.metadata.model.num_runs)):
+                raise ValueError("its graph lacks the output of a run")
         require_requested_device(self._session)
-        outputs = [output.name for output in self._session.get_outputs()]
         self.has_heat_maps = CLASS_MAPS_OUTPUT in outputs
 
     def predict(self, crops: FloatArray) -> Iterator[FloatArray]:

@@ -1,5 +1,6 @@
 """Read a new image, check that it suits a model, and prepare it as in training."""
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import zip_longest
@@ -29,6 +30,7 @@ from quorum.images.sample_grid import (
     sample_grid,
 )
 from quorum.images.scans import Scan
+from quorum.images.volume_files import MAX_VALUES
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import ModelDescription
 from quorum.inference.domain import domain_warnings
@@ -122,10 +124,16 @@ def check_and_prepare(
 def prepare_image(
     case: Case, original: CaseImage, scan: Scan | None, model: ModelDescription
 ) -> NewImage:
-    """Return an image that suits a model, with the scale and the grid of its training."""
+    """Return an image that suits a model, with the scale and the grid of its training.
+
+    Raises:
+        Dropped: If it has no values, or too many on that grid.
+    """
     orientation, native = _as_trained(original.geometry, model)
     scaled = to_network_scale(original.values, original.coverage, case.legend.channels)
     grid = sample_grid(native, model.spacing_zyx_mm)
+    if len(scaled) * math.prod(grid.shape) > MAX_VALUES:
+        raise Dropped("too large", f"at the model's spacing, it would have {grid.shape} voxels")
     image = image_to_grid(orientation.apply(scaled), native, grid)
     coverage = coverage_to_grid(orientation.apply(original.coverage), native, grid)
     warnings: tuple[str, ...] = ()
