@@ -104,6 +104,14 @@ def refuse_skipped_slices(
         )
 
 
+def has_sparse_masks(case: Case, root: Path) -> bool:
+    """Return whether a case has usable masks that are scribbles, or on every few slices."""
+    try:
+        return bool(case.masks) and read_masks(case, root).is_sparse
+    except Dropped:
+        return False
+
+
 def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
     """Yield a sentence if unused files look like masks."""
     unused = [row.path for row in table.rows if row.reason == NO_ROLE]

@@ -135,6 +135,15 @@ class FolderDescription:
         """A sentence on the files that are outside the folder, if there are any."""
         return [outside_warning(self.outside, is_private=self.is_private)] if self.outside else []
 
+    @functools.cached_property
+    def sparse_cases(self) -> frozenset[str]:
+        """The names of the cases whose masks are scribbles, or on every few slices."""
+        if not (self.legend.ignored or self.legend.has_skipped_slices):
+            return frozenset()
+        return frozenset(
+            case.name for case in self.cases if checks.has_sparse_masks(case, self.root)
+        )
+
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""
         if self.cases:

@@ -30,7 +30,7 @@ from quorum.images.legend import COLOURS, HU, Legend, format_label
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
-from quorum.images.sparse_masks import skipped_slices
+from quorum.images.sparse_masks import is_sparse, skipped_slices
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
 from quorum.images.whole_series import even_geometry, read_series
 
@@ -69,6 +69,15 @@ class CaseMasks:
     """The DICOM series that they were drawn on, if any."""
     unusable: tuple[UnusableMask, ...] = ()
     """The files that couldn't be used. What they hold counts as not drawn."""
+
+    @property
+    def is_sparse(self) -> bool:
+        """Whether the masks are scribbles, or on every few slices."""
+        if self.ignored is None:
+            return False
+        everything = (mask for masks in self.drawn.values() for mask in masks.values())
+        is_segmented = Mask.merge(self.geometry.shape, everything).to_array()
+        return is_sparse(is_segmented & ~self.ignored, self.ignored)
 
     def of_reader(self, reader: str) -> Mask:
         """Return the voxels that a reader put into any structure."""

@@ -54,7 +54,8 @@ def score_segmentations(
 ) -> None:
     """Score one run's masks, and the readers' masks beside them, sample by sample.
 
-    Scores are computed on each sample's own grid, and only where the image has data.
+    Scores are computed on each sample's own grid, and only where the image has data. Samples with
+    sparse masks are skipped: on their drawn voxels alone, any model would look good.
 
     The model's mask is where its probability reaches the threshold chosen on the validation fold
     or, after a softmax, where it is the highest.
@@ -92,8 +93,15 @@ def score_segmentations(
         if not without_verdict and read_test_set_accesses(access_log).empty:
             _require_possible_verdict(run, samples, frozen.plan)
         log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
-    indices = run.indices_in(samples)
-    _require_part(run.part, set(samples.patient_id[indices]), split_table)
+    predicted = run.indices_in(samples)
+    _require_part(run.part, set(samples.patient_id[predicted]), split_table)
+    indices = [index for index in predicted if not samples.is_sparse[index]]
+    if not indices:
+        raise InputError(
+            f"all masks of {run.part} are sparse, and a Dice on them would say little",
+            "fully drawn cases to score on",
+            "draw some of its cases fully",
+        )
 
     patients = _training_patients(run, split_table)
     readers_distance_mm = None
@@ -123,7 +131,10 @@ def score_segmentations(
     write_table([row | run_columns for row in distributions], out_distributions, "distributions")
     write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
     write_table([row | run_columns for row in votes], out_votes, "votes")
-    log_counts("samples", came_in=len(indices), went_out=table["sample_id"].nunique())
+    skipped = ["sparse masks"] * (len(predicted) - len(indices))
+    log_counts(
+        "samples", came_in=len(predicted), dropped=skipped, went_out=table["sample_id"].nunique()
+    )
     num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
     LOG.info("masks with the penalty as distance: %d", num_penalized)
 
@@ -270,11 +281,12 @@ def _training_patients(run: Predictions, splits: pd.DataFrame) -> set[str]:
 def _baseline_dice(
     scores: pd.DataFrame, samples: SampleSet, patients: set[str], consensus: Consensus
 ) -> pd.Series:
-    """Return the Dice of these patients' average mask, for the rows of model and consensus.
+    """Return the Dice of these patients' average full mask, for the rows of model and consensus.
 
     Nodules get none: their baselines are experiments.
     """
-    is_training = np.isin(samples.patient_id, list(patients)) & (samples.num_readers > 0)
+    is_fully_drawn = (samples.num_readers > 0) & ~samples.is_sparse
+    is_training = np.isin(samples.patient_id, list(patients)) & is_fully_drawn
     training = sorted(np.flatnonzero(is_training).tolist(), key=samples.stable_id)
     if not (samples.is_whole and training):
         return pd.Series(dtype=float)

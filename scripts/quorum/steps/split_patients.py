@@ -15,7 +15,7 @@ from quorum.data.samples.listing import read_listing
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
 from quorum.data.splits.seen_patients import patient_digest
-from quorum.data.splits.split import TEST_PART, TRAINING_PART
+from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 from quorum.data.splits.stratification import (
     count_strata,
     extend_split,
@@ -46,6 +46,7 @@ def split_patients(
     balanced by their numbers of patients, samples, and samples per class or stratum (for nodules:
     thirds of the diameter, and median malignancy below, at and above 3). With no more patients than
     folds, there is no test set. Patients with copies of one image in your own files stay together.
+    Patients with only sparse masks can't score a model, so they are never held out.
 
     Patients keep the parts that earlier runs gave them, and only new patients join the test set.
     If a patient has to move all the same, a warning says so.
@@ -66,7 +67,8 @@ def split_patients(
 
     Raises:
         InputError: If there are fewer patients than folds, a patient is in several parts of the
-            published split, or the test set could only be had with patients who were trained on.
+            published split, the test set could only be had with patients who were trained on, or
+            a fold would have only sparse masks.
     """
     listed = read_listing(samples)
     recorded = Assignments(config=config)
@@ -80,6 +82,8 @@ def split_patients(
     renames = Assignments.read(earlier_assignments) if earlier_assignments else None
     seen = _seen_patients(listed, earlier_records, renames or Assignments(config=config))
     part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
+    if needs_folds:
+        _require_full_masks(listed, part_of, config.num_folds)
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
     _warn_of_moves(part_of, recorded.parts_of(listed))
 
@@ -168,7 +172,12 @@ def _divide(
         groups: dict[str, list[str]] = {}
         for patient_id in unassigned.index:
             groups.setdefault(first_of[patient_id], []).append(listed_id_of[patient_id])
-        trained = [first for first, members in groups.items() if not seen.isdisjoint(members)]
+        sparse = _sparse_patients(listed, earlier_parts)
+        trained = [
+            first
+            for first, members in groups.items()
+            if not seen.isdisjoint(members) or sparse.issuperset(members)
+        ]
         joined = joined.drop(index=trained)
         earlier_part_of = {
             first: part
@@ -178,10 +187,36 @@ def _divide(
         if part_of:
             # If any part is published, no test set is drawn: the other patients all go to folds.
             config = config.replace(test_fraction=0.0)
+        # If sparse masks leave too few patients for the folds, `_require_full_masks` says so.
+        needs_folds = needs_folds and not sparse
         assigned = extend_split(joined, earlier_part_of, config, needs_folds=needs_folds)
         assigned |= dict.fromkeys(trained, TRAINING_PART)
         part_of |= {patient_id: assigned[first_of[patient_id]] for patient_id in unassigned.index}
     return {listed_id_of[patient_id]: part for patient_id, part in part_of.items()}
+
+
+def _sparse_patients(
+    listed: Sequence[ListedSample], earlier_parts: Mapping[str, set[str]]
+) -> set[str]:
+    """Return the patients with sparse masks and no fully drawn case, unless they are locked."""
+    locked = {patient_id for patient_id, parts in earlier_parts.items() if TEST_PART in parts}
+    fully_drawn = {sample.patient_id for sample in listed if sample.is_fully_drawn}
+    return {sample.patient_id for sample in listed if sample.is_sparse} - fully_drawn - locked
+
+
+def _require_full_masks(
+    listed: Sequence[ListedSample], part_of: Mapping[str, str], num_folds: int
+) -> None:
+    """Raise an `InputError` if sparse masks leave a fold without a case to score on."""
+    if not any(sample.is_sparse for sample in listed):
+        return
+    parts = {part_of[sample.patient_id] for sample in listed if sample.is_fully_drawn}
+    if not parts.issuperset(map(fold_name, range(num_folds))):
+        raise InputError(
+            "some folds have no fully drawn case, and a Dice on sparse masks would say little",
+            f"a fully drawn patient in each of the {num_folds} folds",
+            "draw more cases fully, or train on all without a score: --config 'run_folds=[]'",
+        )
 
 
 def _shared_part(linked: Sequence[str], earlier_parts: Mapping[str, set[str]]) -> str | None:

@@ -3,9 +3,10 @@
 import numpy as np
 import pytest
 from labelled_folders import save_pairs
-from sample_steps import make_data_set
+from sample_steps import make_data_set, split
 
 from quorum.core.errors import InputError
+from quorum.data.datasets.folder import FolderSource
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import is_sparse, skipped_slices, with_touched_components
 from quorum.learning.planning.fingerprint import extract_fingerprint
@@ -29,11 +30,12 @@ def every_fourth_slice(others: int) -> np.ndarray:
     return np.where(Z % 4 == 1, BALL, others).astype(np.uint8)
 
 
-def make(folder, masks, **settings):
-    def image(seed):
-        return np.random.default_rng(seed).normal(100 * BALL, 10).astype(np.int16)
+def noisy_ball(seed: int) -> np.ndarray:
+    return np.random.default_rng(seed).normal(100 * BALL, 10).astype(np.int16)
 
-    save_pairs(folder / "data", masks, image)
+
+def make(folder, masks, **settings):
+    save_pairs(folder / "data", masks, noisy_ball)
     return make_data_set(folder / "out", kind="folder", root=folder / "data", **settings)[0]
 
 
@@ -86,6 +88,31 @@ def test_empty_slices_between_drawn_ones_stop_the_run_until_they_are_explained(t
     known_slices = np.flatnonzero(samples.coverage(0).any(axis=(1, 2)))
     assert known_slices.tolist() == [0, 1, 5, 9, 13, 17, 21, 22, 23]
     assert samples.coverage(1).all()
+
+
+def test_only_fully_drawn_patients_are_held_out(tmp_path):
+    make(
+        tmp_path,
+        [scribbles()] * 2 + [BALL.astype(np.uint8)] * 3,
+        ignore=UNDRAWN,
+        joins_copies=False,
+    )
+    parts = split(tmp_path / "out", num_folds=3)
+    assert parts[["c0", "c1"]].tolist() == ["train", "train"]
+    assert sorted(parts[["c2", "c3", "c4"]]) == ["fold0", "fold1", "fold2"]
+    with pytest.raises(InputError, match="no fully drawn case"):
+        split(tmp_path / "out", num_folds=4)
+
+
+@pytest.mark.parametrize(("labels", "run_folds"), [(scribbles(), []), (BALL, None)])
+def test_sparse_masks_do_not_count_towards_a_scored_first_run(
+    tmp_path, monkeypatch, labels, run_folds
+):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("quorum.data.datasets.folder.study._MIN_PATIENTS_TO_HOLD_OUT", 2)
+    save_pairs(tmp_path / "data", [labels.astype(np.uint8)] * 2, noisy_ball)
+    source = FolderSource(kind="folder", root=str(tmp_path / "data"), ignore=UNDRAWN)
+    assert source.study_defaults().get("run_folds") == run_folds
 
 
 def test_skipped_slices_are_found_along_any_axis():

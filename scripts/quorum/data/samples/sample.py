@@ -87,6 +87,8 @@ class ListedSample:
     """Why it can't be made, if that is already known."""
     is_unsegmented: bool = False
     """Whether it is known to have no mask. If none has one, the grid suits a classifier."""
+    is_sparse: bool = False
+    """Whether its masks are known to be sparse, so that it can be learned from, but not scored."""
     is_private: bool = False
     """Whether its ids are a hospital's. They are then replaced by pseudonyms."""
     original_patient_id: str | None = None
@@ -100,6 +102,11 @@ class ListedSample:
     """A number that the samples of the same image share. They stay in one part of the split."""
     files_digest: str | None = None
     """A digest of the content of its `editable_files`, which the rule list_samples adds."""
+
+    @property
+    def is_fully_drawn(self) -> bool:
+        """Whether it has masks that can score a model, as far as is known."""
+        return not (self.is_sparse or self.is_unsegmented or self.dropped)
 
     def recipe_as(self, recipe_type: type[_Recipe]) -> _Recipe:
         """Return the recipe as the class that the data set listed it with."""

@@ -32,6 +32,7 @@ COMMON_COLUMNS = (
     "num_readers",
     "reader_bits",
     "drawn_by",
+    "is_sparse",
     "coverage_box",
     "size_vox",
     "sha256",

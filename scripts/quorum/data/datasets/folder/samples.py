@@ -18,7 +18,6 @@ from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
-from quorum.images.sparse_masks import is_sparse
 
 # ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
 _MAX_SHARE_WITHOUT_IMAGE = 0.01
@@ -41,7 +40,10 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
     group_of = {name: number for number, names in enumerate(copies) for name in names}
     return [
         replace(
-            to_listed(case), copy_group=group_of.get(case.name), is_private=description.is_private
+            to_listed(case),
+            copy_group=group_of.get(case.name),
+            is_private=description.is_private,
+            is_sparse=case.name in description.sparse_cases,
         )
         for case in (*description.cases, *description.excluded)
     ]
@@ -114,7 +116,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         reader_bits=bits_of(present),
         drawn_by=tuple(map(bits_of, masks.drawn.values())),
         ignored=masks.ignored,
-        is_sparse=masks.ignored is not None and is_sparse(label_map.values > 0, masks.ignored),
+        is_sparse=masks.is_sparse,
         lost_channels=tuple(
             channel.name
             for channel, read, stored in channels

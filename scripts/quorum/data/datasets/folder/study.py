@@ -1,6 +1,7 @@
 """The settings of a first study of a folder, chosen from its files."""
 
 import os
+from collections.abc import Callable
 from pathlib import Path
 
 from quorum.config.cohort import SplitConfig
@@ -11,7 +12,7 @@ from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder.splits_file import SplitsFile
 from quorum.folders import listing
-from quorum.folders.declarations import read_dataset_json
+from quorum.folders.declarations import read_dataset_json, read_declaration
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
 from quorum.folders.names import plain_name, published_part
@@ -30,7 +31,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
 
     The results folder, the number of shards and the experiments are chosen from its files. The
     number of folds is that of `splits`, if the user has such a file. Without one, a few patients
-    are all trained on.
+    are all trained on. Sparse masks can't score a model, so their patients don't count.
 
     Raises:
         InputError: If the roles of the folder's files are unclear.
@@ -56,7 +57,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
         settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
     if splits:
         settings["split_patients"] = {"num_folds": splits.num_folds}
-    elif not _has_folds(table) and _has_few_patients(query, has_dicom=table.has_dicom):
+    if _has_too_few_to_score(query, table, is_split_given=bool(splits) or _has_folds(table)):
         settings["run_folds"] = []
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
@@ -66,19 +67,37 @@ def _has_folds(table: FileTable) -> bool:
     return any(row.part == "fold0" for row in table.rows)
 
 
-def _has_few_patients(query: FolderQuery, *, has_dicom: bool) -> bool:
-    """Return whether there are too few patients to hold out a fold.
+def _has_too_few_to_score(query: FolderQuery, table: FileTable, *, is_split_given: bool) -> bool:
+    """Return whether there are too few patients to hold out a fold."""
+    settings = query.settings
+    ignored = settings.ignore or read_declaration(query.root).ignored
+    if ignored or settings.empty_slices == "not_drawn":
+        num_needed = 1 if is_split_given else _MIN_PATIENTS_TO_HOLD_OUT
+        return _remembered(_count_patients_without_sparse, query) < num_needed
+    if is_split_given:
+        return False
+    count = _remembered(_count_patients, query) if table.has_dicom else _count_patients(query)
+    return count < _MIN_PATIENTS_TO_HOLD_OUT
 
-    This runs whenever Snakemake starts. DICOM's patients are only known from all headers, so the
-    answer is then kept until a file or a setting changes.
+
+def _remembered(count: Callable[[FolderQuery], int], query: FolderQuery) -> int:
+    """Return a count that is kept until a file or a setting changes.
+
+    It is needed whenever Snakemake starts, but takes all of DICOM's headers, or all masks.
     """
-    if not has_dicom:
-        return _count_patients(query) < _MIN_PATIENTS_TO_HOLD_OUT
-    state = listing_digest(query.root) + query.settings.model_dump_json()
+    state = count.__name__ + listing_digest(query.root) + query.settings.model_dump_json()
     cache = _COUNTS_FOLDER / sha256_text(state)
     if not cache.is_file():
-        write_text(cache, str(_count_patients(query)))
-    return int(cache.read_text(encoding="utf-8")) < _MIN_PATIENTS_TO_HOLD_OUT
+        write_text(cache, str(count(query)))
+    return int(cache.read_text(encoding="utf-8"))
+
+
+def _count_patients_without_sparse(query: FolderQuery) -> int:
+    """Return `_count_patients`, but without those who have only sparse masks."""
+    description = describe_folder(query.root, query.settings)
+    cases = [case for case in description.cases if case.masks or case.category]
+    training = [case for case in cases if case.published_part != "test"] or cases
+    return len({case.patient for case in training if case.name not in description.sparse_cases})
 
 
 def _count_patients(query: FolderQuery) -> int:

@@ -166,6 +166,9 @@ def calibrate_whole_images(
         mean = whole_images.mean_dice(predict, store, run)
         return WholeImageCalibration(thresholds=None, validation_dice=mean)
     dice = whole_images.validation_dice(predict, store, run, thresholds)
+    if "is_sparse" in store.columns:
+        # Scribbles keep away from the outline, so they fit almost any threshold.
+        dice[store.columns["is_sparse"]] = torch.nan
     mean_dice = dice.nanmean(0).nan_to_num()  # (structure, threshold)
     best = mean_dice.max(1)
     # A structure that no validation sample can judge gets the threshold in the middle.

@@ -28,14 +28,21 @@ class NoScore(Section):
             f"The model learned from every {self.terms.patient} ({num_patients}) outside any test "
             "set, so it has no score."
         )
-        if num_patients < MIN_PATIENTS * num_folds:
+        drawn = "drawn"
+        samples = self.inputs.samples
+        if samples is not None and samples.is_sparse.any():
+            outcome += " Sparse masks can't give one: on the drawn voxels, any model looks good."
+            is_fully_drawn = (samples.num_readers > 0) & ~samples.is_sparse
+            num_patients = len(set(samples.patient_id[is_fully_drawn]))
+            drawn = "fully drawn"
+        elif num_patients < MIN_PATIENTS * num_folds:
             outcome += (
                 f" One of {num_folds} folds would have had fewer than the "
                 f"{format_count(MIN_PATIENTS, self.terms.patient)} that an interval needs."
             )
         lead = "For a cross-validated score"
         if num_patients < MIN_PATIENTS:
-            lead += f", once {MIN_PATIENTS} {self.terms.patients} are drawn"
+            lead += f", once {MIN_PATIENTS} {self.terms.patients} are {drawn}"
         remedy = f"{lead}, add this to the same command:"
         flags = advice.flags(f"--config 'run_folds={list(range(num_folds))}'")
         return Content(

@@ -25,7 +25,11 @@ class Training(Section):
     def build(self) -> Content:
         """Return losses and validation scores as curves, and one row per run."""
         history = self.inputs.ordered("history")
-        columns = [column for column in history if column.startswith(("loss", "validation_"))]
+        samples = self.inputs.samples
+        # A Dice on the drawn voxels of sparse masks would pass for the model's.
+        has_sparse_masks = samples is not None and samples.is_sparse.any()
+        shown = ("loss",) if has_sparse_masks else ("loss", "validation_")
+        columns = [column for column in history if column.startswith(shown)]
         figures = [
             _draw_curves(experiment, steps, column)
             for experiment, steps in history.groupby("experiment", sort=False)
