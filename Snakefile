@@ -24,10 +24,6 @@ import copy
 import sys
 from pathlib import Path
 
-from snakemake.utils import min_version
-
-min_version("9.27")
-
 # A clone needs no installation: the package `quorum` is next to the scripts.
 PROJECT = Path(workflow.snakefile).parent
 sys.path.insert(0, str(PROJECT / "scripts"))

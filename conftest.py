@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import tempfile
+import uuid
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -24,6 +25,8 @@ INTEGRATION_FOLDERS = ("slurm", "whole_runs", "workflow", "docs", "faults", "bro
 
 # Tests run in the background ignore interrupts, and so would their child processes.
 signal.signal(signal.SIGINT, signal.default_int_handler)
+# A GPU gives other digits and records; `make check-gpu` tests it. `simulated_gpu` undoes this.
+os.environ["QUORUM_DEVICE"] = "cpu"
 gc.disable()  # until everything is imported
 # No test cuts the power, so none has to wait for the disk: that took an eighth of their time.
 os.fsync = os.fstat
@@ -37,6 +40,7 @@ def pytest_configure(config: pytest.Config) -> None:
     is_worker = hasattr(config, "workerinput")
     if not is_worker:
         os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
+        os.environ["QUORUM_CACHE"] = os.path.join(os.environ["QUORUM_TESTS_SHARE"], "downloads")
         fill_code_caches()
 
 
@@ -146,3 +150,13 @@ def keep_sigterm() -> Iterator[None]:
     """Restore SIGTERM's handler after each test."""
     with sigterm_kept():
         yield
+
+
+@pytest.fixture(autouse=True)
+def download_cache() -> Iterator[Path]:
+    """An empty cache of downloads for each test, instead of the user's."""
+    folder = Path(os.environ["QUORUM_TESTS_SHARE"], "downloads", uuid.uuid4().hex)
+    # The fixture `monkeypatch` would let a test undo this.
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("QUORUM_CACHE", str(folder))
+        yield folder

@@ -1,7 +1,7 @@
 # The pretrained detector, from real nodules in their own surroundings and 20 whole scans (2 GB).
 #   quorum train --study pretrained_detector
 # With copies of the data, set source.root (the series, each named after its UID), source.cubes
-# and fetch_paper_files.copies.zhu2018.
+# and download_files.copies.zhu2018.
 pathvars:
   results: results/studies/pretrained_detector
 

@@ -97,7 +97,7 @@ class StudyConfig(Settings):
     compare_experiments: BootstrapConfig = BootstrapConfig()
     judge_fifth_reader: FifthReaderConfig = FifthReaderConfig()
     write_report: ReportConfig = ReportConfig()
-    fetch_paper_files: PaperFilesConfig = PaperFilesConfig()
+    download_files: PaperFilesConfig = PaperFilesConfig()
     list_masks: MaskListConfig = MaskListConfig()
     compare_mask_folder: ComparisonConfig = ComparisonConfig()
     list_scans: ScanListConfig = ScanListConfig()

@@ -208,7 +208,7 @@ def test_the_exit_status_says_whether_this_run_would_stop(tmp_path, monkeypatch,
 
 
 def test_it_works_without_the_extra_train():
-    modules = "snakemake requests pylidc idc_index_data lightning_fabric sklearn skimage matplotlib"
+    modules = "snakemake pylidc idc_index_data lightning_fabric sklearn skimage matplotlib"
     code = (
         # A module that is None in `sys.modules` can't be imported.
         f"import sys; sys.modules.update(dict.fromkeys({modules.split()}))\n"

@@ -177,3 +177,11 @@ def test_inputs_of_the_same_name_are_all_kept(tmp_path):
         table.write_text(table.parent.name)
     made_by = describe(tables=tables, out_table=tmp_path / "x", config=SplitConfig())
     assert len(made_by["input_sha256"]) == 2
+
+
+def test_the_time_left_leaves_out_a_slow_first_item(monkeypatch, caplog):
+    caplog.set_level(logging.INFO)
+    clock = iter([0, 90, 92, 94])
+    monkeypatch.setattr(logs.time, "monotonic", lambda: next(clock))
+    list(logs.progress(range(3), "steps", total=1000))
+    assert caplog.messages == ["steps: 2 of 1000 done, about 1996 s left"]

@@ -24,7 +24,7 @@ def server():
 @pytest.fixture
 def shard(server, tmp_path, monkeypatch):
     """One series in the archive, and the tables that list it."""
-    monkeypatch.setattr("quorum.data.download.series._FIRST_PAUSE_S", 0.01)
+    monkeypatch.setattr("quorum.core.http._FIRST_PAUSE_S", 0.01)
     paths = write_series(tmp_path / "source", [0.0, 1.0, 2.0], SeriesInstanceUID=UID)
     server.series[UID] = {path.name: path.read_bytes() for path in sorted(paths)}
     shard = RemoteShard(tmp_path / "work")

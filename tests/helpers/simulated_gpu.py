@@ -6,7 +6,8 @@
 For whole jobs, see `workflow_copy.ON_SIMULATED_GPU`.
 
 The rules: no operation mixes devices, no tensor becomes a NumPy array without `.cpu()`, and a
-forked process can't use the GPU. It also keeps one of Apple's: there is no float64. The tensors
+forked process can't use the GPU. It also keeps one of Apple's: there is no float64. With
+`is_apple`, batch normalisation has no backward pass for input that isn't contiguous. The tensors
 claim the device `meta`, because a CPU build of torch can't run autograd on `cuda`. Not simulated:
 a GPU's kernels and rounding, autocast, pinned memory, torch.compile, running out of memory, and
 several GPUs.
@@ -36,6 +37,7 @@ MACHINE = devices.Machine(
     architectures=("sm_80",),
     gpus=(devices.Gpu("simulated GPU", (8, 0)),),
 )
+MAC = devices.Machine(str(torch.__version__), toolkit=None, driver=None, has_apple_gpu=True)
 
 _aten = torch.ops.aten
 # CUDA accepts indices on the CPU in these; they are the second argument.
@@ -155,6 +157,11 @@ def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> 
     if os.getpid() != _Dispatcher.owner_pid:
         raise RuntimeError("Cannot re-initialize CUDA in forked subprocess (simulated)")
     _refuse_mixed_devices(operation, args, kwargs)
+    if _Dispatcher.is_apple and operation is _aten.native_batch_norm_backward.default:
+        _, normalised, *_ = args
+        if not normalised.is_contiguous():
+            # On macOS 26; macOS 14 gives wrong gradients instead (pytorch/pytorch#181411).
+            raise RuntimeError("view size is not compatible with input tensor's size (simulated)")
     if operation.overloadpacket in _RESHAPING_IN_PLACE:
         # A `GpuTensor` has a shape of its own. This reshapes it; the call below, its values.
         with no_dispatch():
@@ -185,6 +192,7 @@ class _Dispatcher(TorchDispatchMode):
 
     owner_pid = os.getpid()
     convolves_in_bf16 = False
+    is_apple = False
 
     def __torch_dispatch__(self, operation, types, args=(), kwargs=None):
         return _compute(operation, args, kwargs or {})
@@ -215,24 +223,28 @@ def _without_gradients(mode: bool = True) -> Any:
 
 @contextlib.contextmanager
 def simulated_gpu(
-    memory_mb: int = MEMORY_MB, *, convolves_in_bf16: bool = False
+    memory_mb: int = MEMORY_MB,
+    *,
+    total_mb: int = MEMORY_MB,
+    convolves_in_bf16: bool = False,
+    is_apple: bool = False,
 ) -> Iterator[torch.device]:
     """Give this process a GPU, which Quorum then chooses as it would a real one.
 
     Args:
         memory_mb: Free memory that the GPU reports, in MiB.
+        total_mb: All of its memory.
         convolves_in_bf16: Whether convolutions round to bf16, as on tensor cores. On a CPU that has
             bf16, a large network then takes a third of the time.
+        is_apple: Whether it is Apple's GPU, and not NVIDIA's.
 
     Yields:
         The device.
     """
-    memory_bytes = memory_mb * 2**20
     replacements = {
-        "quorum.learning.training.devices.GPU": DEVICE,
-        "quorum.learning.training.devices.APPLE_GPU": DEVICE,
-        "quorum.learning.training.devices.inspect_machine": lambda: MACHINE,
-        "torch.cuda.mem_get_info": lambda: (memory_bytes, memory_bytes),
+        f"quorum.learning.training.devices.{'APPLE_GPU' if is_apple else 'GPU'}": DEVICE,
+        "quorum.learning.training.devices.inspect_machine": lambda: MAC if is_apple else MACHINE,
+        "torch.cuda.mem_get_info": lambda: (memory_mb * 2**20, total_mb * 2**20),
         "torch.Generator": _Generator,
         "torch.inference_mode": _without_gradients,
         "torch.tensor": _made_on_cpu(torch.tensor),
@@ -243,6 +255,12 @@ def simulated_gpu(
             stack.enter_context(mock.patch(name, replacement))
         stack.enter_context(mock.patch.object(_Dispatcher, "owner_pid", os.getpid()))
         stack.enter_context(mock.patch.object(_Dispatcher, "convolves_in_bf16", convolves_in_bf16))
+        stack.enter_context(mock.patch.object(_Dispatcher, "is_apple", is_apple))
+        # Choosing Apple's GPU adds a hook for all modules, which other tests mustn't inherit.
+        stack.enter_context(mock.patch.dict(torch.nn.modules.module._global_forward_pre_hooks))
+        # Tests ask for the CPU, so as not to use a real GPU.
+        if os.environ.get("QUORUM_DEVICE") == "cpu":
+            stack.enter_context(mock.patch.dict(os.environ, QUORUM_DEVICE="auto"))
         stack.enter_context(warnings.catch_warnings())
         warnings.filterwarnings("ignore", message=".*copying from a non-meta parameter")
         # The choice of device is cached, so it is forgotten now and again at the end.

@@ -4,8 +4,12 @@ import os
 import types
 import uuid
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
+from snakemake.iocontainers import Namedlist
+from snakemake_executor_plugin_slurm.utils import set_gres_string
+from snakemake_interface_common.exceptions import WorkflowError
 from snakemake_interface_executor_plugins.settings import SharedFSUsage
 
 from quorum.core.errors import InputError
@@ -64,6 +68,20 @@ def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
 )
 def test_a_site_names_its_gpus_once(entries, resources):
     assert Site.parse(entries.split()).gpu_resources() == resources
+
+
+@pytest.mark.parametrize("entry", ["gpu_type={}", "gpu_gres=gpu:{}:1"])
+def test_the_gpu_types_that_are_refused_are_those_that_the_executor_refuses(entry):
+    def job_on(gpu_type: str) -> SimpleNamespace:
+        resources = Site.parse(["gpus_per_job=1", entry.format(gpu_type)]).gpu_resources()
+        return SimpleNamespace(resources=Namedlist(fromdict=resources))
+
+    slurm.check_gpu_type(job_on("a100_3g.40gb").resources)
+    assert "a100_3g.40gb" in set_gres_string(job_on("a100_3g.40gb"))
+    with pytest.raises(InputError, match=r"v100-32gb.*gpu_constraint"):
+        slurm.check_gpu_type(job_on("v100-32gb").resources)
+    with pytest.raises(WorkflowError):
+        set_gres_string(job_on("v100-32gb"))
 
 
 def test_a_retry_gets_more_time_up_to_the_sites_limit():

@@ -2,8 +2,8 @@
 
 All nodes are slurmd processes on one machine (`NodeName=n1 NodeHostname=<host> Port=...`), which
 needs Debian's `--enable-multiple-slurmd` build unless there is only one. A GPU is only declared for
-scheduling (`File=/dev/null`). The configuration is also linked at SLURM's default location, because
-Snakemake's job step removes SLURM_CONF before it calls srun.
+scheduling (`File=/dev/null`). Only SLURM_CONF leads to the configuration, as on a cluster whose
+SLURM comes from a module.
 
 The nodes of an offline cluster are in a network namespace, whose only link leads to the controller.
 """
@@ -18,6 +18,7 @@ import subprocess
 import time
 from pathlib import Path
 from typing import NamedTuple
+from unittest import mock
 
 DEFAULT_CONF = Path("/etc/slurm/slurm.conf")
 PROGRAMS = ("munged", "slurmctld", "slurmd", "sbatch", "squeue", "sinfo", "scontrol")
@@ -77,14 +78,9 @@ def missing_reason() -> str:
     lacking = [name for name in PROGRAMS if shutil.which(name, path=search_path()) is None]
     if lacking:
         return f"not installed: {', '.join(lacking)}"
-    if DEFAULT_CONF.exists() and not is_ours():
+    if DEFAULT_CONF.exists():
         return f"this machine belongs to a cluster ({DEFAULT_CONF})"
     return ""
-
-
-def is_ours() -> bool:
-    """Return whether SLURM's configuration is a link made by a test cluster, running or not."""
-    return DEFAULT_CONF.is_symlink() and MARK in str(DEFAULT_CONF.readlink())
 
 
 def search_path() -> str:
@@ -153,21 +149,6 @@ class Cluster:
         key.chmod(0o400)
         (self.folder / "munge").chmod(0o711)
 
-    def link_files(self):
-        """Put the configuration at SLURM's default location."""
-        DEFAULT_CONF.parent.mkdir(parents=True, exist_ok=True)
-        for name in ("slurm.conf", "gres.conf"):
-            link = DEFAULT_CONF.with_name(name)
-            link.unlink(missing_ok=True)
-            link.symlink_to(self.folder / name)
-
-    def unlink_files(self):
-        """Remove the links if they still belong to this cluster."""
-        for name in ("slurm.conf", "gres.conf"):
-            link = DEFAULT_CONF.with_name(name)
-            if link.is_symlink() and link.readlink() == self.folder / name:
-                link.unlink()
-
     def spawn(self, name: str, *argv: str):
         """Start a daemon in the foreground of its own process group."""
         with open(self.folder / f"{name}.out", "ab") as log:
@@ -220,7 +201,6 @@ class Cluster:
     def start(self):
         """Start everything; return when all nodes are idle."""
         self.write_files()
-        self.link_files()
         if self.is_offline:
             self.create_node_network()
         self.start_munge()
@@ -272,7 +252,6 @@ class Cluster:
             self.kill(name)
         if self.is_offline:
             self.remove_node_network()
-        self.unlink_files()
 
 
 def free_port() -> int:
@@ -300,6 +279,7 @@ def start_cluster(folder: Path, num_nodes: int = 1, *, is_offline: bool = False)
         fcntl.flock(lock, fcntl.LOCK_EX)
         try:
             cluster.start()
-            yield cluster
+            with mock.patch.dict(os.environ, SLURM_CONF=cluster.environment["SLURM_CONF"]):
+                yield cluster
         finally:
             cluster.stop()

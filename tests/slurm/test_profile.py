@@ -18,6 +18,12 @@ from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import plan_run
 
 
+@pytest.fixture(autouse=True)
+def no_chosen_device(monkeypatch):
+    """These are dry runs of a user who has left the device to the rules."""
+    monkeypatch.delenv("QUORUM_DEVICE")
+
+
 def read_rules() -> dict[str, str]:
     """Return the text of every rule by its name, including the extensions' rules."""
     paths = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
@@ -140,7 +146,7 @@ def test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one()
 @pytest.mark.slow
 def test_the_sites_gpus_also_serve_the_papers_studies(tmp_path):
     flags = ["-n", "--workflow-profile", ROOT / PROFILE, "--config", "papers=all"]
-    flags += [f"fetch_paper_files={{copies: {{luna16: {tmp_path}}}}}", "--", "reproduce_papers"]
+    flags += [f"download_files={{copies: {{luna16: {tmp_path}}}}}", "--", "reproduce_papers"]
     result = snakemake(ROOT, "--directory", tmp_path, *flags)
     assert result.returncode == 0, result.stdout
     assert "gpu=0" not in result.stdout

@@ -157,7 +157,7 @@ def test_a_run_inside_sbatch_submits_its_jobs_and_its_lock_ends_with_it(cluster,
     sbatch = ["sbatch", "--wait", "--parsable", "--mem=1000", "--time=10", "--output=run.txt"]
     result = call(folder, *sbatch, "--wrap", command, **ON_CPU, PYTHONPATH=str(folder / "scripts"))
     assert result.returncode == 0, (folder / "run.txt").read_text()
-    assert rules_run(folder) == ["fetch_paper_files", "run_paper"]
+    assert rules_run(folder) == ["download_files", "run_paper"]
     assert "gpu" in {job.partition for job in cluster.jobs()}
 
     # As if SLURM had killed the run on another node.
@@ -194,6 +194,16 @@ def test_what_slurm_can_never_run_is_refused_before_the_first_job(
     last = result.stdout.splitlines()[-1]
     assert last.startswith("error: SLURM can't run "), result.stdout[-3000:]
     assert reason in last
+    assert not (folder / "results" / "list_series").exists()
+
+
+@pytest.mark.slow
+def test_a_gpu_type_with_a_hyphen_is_refused_before_the_first_job(cluster, tmp_path):
+    folder = fresh_project(tmp_path / "project")
+    site = ["slurm_partition=cpu", "gpus_per_job=1", "gpu_type=a100-80gb"]
+    result = submit(folder, "--default-resources", *site)
+    assert result.returncode != 0
+    assert "can't request the GPU a100-80gb" in result.stdout, result.stdout[-3000:]
     assert not (folder / "results" / "list_series").exists()
 
 

@@ -42,7 +42,7 @@ def endpoint():
 @pytest.fixture
 def shard(endpoint, tmp_path, monkeypatch):
     """Two series on the server, only for this test."""
-    monkeypatch.setattr("quorum.data.download.series._FIRST_PAUSE_S", 0.01)
+    monkeypatch.setattr("quorum.core.http._FIRST_PAUSE_S", 0.01)
     shard = RemoteShard(tmp_path / "work", endpoint)
     for number in range(2):
         # The time makes the UID unique on the server, which all tests share.

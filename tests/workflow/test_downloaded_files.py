@@ -77,4 +77,4 @@ def test_the_probabilistic_unet_runs_from_its_download_to_its_figures(project, t
     assert (ours["test images"], ours["test patients"]) == (2, 1)
     assert 0 <= ours["Hungarian-matched IoU"] <= 1
     assert 0 < ours["GED²"] <= 2
-    assert "not verified" in (project / "results/logs/fetch_paper_files/kohl2019.log").read_text()
+    assert "not verified" in (project / "results/logs/download_files/kohl2019.log").read_text()

@@ -30,6 +30,7 @@ DISTRIBUTIONS = {
 }
 # Loaded by pydicom, tifffile, Snakemake, MONAI and pylidc, never by name here.
 PLUGINS = {
+    "snakemake-executor-plugin-slurm-jobstep",
     "imagecodecs",
     "pylibjpeg",
     "pygments",

@@ -17,9 +17,9 @@ def test_by_default_nothing_is_downloaded_and_no_network_is_trained(project):
 
 
 def test_an_added_paper_gets_its_files_from_the_named_copy(project, tmp_path):
-    settings = ["papers=[zhu2018]", f"fetch_paper_files={{copies: {{zhu2018: {tmp_path}}}}}"]
+    settings = ["papers=[zhu2018]", f"download_files={{copies: {{zhu2018: {tmp_path}}}}}"]
     result = snakemake(project, "-n", "-p", "reproduce_papers", "--config", *settings)
-    assert planned_jobs(result) - DEFAULT_JOBS == {"fetch_paper_files:zhu2018", "run_paper:zhu2018"}
+    assert planned_jobs(result) - DEFAULT_JOBS == {"download_files:zhu2018", "run_paper:zhu2018"}
     assert f"--copy {tmp_path} " in result.stdout
 
 

@@ -81,7 +81,7 @@ def test_all_papers_plan_every_fold_of_the_studies_whose_files_are_there(project
     assert re.search(r"^recipe2021_train_model +5$", without_luna16.stdout, re.M)
     assert re.search(r"^recipe2021_download_images +32$", without_luna16.stdout, re.M)
 
-    copy = f"fetch_paper_files={{copies: {{luna16: {tmp_path}}}}}"
+    copy = f"download_files={{copies: {{luna16: {tmp_path}}}}}"
     with_luna16 = snakemake(project, *flags, copy)
     assert "run_paper:luna16" in planned_jobs(with_luna16)
     # LUNA16 has ten folds.

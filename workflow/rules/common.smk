@@ -17,7 +17,6 @@ from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.inputs.scans import ScanInputs
 from quorum.jobs.needs import needed_final_models, needed_input, needed_reports
 from quorum.jobs.params import (
-    DownloadCommand,
     as_flags,
     files_digest,
     hardware_flags,
@@ -33,6 +32,7 @@ from quorum.jobs.params import (
     untracked_flags,
 )
 from quorum.jobs.profiles import Site
+from quorum.jobs.snakemake_internals import DownloadCommand, default_resources, untracked
 from quorum.results.report import (
     CARD_FILES,
     CARD_TEMPLATES,
@@ -43,7 +43,7 @@ from quorum.results.report import (
 from quorum.results.report.folders import REPORT_TEMPLATES, report_template_folders
 
 CONFIG = STUDY.config
-SITE = Site.parse(getattr(workflow.resource_settings.default_resources, "args", []))
+SITE = Site.parse(default_resources(workflow))
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
 PAPERS = PaperInputs(STUDY)

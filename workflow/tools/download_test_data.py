@@ -21,9 +21,9 @@ from quorum.core.http import HttpClient, TransferError
 from quorum.core.logs import LOG
 from quorum.core.settings import Settings
 from quorum.data.datasets.luna16.tables import read_reference
-from quorum.data.download.node21 import cube_url, read_checksums
+from quorum.data.download.node21 import read_checksums
 from quorum.data.download.public_series import fetch_public_series
-from quorum.data.download.published_files import get_files
+from quorum.data.download.published_files import get_cubes, get_files
 from quorum.images.image_files import write_volume
 from quorum.results.papers.paper import find_paper
 from quorum.results.papers.protocols.luna16_submission.scoring import read_submission
@@ -180,11 +180,8 @@ def _write_paper(name: str, folder: Path) -> None:
 
 
 def _write_cubes(folder: Path) -> None:
-    downloads = [
-        Download(url=cube_url(name, endpoint=None), names=(name,), sha256=sha256)
-        for name, sha256 in read_checksums().items()
-    ]
-    _write_files(downloads, folder)
+    for name, content in get_cubes(read_checksums(), endpoint=None).items():
+        (folder / name).write_bytes(content)
 
 
 def _write_volumes(volumes: Volumes, folder: Path) -> None:

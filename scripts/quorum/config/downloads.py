@@ -38,3 +38,12 @@ class Download(Settings):
                 "give one of them",
             )
         return self
+
+
+class PublishedFiles(Settings):
+    """The files that a paper or a data set needs."""
+
+    downloads: tuple[Download, ...] = Field(min_length=1)
+    """Where they are published."""
+    licence: str | None = None
+    """Their licence."""

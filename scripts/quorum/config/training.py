@@ -74,6 +74,8 @@ PLANNED_KEYS = (
 AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
 """The settings that may be `auto`: the planner then chooses them from the samples."""
 
+MIN_GPU_MEMORY_GB = 2
+"""The least that the planner can fill [GB]."""
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe."""
 DEFAULT_NETWORK = "compact_unet"
@@ -172,12 +174,15 @@ class SpeedConfig(Settings):
     A trained classifier is always scored in fp32.
     """
     is_channels_last: Literal["auto"] | bool = "auto"
-    """Whether to use the channels-last memory layout. `auto`: unless a GPU runs in fp32."""
+    """Whether to use the channels-last memory layout.
+
+    `auto`: on a CPU; and on an NVIDIA GPU in 16 bits, if the network's normalisation is by batch.
+    """
     is_compiled: Literal["auto"] | bool = "auto"
     """Whether to use `torch.compile`, which takes about a minute before the first step.
 
-    `auto`: on a GPU, if at least 2000 steps are left, `is_deterministic` is off, and a compiled
-    step is measured to be faster.
+    `auto`: on a GPU, if `is_deterministic` is off, and the remaining steps are measured to save
+    more time than the compiling takes.
     """
 
 
@@ -201,7 +206,7 @@ class TrainingConfig(AugmentationSettings):
     from the data, except for what you set yourself. A budget of 1 takes a few minutes on one core
     of a laptop. From 1000 on, a segmentation gets nnU-Net's recipe, which needs a GPU.
     """
-    gpu_memory_gb: float = Field(default=8.0, ge=2)
+    gpu_memory_gb: float = Field(default=8.0, ge=MIN_GPU_MEMORY_GB)
     """The GPU memory that the planner fills when the budget is 1000 or more [GB].
 
     Source: nnU-Net plans for 8 GB too.
@@ -263,7 +268,10 @@ class TrainingConfig(AugmentationSettings):
     max_steps: PositiveInt = 400
     """Largest number of optimizer steps."""
     validate_every_steps: PositiveInt = 300
-    """Steps between validations."""
+    """Steps between validations.
+
+    If it is more than 1000, step 1000 is validated too, only to show early how the run learns.
+    """
     has_validation_fold: bool = True
     """Whether to hold out a fold for choosing the best weights.
 

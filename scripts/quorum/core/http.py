@@ -1,74 +1,173 @@
-"""HTTP transfers with a size limit and a timeout."""
+"""The HTTP client of all downloads, and of `quorum doctor`."""
 
 import contextlib
+import functools
+import random
 import re
-from collections.abc import Iterator, Mapping
+import ssl
+import time
+from collections.abc import Callable, Iterator, Mapping
+from http import HTTPStatus
 from pathlib import Path
-from typing import TypeAlias
+from typing import Any, TypeAlias, TypeVar
 
 import requests
+import truststore
+import urllib3
 from requests.adapters import HTTPAdapter
+
+from quorum import __version__
+from quorum.core.logs import LOG
 
 Query: TypeAlias = Mapping[str, str]
 
+# Zenodo has refused the default user agent of requests (fatiando/pooch#502).
+_HEADERS = {"User-Agent": f"quorum/{__version__}", "Accept-Encoding": "identity"}
 _BLOCK_BYTES = 1 << 20
 # S3 names the reason of an error at the start of its response.
 _S3_ERROR_CODE = re.compile(rb"<Code>(\w+)</Code>")
 _ERROR_BODY_BYTES = 2000
+_TEMPORARY_STATUSES = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
+
+# The pause before another attempt doubles each time. Nine attempts take two to four minutes.
+_FIRST_PAUSE_S = 0.5
+_LONGEST_PAUSE_S = 60.0
+_NUM_ATTEMPTS = 9
+# GitHub counts requests by the hour. A server that asks for more patience isn't waited for.
+_LONGEST_RETRY_AFTER_S = 3600
+
+_Result = TypeVar("_Result")
 
 
 class TransferError(Exception):
-    """A failed transfer that may be retried; its text is the reason."""
+    """A failed transfer; its text is the reason."""
 
 
 class ServerUnavailableError(TransferError):
     """The network or the server failed, so that other files would fail too."""
 
 
+class _TemporaryError(ServerUnavailableError):
+    """The server is busy, or the connection broke: the same request may succeed later."""
+
+
 class HttpClient:
     """Persistent HTTP connections for several threads. Failures raise a `TransferError`.
+
+    It trusts the system's certificates, which include those of a hospital's proxy. A temporary
+    failure is retried after a pause that is logged, and is at least as long as the server's
+    `Retry-After`. A server that has never been reached isn't retried, so being offline costs no
+    time.
 
     Args:
         stall_s: A transfer is aborted after this long without a byte.
         workers: The number of connections to keep.
+        attempts: How often a request is tried. With 1, the caller can retry after `pause`.
     """
 
-    def __init__(self, stall_s: float, workers: int = 4) -> None:
+    def __init__(self, stall_s: float, workers: int = 4, attempts: int = _NUM_ATTEMPTS) -> None:
         self._stall_s = stall_s
+        self._attempts = attempts
+        self._has_reached_server = False
+        # The end of the server's Retry-After, on the clock of `time.monotonic`, and its answer.
+        self._blocked_until_s = 0.0
+        self._blocking_answer = ""
         self._session = requests.Session()
-        for scheme in ("http://", "https://"):
-            self._session.mount(scheme, HTTPAdapter(pool_maxsize=workers))
+        self._session.headers.update(_HEADERS)
+        self._session.mount("http://", HTTPAdapter(pool_maxsize=workers))
+        self._session.mount("https://", _SystemTrustAdapter(pool_maxsize=workers))
 
     def read(self, url: str, *, limit: int, query: Query | None = None) -> bytes:
         """Return the content of a URL, which may have at most `limit` bytes."""
-        with self._get(url, query) as response:
-            return b"".join(_blocks(response, limit))
+        return self._transfer(url, query, lambda response: b"".join(_blocks(response, limit)))
+
+    def read_start(self, url: str, num_bytes: int) -> bytes:
+        """Return the first bytes of a URL's content, without downloading the rest."""
+        return self._transfer(url, None, lambda response: _first_bytes(response, num_bytes))
 
     def fetch(self, url: str, path: Path, *, limit: int, query: Query | None = None) -> None:
         """Write the content of a URL to a file, like `read`; an incomplete file is removed."""
-        try:
-            with self._get(url, query) as response, open(path, "wb") as stream:
+
+        def write(response: requests.Response) -> None:
+            with open(path, "wb") as stream:
                 stream.writelines(_blocks(response, limit))
+
+        try:
+            self._transfer(url, query, write)
         except BaseException:
             path.unlink(missing_ok=True)
             raise
 
+    def pause(self, problem: str, num_failures: int) -> None:
+        """Log a problem and wait: longer after each failure, and as long as the server asked."""
+        pause_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2 ** (num_failures - 1))
+        # Up to twice as long, at random, so that parallel jobs don't all retry at once.
+        pause_s *= 1 + random.random()
+        pause_s = max(pause_s, self._blocked_until_s - time.monotonic())
+        LOG.warning("warning: %s; trying again in %.1f s", problem, pause_s)
+        time.sleep(pause_s)
+
+    def _transfer(
+        self, url: str, query: Query | None, consume: Callable[[requests.Response], _Result]
+    ) -> _Result:
+        """Return what `consume` makes of a URL's response, retrying after temporary failures."""
+        num_failures = 0
+        while True:
+            try:
+                with self._get(url, query) as response:
+                    return consume(response)
+            except _TemporaryError as error:
+                num_failures += 1
+                if num_failures >= self._attempts:
+                    raise
+                self.pause(f"a download is held up ({error})", num_failures)
+
     @contextlib.contextmanager
     def _get(self, url: str, query: Query | None) -> Iterator[requests.Response]:
         """Open a URL for streaming. Any failure, also while it is read, raises a TransferError."""
+        if time.monotonic() < self._blocked_until_s:
+            # Another thread's request was told to wait, which holds for this one too.
+            raise _TemporaryError(self._blocking_answer)
         try:
-            with self._session.get(
-                url,
-                params=query,
-                stream=True,
-                timeout=self._stall_s,
-                headers={"Accept-Encoding": "identity"},
-            ) as response:
-                if response.status_code != requests.codes.ok:
-                    raise _refusal(url, response)
-                yield response
+            with self._session.get(url, params=query, stream=True, timeout=self._stall_s) as answer:
+                self._has_reached_server = True
+                if answer.status_code != HTTPStatus.OK:
+                    raise self._refusal(url, answer)
+                yield answer
         except requests.RequestException as error:
-            raise ServerUnavailableError(f"{url} failed ({_root_cause(error)})") from error
+            message = f"{url} failed ({_root_cause(error)})"
+            if self._has_reached_server or _had_connected(error):
+                raise _TemporaryError(message) from error
+            raise ServerUnavailableError(message) from error
+
+    def _refusal(self, url: str, response: requests.Response) -> TransferError:
+        """Return the error for a refused request, and note how long the server wants to be left."""
+        status = response.status_code
+        message = f"{url} answered {status} {_refusal_reason(response)}"
+        if status in (HTTPStatus.NOT_FOUND, HTTPStatus.GONE):
+            return TransferError(message)
+        wait_s = _retry_after_s(response)
+        if wait_s > _LONGEST_RETRY_AFTER_S:
+            return ServerUnavailableError(f"{message}, and asks to wait for more than an hour")
+        if wait_s:
+            self._blocking_answer = message
+            self._blocked_until_s = max(self._blocked_until_s, time.monotonic() + wait_s)
+        if wait_s or status in _TEMPORARY_STATUSES or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+            return _TemporaryError(message)
+        return ServerUnavailableError(message)
+
+
+class _SystemTrustAdapter(HTTPAdapter):
+    """Trusts the system's store, besides the certificates that requests brings or is given."""
+
+    @functools.cached_property
+    def _context(self) -> ssl.SSLContext:
+        return truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+
+    def build_connection_pool_key_attributes(self, *args: Any, **kwargs: Any) -> Any:
+        """Return a connection's host and TLS options. This is requests' hook for a context."""
+        host, options = super().build_connection_pool_key_attributes(*args, **kwargs)
+        return host, {**options, "ssl_context": self._context}
 
 
 def _blocks(response: requests.Response, limit: int) -> Iterator[bytes]:
@@ -81,16 +180,33 @@ def _blocks(response: requests.Response, limit: int) -> Iterator[bytes]:
         yield block
 
 
-def _refusal(url: str, response: requests.Response) -> TransferError:
-    """Return the error for a failed request: only 404 and 410 blame the file, not the server."""
-    message = f"{url} answered {response.status_code} {_refusal_reason(response)}"
-    is_about_the_file = response.status_code in (requests.codes.not_found, requests.codes.gone)
-    return TransferError(message) if is_about_the_file else ServerUnavailableError(message)
+def _first_bytes(response: requests.Response, num_bytes: int) -> bytes:
+    """Return the start of a response's content, which a server may send in several chunks."""
+    start = b""
+    for block in response.iter_content(num_bytes):
+        start += block
+        if len(start) >= num_bytes:
+            break
+    return start[:num_bytes]
+
+
+def _retry_after_s(response: requests.Response) -> float:
+    """Return the header Retry-After, which is seconds or a date [s]; 0 if missing or invalid."""
+    try:
+        return urllib3.Retry().parse_retry_after(response.headers.get("Retry-After", "0"))
+    except (urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
+        return 0
+
+
+def _had_connected(error: requests.RequestException) -> bool:
+    """Return whether a request failed on an open connection, and not while it was opened."""
+    causes = (urllib3.exceptions.ProtocolError, urllib3.exceptions.ReadTimeoutError)
+    return isinstance(error.__context__, causes)
 
 
 def _refusal_reason(response: requests.Response) -> str:
     """Return why a request was refused: S3's error code, like NoSuchKey, or else HTTP's phrase."""
-    code = _S3_ERROR_CODE.search(next(response.iter_content(_ERROR_BODY_BYTES), b""))
+    code = _S3_ERROR_CODE.search(_first_bytes(response, _ERROR_BODY_BYTES))
     return code[1].decode() if code else response.reason
 
 

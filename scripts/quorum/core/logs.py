@@ -47,7 +47,8 @@ def collecting_warnings() -> Iterator[list[str]]:
 def progress(items: Iterable[_Item], label: str, total: int | None = None) -> Iterator[_Item]:
     """Yield the items, and log the progress and the time left at most every 10 s.
 
-    A job's output goes to a log file, so these are lines instead of a bar.
+    A job's output goes to a log file, so these are lines instead of a bar. The time left follows
+    from the items so far, without the first, which may include a minute of compiling or loading.
 
     Args:
         items: What to work through.
@@ -57,14 +58,15 @@ def progress(items: Iterable[_Item], label: str, total: int | None = None) -> It
     if total is None:
         items = list(items)
         total = len(items)
-    started = time.monotonic()
-    last_logged = started
+    last_logged = first_done = time.monotonic()
     for num_done, item in enumerate(items, start=1):
         yield item
         now = time.monotonic()
-        if now - last_logged >= _PROGRESS_EVERY_S:
+        if num_done == 1:
+            first_done = now
+        elif now - last_logged >= _PROGRESS_EVERY_S:
             last_logged = now
-            left_s = (now - started) / num_done * (total - num_done)
+            left_s = (now - first_done) / (num_done - 1) * (total - num_done)
             LOG.info("%s: %d of %d done, about %.0f s left", label, num_done, total, left_s)
 
 

@@ -24,7 +24,9 @@ from quorum.core.yaml_files import load_yaml
 
 _CDN = "https://cdn.jsdelivr.net/npm"
 _MAX_BYTES = 100 << 20
+# A scan's report does without its viewer rather than wait for minutes.
 _STALL_S = 10
+_NUM_ATTEMPTS = 3
 
 
 class PackageFile(NamedTuple):
@@ -99,7 +101,7 @@ def fetch_files(package: str, version: str, files: Mapping[Path, PackageFile]) -
 
 def _download(package: str, version: str, members: Collection[str]) -> dict[str, bytes]:
     """Return the contents of a release's files, by their paths in the package."""
-    client = HttpClient(_STALL_S)
+    client = HttpClient(_STALL_S, attempts=_NUM_ATTEMPTS)
     registry = _configured_registry()
     if registry is None:
         release_url = f"{_CDN}/{package}@{version}"

@@ -3,7 +3,6 @@
 import argparse
 import contextlib
 import json
-import math
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -282,24 +281,29 @@ def _split_flags(flags: Sequence[str]) -> tuple[list[str], list[str]]:
     """Return the flags that aren't in `_FLAGS_OF_ONE_STUDY`, with their values; and the targets."""
     from snakemake.cli import get_argument_parser
 
-    actions = get_argument_parser()._actions
-    nargs_by_flag = {flag: action.nargs for action in actions for flag in action.option_strings}
-    max_values_by_nargs: dict[object, float] = {0: 0, None: 1, "?": 1}
+    parser = get_argument_parser()
+    parser.exit_on_error = False
     shared_flags, targets = [], []
-    num_values_left: float = 0
-    is_shared = False
-    for word in flags:
-        if word.startswith("-"):
-            num_values_left = max_values_by_nargs.get(nargs_by_flag.get(word, 0), math.inf)
-            is_shared = word.partition("=")[0] not in {*_FLAGS_OF_ONE_STUDY, "--"}
-        elif num_values_left:
-            num_values_left -= 1
-        else:
-            targets.append(word)
-            continue
-        if is_shared:
-            shared_flags.append(word)
+    for words in _split_before_flags(flags):
+        # Only Snakemake knows how many of the words after a flag are its values.
+        try:
+            last_targets = parser.parse_known_args(words)[0].targets or []
+        except argparse.ArgumentError as error:
+            raise _wrong_flag_error(str(error)) from error
+        targets += last_targets
+        if words[0].partition("=")[0] not in {*_FLAGS_OF_ONE_STUDY, "--"}:
+            shared_flags += words[: len(words) - len(last_targets)]
     return shared_flags, targets
+
+
+def _split_before_flags(words: Sequence[str]) -> list[list[str]]:
+    """Return a command line in parts, each with a flag and the words up to the next one."""
+    parts: list[list[str]] = []
+    for word in words:
+        if word.startswith("-") or not parts:
+            parts.append([])
+        parts[-1].append(word)
+    return parts
 
 
 def _wrong_flag_error(complaint: str) -> InputError:

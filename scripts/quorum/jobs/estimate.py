@@ -48,9 +48,8 @@ _DOWNLOAD_RULE = "download_images"
 # The catalogue doesn't know how much these download. A cohort's downloads follow list_scans.
 _UNSIZED_RULES = (
     "download_cubes",
-    "download_dataset",
+    "download_files",
     "download_scans",
-    "fetch_paper_files",
     "list_scans",
 )
 _UNTIMED_TRAININGS = ("train_nnunet", "train_paper_network")

@@ -1,7 +1,7 @@
 """What the Snakefile does as it is read, before the first job, and after the last.
 
-No other module sees Snakemake's `workflow`. This one only reads what the stable interface for
-plugins declares.
+Of Snakemake's `workflow`, this module only reads what the stable interface for plugins declares.
+The rest is in `snakemake_internals`.
 """
 
 import gc
@@ -20,8 +20,10 @@ from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.yaml_files import Block
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.locks import end_on_sigterm, lock_results, mark_run
+from quorum.jobs.profiles import Site
 from quorum.jobs.results_folder import claim_results, refuse_other_results
-from quorum.jobs.slurm import check_slurm
+from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
+from quorum.jobs.snakemake_internals import check_snakemake_version, default_resources
 from quorum.jobs.study import Study
 
 if TYPE_CHECKING:
@@ -50,6 +52,7 @@ def load_study(config: Block, overrides: Block | None = None) -> Study:
     # Garbage collections then skip the packages that Snakemake has imported.
     gc.freeze()
     with one_line_errors():
+        check_snakemake_version()
         study = Study.from_config(config, overrides)
         refuse_other_results(study.config.results, study.config.source)
         _set_job_environment()
@@ -61,7 +64,9 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
         if workflow.executor_plugin.name == "slurm":
+            keep_slurm_conf()
             check_slurm()
+            check_gpu_type(Site.parse(default_resources(workflow)).gpu_resources())
         for each in [study, *study.paper_studies.ready.values()]:
             lock_results(each.config.results)
             claim_results(each.config.results, each.config.source)

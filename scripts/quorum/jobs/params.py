@@ -5,7 +5,6 @@ import hashlib
 import json
 import os
 import shlex
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,35 +17,14 @@ from quorum.core.paths import PRETRAINED, PROJECT
 from quorum.core.registry import Plugin, Registry
 from quorum.core.settings import Settings
 from quorum.jobs.slurm import requested_gpus
+from quorum.jobs.snakemake_internals import CODE_LABEL, untracked
 
 if TYPE_CHECKING:
     from snakemake.iocontainers import InputFiles, ResourceList, Wildcards
 
 
-CODE_LABEL = "code_digest="
-"""The start of each param that stands for code. It shows in Snakemake's reason for a rerun."""
-
 # As in profiles/default/config.yaml.
 _WHOLE_RESOURCE = 1000
-
-
-class DownloadCommand(str):
-    """A rule's shell command whose edits repeat nothing, because that would download files again.
-
-    Snakemake repeats a rule if the command that it has recorded `!=` the rule's command. It has no
-    switch for single rules, so this text never says that it differs.
-
-    Attributes:
-        warning: What to tell the user, once, if the command was edited.
-    """
-
-    warning: str | None = None
-
-    def __ne__(self, recorded: object) -> bool:
-        if self.warning and super().__ne__(recorded):
-            print(self.warning, file=sys.stderr)
-            self.warning = None
-        return False
 
 
 def script(rule: str, project: Path = PROJECT) -> Callable[["Wildcards", "ResourceList"], str]:
@@ -55,7 +33,7 @@ def script(rule: str, project: Path = PROJECT) -> Callable[["Wildcards", "Resour
     Like `untracked_flags`, it reruns nothing if Quorum is installed in another place.
     """
     path = project_file(f"scripts/{rule}.py", project)
-    return lambda wildcards, resources: path
+    return untracked(lambda wildcards: path)
 
 
 def project_file(path: str | Path, project: Path = PROJECT) -> str:
@@ -149,12 +127,8 @@ def optional_inputs(*names: str) -> Callable[["Wildcards", "InputFiles"], str]:
 
 
 def untracked_flags(**values: object) -> Callable[["Wildcards", "ResourceList"], str]:
-    """Return flags whose change reruns nothing, such as another server with the same files.
-
-    Snakemake doesn't track a param that takes the job's resources.
-    """
-    flags = format_flags(**values)
-    return lambda wildcards, resources: flags
+    """Return flags whose change reruns nothing, such as another server with the same files."""
+    return untracked(as_flags(**values))
 
 
 def python(wildcards: "Wildcards", resources: "ResourceList", threads: int) -> str:

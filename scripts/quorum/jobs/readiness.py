@@ -6,21 +6,21 @@ import os
 import platform
 import shutil
 import threading
-import urllib.request
 from collections import defaultdict
 from dataclasses import dataclass
 from enum import StrEnum
-from http.client import HTTPException
 from pathlib import Path
 
 from quorum.core import advice
+from quorum.core.errors import InputError
+from quorum.core.http import HttpClient, TransferError
 from quorum.data.download.buckets import MAIN_BUCKET, url_of_bucket
 from quorum.data.samples.source import SourceConfig
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
 from quorum.jobs.profiles import Profile, ResourceValues
-from quorum.jobs.slurm import Partition, read_partitions, requested_gpus
+from quorum.jobs.slurm import Partition, check_gpu_type, read_partitions, requested_gpus
 from quorum.jobs.study import Study
 
 BUCKET_TIMEOUT_S = 5.0
@@ -28,7 +28,7 @@ BUCKET_TIMEOUT_S = 5.0
 # ASSUME: a disk with less counts as full. The default study keeps 0.1 GB, and peaks higher.
 _MIN_FREE_GB = 1.0
 # Not all of the extra `train`, but no run starts without these.
-_TRAINING_MODULES = ("snakemake", "pylidc", "idc_index_data", "requests", "lightning_fabric")
+_TRAINING_MODULES = ("snakemake", "pylidc", "idc_index_data", "lightning_fabric")
 _START_BYTES = 1000
 
 
@@ -177,6 +177,12 @@ def check_partitions(profile: Profile, *, is_used: bool) -> list[Check]:
         remedy = "try `sinfo` yourself, and ask the cluster's administrator"
         return [Check("SLURM", "sinfo doesn't answer, or lists no partition", level, remedy)]
 
+    try:
+        for resources in profile.resources().values():
+            check_gpu_type(resources)
+    except InputError as error:
+        return [Check("SLURM", str(error), level)]
+
     rules_by_problem = defaultdict(list)
     for rule, resources in profile.resources().items():
         if problem := _find_partition_problem(resources, partitions):
@@ -308,17 +314,17 @@ def _find_server_problem(url: str, *, is_listing: bool) -> str | None:
     The request runs in a thread that we stop waiting for after `BUCKET_TIMEOUT_S`, because a
     socket's own timeout doesn't cover the DNS lookup.
     """
+    client = HttpClient(stall_s=2 * BUCKET_TIMEOUT_S, attempts=1)
     # The thread appends one outcome: the problem, or None after a success.
     outcomes: list[str | None] = []
 
     def ask() -> None:
         try:
-            with urllib.request.urlopen(url) as response:
-                start = response.read(_START_BYTES)
+            start = client.read_start(url, _START_BYTES)
             is_wrong = is_listing and b"ListBucketResult" not in start
             outcomes.append("the answer is no listing" if is_wrong else None)
-        except (OSError, HTTPException, ValueError) as error:
-            outcomes.append(str(getattr(error, "reason", error)))
+        except (TransferError, OSError) as error:
+            outcomes.append(str(error).removeprefix(f"{url} "))
 
     thread = threading.Thread(target=ask, daemon=True)
     thread.start()

@@ -8,7 +8,7 @@ from pathlib import Path
 from quorum.core import advice
 from quorum.core.code_digest import code_digest
 from quorum.jobs.events import JobStarted
-from quorum.jobs.params import CODE_LABEL
+from quorum.jobs.snakemake_internals import is_for_new_code, short_reason
 from quorum.jobs.study import Study
 
 _NEW_CODE = "will be repeated, because their code has changed"
@@ -59,9 +59,8 @@ def kept_samples_warning(rule: str, results: Path) -> str:
 
 
 def _cause_of(job: JobStarted, planned_outputs: set[str]) -> str:
-    if CODE_LABEL in job.reason or "Code has changed" in job.reason:
+    if is_for_new_code(job.reason):
         return _NEW_CODE
     if planned_outputs.intersection(job.inputs):
         return _FOLLOWING
-    # Snakemake's own words, without the list of files or values.
-    return f"will be repeated ({job.reason.partition(':')[0].lower()})"
+    return f"will be repeated ({short_reason(job.reason)})"

@@ -3,6 +3,7 @@
 import math
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from collections.abc import Iterable, Mapping
@@ -10,10 +11,21 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.core.errors import InputError
+from quorum.core.files import atomic_file
 from quorum.jobs.events import JobStarted
 
 OWN_JOB_ID = os.environ.get("SLURM_JOB_ID")
 """The job that this process runs in, if any. Snakemake's executor later deletes the variable."""
+
+# The executor deletes this variable too.
+_SLURM_CONF = os.environ.get("SLURM_CONF")
+_SRUN_SCRIPT = """#!/bin/sh
+# Written by Quorum: Snakemake's job step removes SLURM_CONF, without which srun finds no cluster.
+if [ -z "$SLURM_CONF" ] && [ -r {conf} ]; then
+    export SLURM_CONF={conf}
+fi
+exec "$(PATH={search_path}; command -v srun)" "$@"
+"""
 
 # Snakemake's executor names all its jobs after the run's UUID.
 _SNAKEMAKE_JOB_NAME = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
@@ -83,14 +95,53 @@ def check_slurm() -> None:
         )
 
 
+def keep_slurm_conf() -> None:
+    """Let jobs find a cluster whose configuration is named by SLURM_CONF, as a module may do.
+
+    Snakemake's job step removes that variable before it calls srun. It keeps PATH, so a script
+    named srun, which restores the variable, is put first there.
+    """
+    if not _SLURM_CONF:
+        return
+    os.environ["SLURM_CONF"] = _SLURM_CONF
+    folder = Path(".snakemake", "slurm_bin").absolute()
+    others = [entry for entry in os.get_exec_path() if entry != str(folder)]
+    script = _SRUN_SCRIPT.format(
+        conf=shlex.quote(_SLURM_CONF), search_path=shlex.quote(os.pathsep.join(others))
+    )
+    with atomic_file(folder / "srun") as temporary:
+        temporary.write_text(script, encoding="utf-8")
+        temporary.chmod(0o755)
+    os.environ["PATH"] = os.pathsep.join([str(folder), *others])
+
+
+def check_gpu_type(resources: Mapping[str, int | float | str | None]) -> None:
+    """Check that Snakemake's executor accepts the type of GPU in `gpu_model` or `gres`.
+
+    Raises:
+        InputError: If it would refuse the job, perhaps hours into the run.
+    """
+    for resource in ("gpu_model", "gres"):
+        value = str(resources.get(resource) or "")
+        if "-" in value:
+            raise InputError(
+                f"Snakemake's SLURM executor can't request the GPU {value}, because of its hyphen",
+                "a gpu_type or gpu_gres without one",
+                "leave the type out, and choose these GPUs by gpu_partition, or by one of the "
+                "features that `sinfo -o '%P %G %f'` lists in gpu_constraint",
+            )
+
+
 def check_requests(jobs: Iterable[JobStarted]) -> None:
     """Check that SLURM, if it is installed, has a node for a job of each rule.
 
     Raises:
-        InputError: If no node can run one of them, which SLURM would queue forever.
+        InputError: If no node can run one of them, which SLURM would queue forever, or if
+            `check_gpu_type` fails.
     """
     if shutil.which("sbatch"):
         for job in {job.rule: job for job in jobs}.values():
+            check_gpu_type(job.resources)
             _refuse_endless_wait(job)
 
 

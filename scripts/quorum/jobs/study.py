@@ -322,7 +322,7 @@ def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
     the MissingFilesError.
     """
     paper_names = paper_paths() if config.papers == "all" else config.papers
-    copies = config.fetch_paper_files.copies
+    copies = config.download_files.copies
     studies = PaperStudies(ready={}, left_out={})
     for name in paper_names:
         path = find_paper(name).study

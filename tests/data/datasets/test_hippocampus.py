@@ -9,12 +9,13 @@ import pytest
 from image_folders import write
 from publisher import serve_folder
 
+from quorum.config.downloads import PublishedFiles
 from quorum.core.errors import InputError
 from quorum.data.datasets import hippocampus
 from quorum.data.datasets.hippocampus import HippocampusSource
 from quorum.data.samples.context import ReadContext
 from quorum.jobs.study import Study
-from quorum.steps.download_dataset import download_dataset
+from quorum.steps.download_files import download_files
 
 TASK = "Task04_Hippocampus"
 NAMES = [f"hippocampus_{number:03d}" for number in range(10)]
@@ -42,7 +43,7 @@ def published(tmp_path):
 def download(published, out) -> HippocampusSource:
     with serve_folder(published) as url:
         source = HippocampusSource(kind="hippocampus", endpoint=url)
-        download_dataset(download=source.download, out_folder=out)
+        download_files(files=PublishedFiles(downloads=[source.download]), out_folder=out)
     return source
 
 

@@ -8,20 +8,22 @@ import numpy as np
 import pytest
 from publisher import serve_folder, write_medmnist
 
+from quorum.config.downloads import PublishedFiles
 from quorum.core.errors import InputError
 from quorum.data.datasets.medmnist import MedMnistSource
 from quorum.data.datasets.medmnist.files import read_part
 from quorum.data.datasets.medmnist.sets import SETS
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.sample import ListedSample
-from quorum.steps.download_dataset import download_dataset
+from quorum.steps.download_files import download_files
 
 IMAGES_PER_PART = 4
 
 
 def download_and_list(source: MedMnistSource, folder: Path) -> list[ListedSample]:
     """Get a set's file into a new folder, and return its samples."""
-    download_dataset(download=source.download, root=source.root_folder, out_folder=folder)
+    files = PublishedFiles(downloads=[source.download])
+    download_files(files=files, copy=source.root_folder, out_folder=folder)
     return source.list_samples({"files": folder})
 
 

@@ -111,6 +111,11 @@ def test_the_remedy_names_the_pinned_version():
     assert devices.PINNED_TORCH in devices.GPU_REMEDY
 
 
+def test_the_tests_use_the_cpu_whatever_gpu_there_is(monkeypatch):
+    monkeypatch.setattr(devices, "inspect_machine", lambda: A100)
+    assert devices.choose_device_type() == "cpu"
+
+
 def test_a_laptop_gets_no_warning(choose_on, caplog):
     assert choose_on(Machine("2.13.0", toolkit=None, driver=None), "auto") == "cpu"
     assert caplog.messages == ["device: cpu (torch 2.13.0 for CPUs; no NVIDIA driver found)"]
@@ -118,13 +123,12 @@ def test_a_laptop_gets_no_warning(choose_on, caplog):
 
 @pytest.mark.parametrize("requested", ["auto", "mps"])
 def test_apples_gpu_is_chosen_if_it_passes_its_trial(choose_on, caplog, monkeypatch, requested):
-    with simulated_gpu() as gpu, monkeypatch.context() as patch:
-        patch.setattr(devices, "inspect_machine", lambda: MAC)
+    with simulated_gpu(is_apple=True) as gpu, monkeypatch.context() as patch:
         patch.setenv("QUORUM_DEVICE", requested)
         assert choose_device() == gpu
         _, gpu_check = check_torch(profile=None)
         assert gpu_check.outcome == "Apple's GPU"
-    assert caplog.messages == ["device: mps (Apple's GPU; torch 2.13.0 for Metal)"]
+    assert caplog.messages == [f"device: mps (Apple's GPU; torch {torch.__version__} for Metal)"]
 
 
 @pytest.mark.skipif(torch.backends.mps.is_available(), reason="needs a torch without Metal")

@@ -10,19 +10,22 @@ import h5py
 import numpy as np
 import pytest
 import torch
-from model_factory import history_of
+import yaml
+from model_factory import history_of, tiny_experiment
 from scored_runs import explain, predicting_positive, train_classifier
 from simulated_gpu import simulated_gpu
 from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
 from terminations import sigterm_in_validation
 
 from quorum.config.evaluation import ExplanationConfig
+from quorum.config.experiment import Plan
 from quorum.config.network import NETWORKS
-from quorum.core.errors import Preempted
+from quorum.core.errors import InputError, Preempted
 from quorum.core.tables import read_table
-from quorum.learning.training import fit
+from quorum.learning.training import devices, fit
 from quorum.learning.training.devices import CPU
 from quorum.learning.training.hardware import Hardware
+from quorum.learning.training.records import load_record
 from quorum.learning.training.workers import map_in_workers
 from quorum.results.prediction.explanations.heat_maps import check_sanity
 from quorum.steps.explain_predictions import explain_predictions
@@ -94,6 +97,69 @@ def test_a_gpu_trains_and_predicts_like_the_cpu(
     assert_same_losses(tmp_path, cpu_run)
     with h5py.File(tmp_path / "predictions.h5") as gpu, h5py.File(cpu_predictions) as cpu:
         np.testing.assert_allclose(gpu["probability"][()], cpu["probability"][()], atol=0.02)
+
+
+def planned_for(memory_gb: float, path: Path) -> Path:
+    """Write an experiment of one step in 16 bits, whose plan expects to need this much memory."""
+    experiment = tiny_experiment(max_steps=1, speed={"precision": "bf16"})
+    planned = experiment.replace(plan=Plan(choices=(), memory_gb=memory_gb))
+    path.write_text(yaml.safe_dump(planned.to_dict()))
+    return path
+
+
+def test_a_gpu_that_is_too_small_for_the_plan_is_refused_with_the_setting(cohort, tmp_path):
+    experiment = planned_for(7.9, tmp_path / "planned.yaml")
+    refusal = pytest.raises(InputError, match=r"7\.9 GB.* 6\.4 GB.*\{gpu_memory_gb: 6\}")
+    with simulated_gpu(total_mb=6144), refusal:
+        cohort.train(experiment, tmp_path)
+
+
+@pytest.mark.parametrize(("planned_gb", "are_on_gpu"), [(7.0, True), (7.9, False)])
+def test_samples_on_the_gpu_leave_the_plan_its_memory(cohort, tmp_path, planned_gb, are_on_gpu):
+    """7.9 GB are 7534 MiB."""
+    experiment = planned_for(planned_gb, tmp_path / "planned.yaml")
+    opening = mock.patch.object(fit, "open_stores", side_effect=InterruptedError)
+    with simulated_gpu(7534), opening as open_stores, pytest.raises(InterruptedError):
+        cohort.train(experiment, tmp_path)
+    assert open_stores.call_args.kwargs["may_stack"] == are_on_gpu
+
+
+def train_on_a_mac(cohort, folder: Path) -> str:
+    """Train the compact U-Net, whose layout is channels-last; return the device that it used."""
+    network = {"name": "compact_unet", "channels": [8, 8]}
+    experiment = cohort.write_experiment("compact", network=network, max_steps=1)
+    with simulated_gpu(is_apple=True):
+        cohort.train(experiment, folder)
+    return "gpu" if load_record(folder / "record.json").training.num_gpus else "cpu"
+
+
+def test_apples_gpu_trains_a_network_with_batch_normalisation(cohort, tmp_path):
+    assert train_on_a_mac(cohort, tmp_path) == "gpu"
+
+
+def test_a_step_that_fails_on_apples_gpu_moves_the_run_to_the_cpu(
+    cohort, tmp_path, monkeypatch, caplog
+):
+    monkeypatch.setattr(devices, "_make_batch_norm_contiguous", lambda *_: None)
+    assert train_on_a_mac(cohort, tmp_path) == "cpu"
+    assert "warning: no GPU is used, because Apple's GPU fails in a step" in caplog.text
+    monkeypatch.setenv("QUORUM_DEVICE", "mps")
+    with pytest.raises(InputError, match="QUORUM_DEVICE is mps, but Apple's GPU fails"):
+        train_on_a_mac(cohort, tmp_path / "requested")
+
+
+def test_wrong_gradients_on_apples_gpu_move_the_run_to_the_cpu(
+    cohort, tmp_path, monkeypatch, caplog
+):
+    def triple_gradient(module, inputs):
+        if isinstance(module, torch.nn.BatchNorm3d) and inputs[0].device != CPU:
+            maps = inputs[0].contiguous()
+            return maps + 2 * (maps - maps.detach())
+        return None
+
+    monkeypatch.setattr(devices, "_make_batch_norm_contiguous", triple_gradient)
+    assert train_on_a_mac(cohort, tmp_path) == "cpu"
+    assert "Apple's GPU and the CPU differ in the gradient" in caplog.text
 
 
 @pytest.mark.slow

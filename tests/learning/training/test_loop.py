@@ -198,3 +198,14 @@ def test_each_epoch_ends_with_a_checkpoint_unless_the_last_one_is_too_recent(
     # Twelve training nodules in batches of two make epochs of six steps.
     assert history_of(tmp_path)["epoch"].tolist() == [0] * 6 + [1] * 6 + [2] * 2
     assert saved_steps == expected
+
+
+def test_a_long_run_shows_an_early_validation_that_chooses_no_weights(cohort, monkeypatch):
+    monkeypatch.setattr(state, "PREVIEW_STEP", 1)
+    store = load_store(open_shards(cohort.shards), [0, 1, 2])
+    trainer = trainer_on("cpu", tiny_task(max_steps=3, validate_every_steps=3), store)
+    dice = iter((0.9, 0.5))
+    monkeypatch.setattr(trainer.task, "validate", lambda *_: {"dice": next(dice)})
+    trainer.fit()
+    assert [row.get("validation_dice") for row in trainer.state.history] == [0.9, None, 0.5]
+    assert trainer.state.best["step"] == 3

@@ -4,7 +4,6 @@ import subprocess
 import sys
 
 import pytest
-import torch
 import yaml
 from needs import ROOT
 
@@ -35,8 +34,8 @@ def test_the_record_holds_the_runs_time_and_hardware(record_path):
     record = load_record(record_path)
     assert record.training.training_s > 0
     assert record.total_duration_s == record.duration_s, "the run had a single session"
-    assert record.training.num_gpus == int(torch.cuda.is_available())
-    assert (record.hardware.gpu_peak_memory_mb is None) == (record.training.num_gpus == 0)
+    assert record.training.num_gpus == 0
+    assert record.hardware.gpu_peak_memory_mb is None
     assert record.hardware.peak_memory_children_mb >= 0  # it is 0 without child processes
 
 

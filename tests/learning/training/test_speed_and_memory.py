@@ -18,7 +18,12 @@ from quorum.learning.training import memory, precision, trial_steps
 from quorum.learning.training.precision import choose_speed
 from quorum.learning.training.records import CompileTrial, load_record
 from quorum.learning.training.store import load_store
-from quorum.learning.training.trial_steps import find_batch_size, largest_batch, measure_compiling
+from quorum.learning.training.trial_steps import (
+    StepTimes,
+    find_batch_size,
+    largest_batch,
+    measure_compiling,
+)
 
 pytestmark = pytest.mark.integration
 
@@ -56,12 +61,16 @@ def test_the_device_chooses_the_precision_unless_it_is_set(monkeypatch, has_bf16
     assert choose_speed(SpeedConfig(precision="fp32"), "cpu").precision == "fp32"
 
 
-def test_channels_come_last_on_a_cpu_and_on_a_gpu_in_bf16():
+def test_channels_come_last_on_a_cpu_and_where_a_gpu_is_known_to_gain():
     fp32 = SpeedConfig(precision="fp32")
     bf16 = SpeedConfig(precision="bf16")
-    assert choose_speed(fp32, "cpu").is_channels_last
-    assert choose_speed(bf16, "cuda").is_channels_last
-    assert not choose_speed(fp32, "cuda").is_channels_last
+    by_batch = torch.nn.Sequential(torch.nn.Conv3d(2, 2, 3), torch.nn.BatchNorm3d(2))
+    assert choose_speed(bf16, "cuda", by_batch).is_channels_last
+    assert not choose_speed(fp32, "cuda", by_batch).is_channels_last
+    for norm in (torch.nn.InstanceNorm3d(2), torch.nn.GroupNorm(1, 2)):
+        network = torch.nn.Sequential(by_batch, norm)
+        assert not choose_speed(bf16, "cuda", network).is_channels_last
+        assert choose_speed(fp32, "cpu", network).is_channels_last
     never = SpeedConfig(is_channels_last=False)
     assert choose_speed(never, "cpu").memory_format() == torch.contiguous_format
 
@@ -73,38 +82,49 @@ def test_a_network_is_not_compiled_until_the_gain_is_measured():
 def test_timing_a_step_leaves_the_weights_unchanged(cohort):
     trainer = make_trainer(cohort)
     before = {name: value.clone() for name, value in trainer.network.state_dict().items()}
-    assert trial_steps.time_step(trainer, is_compiled=False) > 0
+    assert trial_steps.time_new_trainer(trainer, is_compiled=False).median_s > 0
     torch.testing.assert_close(dict(trainer.network.state_dict()), before, rtol=0, atol=0)
 
 
-@pytest.mark.parametrize(("compiled_s", "is_faster"), [(1.0, True), (1.98, False)])
-def test_compiling_must_be_clearly_faster(cohort, monkeypatch, compiled_s, is_faster):
-    durations_s = {False: 2.0, True: compiled_s}
-    monkeypatch.setattr(trial_steps, "time_step", lambda _, is_compiled: durations_s[is_compiled])
+@pytest.mark.parametrize(
+    ("compiling_s", "compiled_s", "is_faster"),
+    [(60, 0.08, True), (60, 0.098, False), (200, 0.08, False)],
+)
+def test_compiling_must_be_clearly_faster_and_save_its_own_time(
+    cohort, monkeypatch, compiling_s, compiled_s, is_faster
+):
+    """Steps of 0.08 s instead of 0.1 s save 180 s in 9000 steps."""
+    times = {False: StepTimes(1, 0.1), True: StepTimes(compiling_s, compiled_s)}
+    monkeypatch.setattr(trial_steps, "time_new_trainer", lambda _, is_compiled: times[is_compiled])
     trial = measure_compiling(as_on_gpu(make_trainer(cohort, **WORTH_COMPILING)))
-    assert trial == CompileTrial(is_faster=is_faster, plain_step_s=2.0, compiled_step_s=compiled_s)
+    assert trial == CompileTrial(
+        is_faster=is_faster, plain_step_s=0.1, compiled_step_s=compiled_s, compiling_s=compiling_s
+    )
 
 
-def test_compiling_is_only_measured_where_it_may_pay(cohort):
+def test_compiling_is_only_tried_where_it_may_pay(cohort, monkeypatch):
+    def time_plain_steps(_, is_compiled):
+        assert not is_compiled
+        return StepTimes(1, 0.1)
+
+    monkeypatch.setattr(trial_steps, "time_new_trainer", time_plain_steps)
     on_cpu = make_trainer(cohort, **WORTH_COMPILING)
     deterministic = as_on_gpu(make_trainer(cohort, max_steps=9000))
-    # Compiling isn't tried with fewer than 2000 steps left.
-    short = as_on_gpu(make_trainer(cohort, is_deterministic=False, max_steps=1999))
+    short = as_on_gpu(make_trainer(cohort, is_deterministic=False, max_steps=2000))
     nearly_done = as_on_gpu(make_trainer(cohort, **WORTH_COMPILING))
-    nearly_done.state.step = WORTH_COMPILING["max_steps"] - 1999
+    nearly_done.state.step = WORTH_COMPILING["max_steps"] - 2000
     for trainer in (on_cpu, deterministic, short, nearly_done):
-        trial = measure_compiling(trainer)
-        assert (trial.is_faster, trial.plain_step_s, trial.compiled_step_s) == (False, None, None)
+        assert not measure_compiling(trainer).is_faster
 
 
 def test_a_network_that_the_compiler_refuses_runs_without(cohort, monkeypatch, caplog):
     def refuse(_, is_compiled):
         if is_compiled:
             raise RuntimeError("backend='inductor' raised:\nno compiler")
-        return 2.0
+        return StepTimes(2.0, 2.0)
 
     caplog.set_level("INFO")
-    monkeypatch.setattr(trial_steps, "time_step", refuse)
+    monkeypatch.setattr(trial_steps, "time_new_trainer", refuse)
     trial = measure_compiling(as_on_gpu(make_trainer(cohort, **WORTH_COMPILING)))
     assert (trial.is_faster, trial.plain_step_s, trial.compiled_step_s) == (False, 2.0, None)
     assert "not compiled: RuntimeError" in caplog.text

@@ -1,8 +1,7 @@
-"""fetch_paper_files: downloads from a local server, copies, and what must be refused."""
+"""download_files: downloads from a local server, copies, and what must be refused."""
 
 import gzip
 import hashlib
-import shutil
 import zipfile
 
 import pytest
@@ -10,9 +9,8 @@ from publisher import serve_folder
 
 from quorum.core.errors import InputError
 from quorum.core.files import MANIFEST_NAME
-from quorum.data.download.verified import verified_folder
 from quorum.results.papers.paper import PaperFiles
-from quorum.steps.fetch_paper_files import fetch_paper_files
+from quorum.steps.download_files import download_files
 
 CONTENTS = {"table.csv": b"a,b\n", "digits": b"0123", "eye1.png": b"left", "eye2.png": b"right"}
 
@@ -56,34 +54,40 @@ def contents_of(folder) -> dict[str, bytes]:
 
 
 def test_downloads_are_unpacked_into_one_folder_and_nowhere_else(url, tmp_path):
-    fetch_paper_files(files=files_at(url), out_folder=tmp_path / "deep" / "out")
+    download_files(files=files_at(url), out_folder=tmp_path / "deep" / "out")
     assert contents_of(tmp_path / "deep" / "out") == CONTENTS
     # In the zip, this file's path leads out of the folder: ../../eye2.png.
     folders = {path.parent for path in tmp_path.rglob("eye2.png")}
-    assert folders == {tmp_path / "deep" / "out", verified_folder(tmp_path / "deep" / "out")}
+    assert folders == {tmp_path / "deep" / "out"}
 
 
-def test_a_repeated_job_downloads_only_what_no_longer_verifies(url, published, tmp_path):
-    out = tmp_path / "out"
-    fetch_paper_files(files=files_at(url), out_folder=out)
-    (out / "table.csv").write_text("damaged")
-    shutil.rmtree(out)  # as Snakemake does before a job
+def test_another_study_downloads_only_what_no_longer_verifies(
+    url, published, download_cache, tmp_path
+):
+    download_files(files=files_at(url), out_folder=tmp_path / "first")
+    next(download_cache.rglob("table.csv")).write_text("damaged")
     (published / "eyes.zip").unlink()
     (published / "digits.gz").unlink()
-    fetch_paper_files(files=files_at(url), out_folder=out)
-    assert contents_of(out) == CONTENTS
+    download_files(files=files_at(url), out_folder=tmp_path / "second")
+    assert contents_of(tmp_path / "second") == CONTENTS
+
+
+def test_a_cache_that_cannot_be_written_names_its_variable(url, published, monkeypatch, tmp_path):
+    monkeypatch.setenv("QUORUM_CACHE", str(published / "table.csv"))
+    with pytest.raises(InputError, match="QUORUM_CACHE"):
+        download_files(files=files_at(url), out_folder=tmp_path / "out")
 
 
 def test_a_copy_needs_no_network_whether_it_is_packed_or_not(published, tmp_path):
     files = files_at("http://127.0.0.1:1")
-    fetch_paper_files(files=files, copy=published, out_folder=tmp_path / "unpacked")
-    fetch_paper_files(files=files, copy=tmp_path / "unpacked", out_folder=tmp_path / "again")
+    download_files(files=files, copy=published, out_folder=tmp_path / "unpacked")
+    download_files(files=files, copy=tmp_path / "unpacked", out_folder=tmp_path / "again")
     assert contents_of(tmp_path / "again") == CONTENTS
 
 
 def test_an_unpacked_file_that_is_still_named_gz_is_accepted(published, tmp_path):
     (published / "digits.gz").write_bytes(CONTENTS["digits"])
-    fetch_paper_files(files=files_at("http://none"), copy=published, out_folder=tmp_path / "out")
+    download_files(files=files_at("http://none"), copy=published, out_folder=tmp_path / "out")
     assert contents_of(tmp_path / "out") == CONTENTS
 
 
@@ -103,13 +107,15 @@ def test_a_changed_or_damaged_file_is_refused_and_leaves_no_output(
     (published / name).write_bytes(content)
     copy = published if is_copy else None
     with pytest.raises(InputError, match=message):
-        fetch_paper_files(files=files_at(url), copy=copy, out_folder=tmp_path / "out")
+        download_files(files=files_at(url), copy=copy, out_folder=tmp_path / "out")
     assert [path.name for path in tmp_path.iterdir()] == ["published"]
 
 
 def test_a_missing_file_names_the_remedy(url, published, tmp_path):
     (published / "eyes.zip").unlink()
-    with pytest.raises(InputError, match=r"answered 404.*fetch_paper_files\.copies"):
-        fetch_paper_files(files=files_at(url), out_folder=tmp_path / "out")
+    with pytest.raises(InputError, match=r"answered 404.*download_files\.copies"):
+        download_files(
+            files=files_at(url), copy_setting="download_files.copies", out_folder=tmp_path / "out"
+        )
     with pytest.raises(InputError, match="has none of the needed files"):
-        fetch_paper_files(files=files_at(url), copy=published, out_folder=tmp_path / "out")
+        download_files(files=files_at(url), copy=published, out_folder=tmp_path / "out")

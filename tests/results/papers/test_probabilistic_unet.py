@@ -30,7 +30,7 @@ FIRST_IMAGE = "test/images/LIDC-IDRI-0000/z-105.0_c0.png"
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory) -> Path:
-    """A folder like that of fetch_paper_files, with three, one and two patients."""
+    """A folder like that of download_files, with three, one and two patients."""
     folder = tmp_path_factory.mktemp("crops")
     for part, num_patients in {"train": 3, "val": 1, "test": 2}.items():
         write_png_archive(folder / f"{part}.tar", kohl_pictures(part, num_patients))

@@ -23,7 +23,7 @@ from quorum.results.papers.protocols.malignancy_from_ratings.experiment import (
 )
 from quorum.results.papers.protocols.second_reader.scoring import field_of_view, score_pixels
 from quorum.results.papers.verdicts import Reproduction, Verdict
-from quorum.steps.fetch_paper_files import fetch_paper_files
+from quorum.steps.download_files import download_files
 from quorum.steps.run_paper import run_paper
 
 
@@ -139,7 +139,7 @@ def test_a_protocol_without_its_inputs_says_so(paper, tmp_path):
 def test_chase_db1s_second_observer_has_the_published_digits(real_data, tmp_path):
     paper = find_paper("orlando2017")
     folder = tmp_path / "files"
-    fetch_paper_files(files=paper.files, copy=real_data / "chase-db1", out_folder=folder)
+    download_files(files=paper.files, copy=real_data / "chase-db1", out_folder=folder)
     run_paper(protocol=paper.protocol, files=folder, out_measurements=tmp_path / "a.csv")
     ours = read_table(tmp_path / "a.csv", "paper_measurements").set_index("measurement")["value"]
     assert ours["photographs"] == 20

@@ -58,30 +58,30 @@ rule download_images:
         )
 
 
-rule download_dataset:
-    """Download a data set that is published as one file, or take it from a copy, and verify it."""
+rule download_files:
+    """Download the files of the data set or of a paper, or take them from a copy, and verify them."""
     output:
-        folder=directory("<results>/download_dataset/files"),
+        folder=directory("<results>/download_files/{publication}"),
     log:
-        "<logs>/download_dataset/download_dataset.log",
+        "<logs>/download_files/{publication}.log",
     benchmark:
-        "<benchmarks>/download_dataset/download_dataset.tsv"
+        "<benchmarks>/download_files/{publication}.tsv"
+    wildcard_constraints:
+        publication=r"\w+",
     localrule: True
     conda:
         "../../../envs/quorum.yaml"
     params:
-        # No digest of the code: the checksum says what the folder holds.
-        script=script("download_dataset"),
-        flags=as_flags(download=SOURCE.download),
-        local_copy=untracked_flags(root=ROOT),
+        # No digest of the code: the checksums say what the folder holds, whatever its origin.
+        script=script("download_files"),
+        flags=DATA.published_files_flag,
+        local_copy=untracked(DATA.local_copy_flags),
     shell:
-        DownloadCommand(
-            "python {params.script:q}"
-            " --out-folder {output.folder:q}"
-            " {params.local_copy}"
-            " {params.flags}"
-            " > {log:q} 2>&1"
-        )
+        "python {params.script:q}"
+        " --out-folder {output.folder:q}"
+        " {params.local_copy}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule download_cubes:
@@ -102,19 +102,15 @@ rule download_cubes:
     params:
         # No digest of the code: the checksums say what the folder holds.
         script=script("download_cubes"),
-        flags=as_flags(cache=resolve("<results>/download_cubes/.cache")),
         # If series are downloaded too, the endpoint is their bucket's.
         server=untracked_flags(endpoint=None if COLLECTION else SOURCE.endpoint),
     shell:
-        DownloadCommand(
-            "python {params.script:q}"
-            " --nodules {input.nodules:q}"
-            " --checksums {input.checksums:q}"
-            " --out-folder {output.folder:q}"
-            " {params.server}"
-            " {params.flags}"
-            " > {log:q} 2>&1"
-        )
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " --checksums {input.checksums:q}"
+        " --out-folder {output.folder:q}"
+        " {params.server}"
+        " > {log:q} 2>&1"
 
 
 rule list_dataset:

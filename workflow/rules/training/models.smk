@@ -47,13 +47,11 @@ rule download_weights:
         optional=optional_inputs("experiment"),
         flags=RUNS.published_weights_flags,
     shell:
-        DownloadCommand(
-            "python {params.script:q}"
-            " {params.optional}"
-            " --out-weights {output.weights:q}"
-            " {params.flags}"
-            " > {log:q} 2>&1"
-        )
+        "python {params.script:q}"
+        " {params.optional}"
+        " --out-weights {output.weights:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule train_model:

@@ -1,32 +1,6 @@
 # Reproduce published figures by each paper's own protocol. A paper is a file in config/papers.
 
 
-rule fetch_paper_files:
-    """Download a paper's files from their publisher, or take them from a copy, and verify them."""
-    output:
-        folder=directory("<results>/fetch_paper_files/{paper}"),
-    log:
-        "<logs>/fetch_paper_files/{paper}.log",
-    benchmark:
-        "<benchmarks>/fetch_paper_files/{paper}.tsv"
-    localrule: True
-    conda:
-        "../../../envs/quorum.yaml"
-    params:
-        # No digest of the code: the checksums say what the folder holds.
-        script=script("fetch_paper_files"),
-        flags=PAPERS.paper_files_flag,
-        local_copy=PAPERS.paper_copy_flag,
-    shell:
-        DownloadCommand(
-            "python {params.script:q}"
-            " --out-folder {output.folder:q}"
-            " {params.local_copy}"
-            " {params.flags}"
-            " > {log:q} 2>&1"
-        )
-
-
 rule run_paper:
     """Follow a paper's protocol: its cohort, its split, its model and its metric."""
     input:

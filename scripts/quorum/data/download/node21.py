@@ -7,10 +7,9 @@ from quorum.core.paths import CONFIG
 
 CHECKSUMS = CONFIG / "node21" / "cubes.csv"
 
-_PUBLISHER = (
-    "https://raw.githubusercontent.com/node21challenge/node21_generation_baseline/"
-    "8815e8059c6f7ae1b5952381c8468ba08b9d210d/nodule_patches"
-)
+COMMIT = "8815e8059c6f7ae1b5952381c8468ba08b9d210d"
+
+_PUBLISHER = "https://github.com/node21challenge/node21_generation_baseline/archive"
 
 
 def read_checksums(path: Path = CHECKSUMS) -> dict[str, str]:
@@ -19,9 +18,12 @@ def read_checksums(path: Path = CHECKSUMS) -> dict[str, str]:
         return {row["file"]: row["sha256"] for row in csv.DictReader(stream)}
 
 
-def cube_url(name: str, endpoint: str | None) -> str:
-    """Return the address of a cube, in a mirror's folder or else at the publisher."""
-    return f"{(endpoint or _PUBLISHER).rstrip('/')}/{name}"
+def archive_url(endpoint: str | None) -> str:
+    """Return the address of the commit's zip file, in a mirror's folder or else at GitHub.
+
+    GitHub may compress it differently at any time, so only the cubes in it have checksums.
+    """
+    return f"{(endpoint or _PUBLISHER).rstrip('/')}/{COMMIT}.zip"
 
 
 def series_of(name: str) -> str:

@@ -1,53 +1,24 @@
 """Get the files of a paper or a data set, from their publisher or from a copy, and verify them."""
 
-import contextlib
 import fnmatch
 import gzip
 import hashlib
-import shutil
-import tempfile
 import zipfile
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 from typing import IO
-from urllib.parse import urlsplit
 
 from quorum.config.downloads import UNKNOWN_CHECKSUM, Download
-from quorum.core.archives import ARCHIVE_ERRORS, unpack
+from quorum.core.archives import ARCHIVE_ERRORS
 from quorum.core.errors import InputError, reading
-from quorum.core.files import atomic_folder, is_file_name
-from quorum.core.http import HttpClient, TransferError
+from quorum.core.files import is_file_name
 from quorum.core.logs import LOG
-from quorum.data.download.verified import keep_verified, verified_folder
+from quorum.data.download import node21
+from quorum.data.download.cache import file_name_in, read_published
 
 # Files are held in memory until they are verified.
 _MAX_BYTES = 1 << 30
-_STALL_S = 60.0
 _GZIP_MAGIC = b"\x1f\x8b"
-
-
-def write_files(
-    downloads: Iterable[Download], copy: Path | None, out_folder: Path, *, copy_setting: str
-) -> None:
-    """Write what `get_files` returns into a folder. An earlier job's files are used if they verify.
-
-    Raises:
-        InputError: If a transfer fails, or files are missing or aren't the expected ones.
-    """
-    earlier = verified_folder(out_folder)
-    with atomic_folder(out_folder) as folder:
-        for download in downloads:
-            contents = None
-            if copy is None and UNKNOWN_CHECKSUM not in (download.sha256, download.md5):
-                with contextlib.suppress(InputError):
-                    contents = get_files(download, earlier, copy_setting=copy_setting)
-            contents = contents or get_files(download, copy, copy_setting=copy_setting)
-            for name, content in contents.items():
-                (folder / name).write_bytes(content)
-                if download.is_unpacked:
-                    archive = unpack(folder / name)
-                    shutil.copytree(archive.folder, folder, dirs_exist_ok=True)
-    keep_verified(out_folder)
 
 
 def get_files(download: Download, copy: Path | None, *, copy_setting: str) -> dict[str, bytes]:
@@ -55,7 +26,8 @@ def get_files(download: Download, copy: Path | None, *, copy_setting: str) -> di
 
     Args:
         download: What to get.
-        copy: A folder that holds the download, or its unpacked files; None to download it.
+        copy: A folder that holds the download, or its unpacked files; None to take it from the
+            cache, or to download it.
         copy_setting: The setting that names such a folder, for error messages.
 
     Raises:
@@ -63,29 +35,50 @@ def get_files(download: Download, copy: Path | None, *, copy_setting: str) -> di
     """
     fix = f"name a folder with the publisher's files in {copy_setting}"
     origin = str(copy or download.url)
-    with tempfile.TemporaryDirectory(prefix="quorum-") as folder:
-        paths = _find_in_copy(download, copy) if copy else [_fetch(download, Path(folder), fix)]
+
+    def read(*paths: Path) -> dict[str, bytes]:
         contents = _unpack(paths, download, origin, fix)
-    _verify(contents, download, origin, fix)
-    return contents
+        _verify(contents, download, origin, fix)
+        return contents
+
+    if copy:
+        return read(*_find_in_copy(download, copy))
+    checksum = download.sha256 or download.md5
+    key = None if checksum == UNKNOWN_CHECKSUM else checksum
+    return read_published(download.url, read, key=key, limit=_MAX_BYTES, fix=fix)
 
 
-def _fetch(download: Download, folder: Path, fix: str) -> Path:
-    """Download into a folder, and return the file."""
-    path = folder / _packed_name(download)
-    try:
-        HttpClient(_STALL_S).fetch(download.url, path, limit=_MAX_BYTES)
-    except TransferError as error:
-        fix = f"check the network and run again, or {fix}"
-        raise InputError(str(error), "the publisher's file", fix) from error
-    return path
+def get_cubes(sha256_by_name: Mapping[str, str], endpoint: str | None) -> dict[str, bytes]:
+    """Return the verified content of some of NODE21's cubes, by name.
+
+    Args:
+        sha256_by_name: The wanted cubes.
+        endpoint: URL of a mirror's folder with the archive; None for the publisher's.
+
+    Raises:
+        InputError: If the transfer fails, or a cube is missing or has another checksum.
+    """
+    url = node21.archive_url(endpoint)
+    all_cubes = Download(url=url, names=("*_dcm_*.mha",), sha256=UNKNOWN_CHECKSUM)
+    fix = "name a copy of the cubes in source.root"
+
+    def read(archive: Path) -> dict[str, bytes]:
+        contents = _unpack([archive], all_cubes, url, fix)
+        for name, sha256 in sha256_by_name.items():
+            if hashlib.sha256(contents.get(name, b"")).hexdigest() != sha256:
+                problem = f"{name} is missing or damaged in {url}"
+                raise InputError(problem, f"the SHA-256 {sha256}", f"run again, or {fix}")
+        LOG.info("verified %d cubes", len(sha256_by_name))
+        return {name: contents[name] for name in sha256_by_name}
+
+    return read_published(url, read, key=node21.COMMIT, limit=_MAX_BYTES, fix=fix)
 
 
 def _find_in_copy(download: Download, folder: Path) -> list[Path]:
     """Return the wanted files below a folder; without any, the archive that holds them."""
     paths = [path for path in sorted(folder.rglob("*")) if path.is_file()]
     unpacked = [path for path in paths if _is_wanted(path.name, download)]
-    return unpacked or [path for path in paths if path.name == _packed_name(download)]
+    return unpacked or [path for path in paths if path.name == file_name_in(download.url)]
 
 
 def _unpack(paths: Iterable[Path], download: Download, origin: str, fix: str) -> dict[str, bytes]:
@@ -150,10 +143,6 @@ def _open_wanted(path: Path, download: Download) -> Iterator[tuple[str, IO[bytes
 def _is_wanted(name: str, download: Download) -> bool:
     matches = (fnmatch.fnmatchcase(name, pattern) for pattern in download.names)
     return is_file_name(name) and any(matches)
-
-
-def _packed_name(download: Download) -> str:
-    return PurePosixPath(urlsplit(download.url).path).name
 
 
 def _describe(download: Download) -> str:

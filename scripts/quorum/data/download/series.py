@@ -4,9 +4,7 @@ Verified files are never downloaded again. Missing or wrong ones are, with growi
 several attempts in a row brought no new file.
 """
 
-import random
 import sys
-import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
@@ -22,9 +20,6 @@ from quorum.data.download import nbia, s3
 from quorum.data.download.manifest import FileRecord, check_listing, doubled_instance, inspect_file
 from quorum.data.download.transfers import RemoteSeries, StoredFile
 
-# The pause before another attempt doubles each time, plus up to as much again at random.
-_FIRST_PAUSE_S = 0.5
-_LONGEST_PAUSE_S = 60.0
 # So that files arrive while the next series is listed. TCIA allows no more.
 _SERIES_AT_ONCE = 4
 _PROGRESS_ON_TERMINAL_S = 5.0
@@ -52,7 +47,8 @@ class Download:
     def __init__(self, folder: Path, config: DownloadConfig) -> None:
         self._folder = folder
         self._config = config
-        self._client = HttpClient(config.stall_s, config.workers + _SERIES_AT_ONCE)
+        # `run` retries whole series, since their files can also arrive damaged.
+        self._client = HttpClient(config.stall_s, config.workers + _SERIES_AT_ONCE, attempts=1)
         self._series_pool = ThreadPoolExecutor(_SERIES_AT_ONCE)
         self._file_pool = ThreadPoolExecutor(config.workers)
         # Counts files downloaded and series completed. If it grows, an attempt made progress.
@@ -163,18 +159,8 @@ class Download:
                 f"{self._config.endpoint or series.url}",
                 "check the network and source.endpoint, and run again: complete files are kept",
             ) from error
-        pause_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2 ** (num_futile_attempts - 1))
-        # Up to twice as long, at random, so that parallel jobs don't all retry at once.
-        pause_s *= 1 + random.random()
-        LOG.info(
-            "%s: %d series incomplete, the first %s (%s); trying again in %.1f s",
-            self._folder.name,
-            len(failures),
-            series.series_uid,
-            error,
-            pause_s,
-        )
-        time.sleep(pause_s)
+        problem = f"{len(failures)} series incomplete, the first {series.series_uid} ({error})"
+        self._client.pause(f"{self._folder.name}: {problem}", num_futile_attempts)
 
 
 def _inspect_or_remove(path: Path, file: StoredFile) -> FileRecord:

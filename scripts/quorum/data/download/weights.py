@@ -1,19 +1,20 @@
 """Download and check files of pretrained weights. This module imports no torch."""
 
+import contextlib
 import shutil
 import zipfile
 from pathlib import Path
 
 from safetensors import SafetensorError, safe_open
 
+from quorum import __version__
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file, sha256_file
-from quorum.core.http import HttpClient, TransferError
+from quorum.data.download.cache import read_published
 
 # ASSUME: no network here has weights of more than 2 GB (ResNet-200 in 3D: 0.5 GB).
 MAX_FILE_BYTES = 2 << 30
 
-_STALL_S = 60.0
 _HUB_FILE = "model.safetensors"
 _HUB_TIMEOUT_S = 10.0
 # A safetensors file starts with the length of its header, which is a JSON object.
@@ -39,8 +40,16 @@ def fetch_from_hub(name: str, sha256: str | None, path: Path) -> None:
         url = hub.hf_hub_url(repository, _HUB_FILE, revision=revision)
         try:
             # Without a network, this fails at once, whereas a download would keep retrying.
-            hub.get_hf_file_metadata(url, timeout=_HUB_TIMEOUT_S)
-            cached = hub.hf_hub_download(repository, _HUB_FILE, revision=revision)
+            # If the hub answers that it is busy, the download waits as it is told.
+            with contextlib.suppress(hub.errors.HfHubHTTPError):
+                hub.get_hf_file_metadata(url, timeout=_HUB_TIMEOUT_S)
+            cached = hub.hf_hub_download(
+                repository,
+                _HUB_FILE,
+                revision=revision,
+                library_name="quorum",
+                library_version=__version__,
+            )
         except (OSError, httpx2.HTTPError) as error:
             raise InputError(
                 f"the pretrained weights {repository} can't be downloaded ({type(error).__name__})",
@@ -60,17 +69,20 @@ def fetch_weights(url: str, sha256: str | None, path: Path) -> None:
     Raises:
         InputError: If the transfer fails, or the file doesn't pass `check_weights_file`.
     """
-    fix = "correct start_from.weights, or download the file yourself and give its path"
-    with atomic_file(path) as temporary:
-        with reading("start_from.weights", "a public file of weights", fix, TransferError):
-            HttpClient(_STALL_S).fetch(url, temporary, limit=MAX_FILE_BYTES)
-        check_weights_file(temporary, sha256, url)
-        if not sha256 and not is_safetensors(temporary):
+
+    def check_and_copy(download: Path) -> None:
+        check_weights_file(download, sha256, url)
+        if not sha256 and not is_safetensors(download):
             raise InputError(
                 f"{url} has no SHA-256, and isn't a safetensors file",
                 "a checksum for any other format",
                 "set start_from.sha256",
             )
+        with atomic_file(path) as temporary:
+            shutil.copyfile(download, temporary)
+
+    fix = "download the file yourself, and give its path in start_from.weights"
+    read_published(url, check_and_copy, key=sha256, limit=MAX_FILE_BYTES, fix=fix)
 
 
 def is_safetensors(path: Path) -> bool:

@@ -130,7 +130,7 @@ class SourceConfig(Settings):
     def download(self) -> Download | None:
         """The data set's address and checksum, if it is published as one file.
 
-        The rule download_dataset gets it, from `root` if that is set.
+        The rule download_files gets it, from `root` if that is set.
         """
         return None
 
@@ -147,7 +147,7 @@ class SourceConfig(Settings):
     @property
     def listing_tables(self) -> Mapping[str, str]:
         """What `list_samples` reads: by name, the paths below the results folder."""
-        return {DOWNLOADED_FILES: "download_dataset/files"} if self.download else {}
+        return {DOWNLOADED_FILES: "download_files/dataset"} if self.download else {}
 
     @property
     def series_rule(self) -> SeriesRule | None:

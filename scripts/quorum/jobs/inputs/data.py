@@ -6,14 +6,20 @@ from snakemake.checkpoints import Checkpoints
 from snakemake.io import ancient, temp
 from snakemake.iocontainers import Wildcards
 
+from quorum.config.downloads import PublishedFiles
+from quorum.core.errors import one_line_errors
 from quorum.core.files import listing_digest, sha256_file, sha256_text
 from quorum.jobs.inputs.paths import expand_paths, optional_path
-from quorum.jobs.params import DownloadCommand, step_code
+from quorum.jobs.params import format_flags, step_code
 from quorum.jobs.repeats import kept_samples_warning
+from quorum.jobs.snakemake_internals import DownloadCommand
 from quorum.jobs.study import Study
+from quorum.results.papers.paper import find_paper
 
 # These settings of `source` change how images arrive, but not the images.
 _TRANSFER_SETTINGS = {"endpoint", "index", "concurrent_shards", "disk_budget_gb"}
+# The folder of download_files for the data set. The others are named after papers.
+_DATA_SET = "dataset"
 
 
 class DataInputs:
@@ -30,6 +36,27 @@ class DataInputs:
     def all_shards(self, pattern: str) -> list[str]:
         """Return one path per shard; other wildcards stay open."""
         return expand_paths(pattern, shard=self.shards)
+
+    def published_files_flag(self, wildcards: Wildcards) -> str:
+        """Return the flag that lists the files of the data set or of a paper."""
+        download = self._config.source.download
+        if wildcards.publication == _DATA_SET and download:
+            return format_flags(files=PublishedFiles(downloads=(download,)))
+        with one_line_errors():
+            return format_flags(files=find_paper(wildcards.publication).files)
+
+    def local_copy_flags(self, wildcards: Wildcards) -> str:
+        """Return the flags with the user's copy of those files, if any, and with its setting."""
+        if wildcards.publication == _DATA_SET:
+            return format_flags(copy=self.root, copy_setting="source.root")
+        setting = "download_files.copies"
+        copies = self._config.download_files.copies
+        with one_line_errors():
+            # `find_paper` raises an error for a name that is no paper's.
+            for name in copies:
+                find_paper(name)
+            folder = optional_path(copies.get(wildcards.publication), setting)
+        return format_flags(copy=folder, copy_setting=setting)
 
     def unless_kept(self, path: str) -> object:
         """Mark a folder of images as temporary, unless the study keeps it."""

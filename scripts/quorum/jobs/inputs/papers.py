@@ -6,7 +6,7 @@ from snakemake.iocontainers import Wildcards
 
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.paths import PROJECT
-from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
+from quorum.jobs.inputs.paths import Paths, expand_paths
 from quorum.jobs.params import format_flags, project_file, step_code
 from quorum.jobs.study import Study
 from quorum.results.papers.paper import Paper, find_paper, paper_paths, select_papers
@@ -33,7 +33,7 @@ class PaperInputs:
         paper = self._paper_of(wildcards)
         inputs: dict[str, Paths] = {}
         if paper.files:
-            inputs["files"] = "<results>/fetch_paper_files/{paper}"
+            inputs["files"] = "<results>/download_files/{paper}"
         if isinstance(paper.protocol, StudyProtocol):
             results = self._results_of_paper_study(wildcards.paper)
             inputs["study"] = [str(results / path) for path in paper.protocol.study_outputs()]
@@ -52,24 +52,6 @@ class PaperInputs:
         if not self._paper_of(wildcards).study:
             return ""
         return format_flags(study_results=str(self._results_of_paper_study(wildcards.paper)))
-
-    def paper_files_flag(self, wildcards: Wildcards) -> str:
-        """Return the flag that lists a paper's files."""
-        return format_flags(files=self._paper_of(wildcards).files)
-
-    def paper_copy_flag(self, wildcards: Wildcards, resources: object) -> str:
-        """Return the flag with the folder of a local copy of a paper's files, or "" without one.
-
-        The unused argument `resources` keeps Snakemake from tracking this param: a copy has the
-        same checksums as the download, so changing it should rerun nothing.
-        """
-        copies = self._config.fetch_paper_files.copies
-        with one_line_errors():
-            # `find_paper` raises an error for a name that is no paper's.
-            for name in copies:
-                find_paper(name)
-            folder = optional_path(copies.get(wildcards.paper), "fetch_paper_files.copies")
-        return format_flags(copy=folder) if folder else ""
 
     def protocol_flag(self, wildcards: Wildcards) -> str:
         """Return a paper's protocol as one JSON flag."""

@@ -20,6 +20,7 @@ from quorum.core.errors import InputError
 from quorum.data.samples.expected_size import DataSetSize
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.study import Study
+from quorum.learning.planning.costs import FLOAT32_MEMORY_FACTOR
 
 Memory: TypeAlias = Callable[[Wildcards, int], int]
 """Returns a job's `mem_mb`, given the number of its attempt."""
@@ -32,8 +33,6 @@ _CLUSTER_SAMPLES_MB = 32_000
 _MAX_THREADS = 16
 # Samples stay in memory if they take at most half of it; see `training.store.fits_memory`.
 _SAMPLE_BYTES_PER_VOX = 14
-# The plan counts a step in mixed precision, and a CPU computes in float32.
-_FLOAT32_FACTOR = 2
 # A worker holds up to four batches, with the margins that rotating them needs.
 _WORKER_BYTES_PER_CROP_VOX = 50
 _PREDICTION_BYTES_PER_VOX = 12
@@ -92,7 +91,9 @@ class JobResources:
             batch_vox = settings.batch_size * math.prod(settings.train_crop_vox)
             workers_mb = self.threads(wildcards) * _WORKER_BYTES_PER_CROP_VOX * batch_vox / 1e6
             step_gb = experiment.plan.memory_gb if experiment.plan and not self.num_gpus else None
-            network_mb = max(_FLOAT32_FACTOR * 1000 * (step_gb or 0), self._window_mb(experiment))
+            network_mb = max(
+                FLOAT32_MEMORY_FACTOR * 1000 * (step_gb or 0), self._window_mb(experiment)
+            )
             size = self._size()
             samples_mb = _SAMPLE_BYTES_PER_VOX * size.total_sample_vox * size.num_channels / 1e6
             samples_mb = min(samples_mb, self._max_samples_mb)

@@ -12,6 +12,8 @@ WORK_PER_BUDGET = 1.6e13
 """The operations that a budget of 1 buys: a few minutes of one laptop core."""
 GROWTH_EXPONENT = 0.2
 """A network's width, its crops and its batches each grow with this power of the budget."""
+FLOAT32_MEMORY_FACTOR = 2
+"""A step in float32 takes up to this many times the planned memory, which assumes 16 bits."""
 
 # ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
 _CROP_VOXELS = 1 << 17

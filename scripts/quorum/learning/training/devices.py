@@ -18,6 +18,8 @@ from typing import Literal
 
 import torch
 from torch.nn import functional
+from torch.nn.modules.batchnorm import _BatchNorm
+from torch.nn.modules.module import register_module_forward_pre_hook
 
 from quorum.core.errors import InputError
 from quorum.learning.training.gpu_locks import claim_gpu
@@ -78,6 +80,8 @@ def choose_device() -> torch.device:
     if device_type == "cpu":
         return CPU
     if device_type == "mps":
+        # For all networks of this process, whoever builds them.
+        register_module_forward_pre_hook(_make_batch_norm_contiguous)
         return APPLE_GPU
     num_gpus = torch.cuda.device_count()
     # The processes of a training on several GPUs have been given one each.
@@ -109,7 +113,7 @@ def choose_device_type() -> Literal["cpu", "cuda", "mps"]:
 
     machine = inspect_machine()
     if wants_apple_gpu(machine, requested):
-        return _apple_gpu_or_cpu(machine, requested)
+        return _apple_gpu_or_cpu(machine)
     software = describe_software(machine)
     problem = find_gpu_problem(machine)
     if problem is None:
@@ -171,6 +175,21 @@ def find_apple_gpu_problem(machine: Machine) -> str | None:
     return None
 
 
+def give_up_apple_gpu(problem: str) -> None:
+    """Warn that this job uses the CPU, because Apple's GPU has a problem.
+
+    Raises:
+        InputError: Instead, if QUORUM_DEVICE requests that GPU.
+    """
+    if os.environ.get("QUORUM_DEVICE") == "mps":
+        raise InputError(
+            f"QUORUM_DEVICE is mps, but {problem} (torch {torch.__version__})",
+            "a Mac whose GPU torch can use",
+            "update macOS, or set QUORUM_DEVICE=cpu",
+        )
+    _LOG.warning("warning: no GPU is used, because %s.", problem)
+
+
 def inspect_machine() -> Machine:
     """Return torch's build, the driver and the visible GPUs, without allocating GPU memory."""
     gpus: tuple[Gpu, ...] = ()
@@ -204,7 +223,7 @@ def describe_software(machine: Machine) -> str:
     return f"{build}; {driver}"
 
 
-def _apple_gpu_or_cpu(machine: Machine, requested: str) -> Literal["cpu", "mps"]:
+def _apple_gpu_or_cpu(machine: Machine) -> Literal["cpu", "mps"]:
     """Return `mps` if Apple's GPU works, otherwise `cpu`, and log the choice.
 
     Raises:
@@ -215,15 +234,22 @@ def _apple_gpu_or_cpu(machine: Machine, requested: str) -> Literal["cpu", "mps"]
     if problem is None:
         _LOG.info("device: mps (Apple's GPU; %s)", software)
         return "mps"
-    if requested == "mps":
-        raise InputError(
-            f"QUORUM_DEVICE is mps, but {problem} ({software})",
-            "a Mac whose GPU torch can use",
-            "update macOS, or set QUORUM_DEVICE=cpu",
-        )
     _LOG.info("device: cpu (%s)", software)
-    _LOG.warning("warning: no GPU is used, because %s.", problem)
+    give_up_apple_gpu(problem)
     return "cpu"
+
+
+def _make_batch_norm_contiguous(
+    module: torch.nn.Module, inputs: tuple[torch.Tensor, ...]
+) -> tuple[torch.Tensor, ...] | None:
+    """Make the input of a batch normalisation on Apple's GPU contiguous, as a forward pre-hook.
+
+    For other layouts, such as channels-last, its backward pass fails or is wrong there
+    (pytorch/pytorch#175189). Networks make such layouts themselves, by permuting axes.
+    """
+    if isinstance(module, _BatchNorm) and inputs and inputs[0].device.type == APPLE_GPU.type:
+        return (inputs[0].contiguous(), *inputs[1:])
+    return None
 
 
 def _trial_gradient(device: torch.device) -> torch.Tensor:

@@ -1,5 +1,6 @@
 """Train the network of one run: load the samples, resume from a checkpoint, calibrate."""
 
+import math
 import os
 from collections.abc import Iterable
 from contextlib import AbstractContextManager
@@ -9,20 +10,24 @@ from typing import cast
 
 import torch
 
-from quorum.config.training import TrainingConfig
+from quorum.config.training import MIN_GPU_MEMORY_GB, TrainingConfig
 from quorum.core.code_digest import code_digest
-from quorum.core.errors import Preempted
+from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
+from quorum.learning.planning.costs import FLOAT32_MEMORY_FACTOR
+from quorum.learning.training import devices
+from quorum.learning.training.apple_trial import find_step_problem
 from quorum.learning.training.checkpoints import find_checkpoint
 from quorum.learning.training.crops import check_size
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.local_copies import copy_to_local_disk
 from quorum.learning.training.loop import Trainer
-from quorum.learning.training.memory import explaining_out_of_memory
+from quorum.learning.training.memory import MEGABYTE, device_memory, explaining_out_of_memory
 from quorum.learning.training.model_files import TrainedModel
-from quorum.learning.training.processes import explaining_lost_processes, launch
+from quorum.learning.training.precision import choose_speed
+from quorum.learning.training.processes import ProcessGroup, explaining_lost_processes, launch
 from quorum.learning.training.records import HistoryRow, SpeedRecord, TrainingStatistics
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.state import Checkpoint
@@ -107,13 +112,15 @@ def train(
 
     Raises:
         Preempted: After SIGTERM. The same call resumes from the checkpoint.
-        InputError: If memory runs out, a process is lost, or the loss explodes.
+        InputError: If the GPU is too small for the plan, memory runs out, a process is lost, or the
+            loss explodes.
     """
     settings = task.settings
     check_size(settings, data.samples)
     set_determinism(settings)
     group = launch(hardware.devices, hardware.nodes)
     device = group.device.type
+    _check_plan_fits(task, device)
 
     with _explaining_too_many_samples(data, device):
         is_streamed = must_stream(task, data, hardware, device)
@@ -124,6 +131,11 @@ def train(
         stores = open_stores(
             task, data, is_streamed=is_on_disk, may_stack=not is_streamed, workers=hardware.threads
         )
+        is_on_apple_gpu = group.device == devices.APPLE_GPU
+        if is_on_apple_gpu and (problem := find_step_problem(trainer_type(task, stores, group))):
+            devices.give_up_apple_gpu(problem)
+            group = ProcessGroup(devices.CPU)
+            device = group.device.type
         folder = None
         checkpoint = None
         if folders.checkpoints is not None:
@@ -203,6 +215,7 @@ def must_stream(task: AnyTask, data: TrainingData, hardware: Hardware, device: s
         memory_mb=hardware.memory_mb,
         num_processes=hardware.devices,
         bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / num_voxels[first_sample]),
+        step_mb=_planned_gpu_gb(task, device) * 1e9 / MEGABYTE,
     )
 
 
@@ -254,6 +267,37 @@ def set_determinism(settings: TrainingConfig) -> None:
     if settings.is_deterministic:
         # cuBLAS is deterministic only with a fixed workspace.
         os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"
+
+
+def _planned_gpu_gb(task: AnyTask, device: str) -> float:
+    """Return the GPU memory that the plan expects a step to take [GB]; 0 without plan or GPU."""
+    plan = task.run.experiment.plan
+    if device == "cpu" or plan is None or plan.memory_gb is None:
+        return 0
+    return plan.memory_gb * _growth_by_precision(task, device)
+
+
+def _growth_by_precision(task: AnyTask, device: str) -> int:
+    """Return how many times its planned memory a step may take in the device's precision."""
+    is_fp32 = choose_speed(task.settings.speed, device).precision == "fp32"
+    return FLOAT32_MEMORY_FACTOR if is_fp32 else 1
+
+
+def _check_plan_fits(task: AnyTask, device: str) -> None:
+    """Raise an InputError if the plan was made for more memory than the GPU has, and needs it."""
+    needed_gb = _planned_gpu_gb(task, device)
+    if not needed_gb:
+        return
+    total_gb = device_memory(device).total_mb * MEGABYTE / 1e9
+    fitting_gb = total_gb / _growth_by_precision(task, device)
+    # With a fitting setting, the user has chosen the batch, and may know better than the estimate.
+    if needed_gb > total_gb and task.settings.gpu_memory_gb > fitting_gb:
+        setting = f"train_model={{gpu_memory_gb: {max(math.floor(fitting_gb), MIN_GPU_MEMORY_GB)}}}"
+        raise InputError(
+            f"the plan needs about {needed_gb:.1f} GB on this GPU, which has {total_gb:.1f} GB",
+            "a plan that fits the GPU",
+            f"add --config '{setting}', or use the CPU with QUORUM_DEVICE=cpu",
+        )
 
 
 def _explaining_too_many_samples(data: TrainingData, device: str) -> AbstractContextManager[None]:

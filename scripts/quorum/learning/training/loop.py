@@ -85,7 +85,8 @@ class Trainer:
         self.device = group.device
         self.checkpoint_folder = checkpoint_folder
         self.stores = Stores(stores.train.to(self.device), stores.validation.to(self.device))
-        self.speed = speed or choose_speed(self.settings.speed, self.device.type)
+        self.network = task.build_network(self.seed, self.device.type).to(self.device)
+        self.speed = speed or choose_speed(self.settings.speed, self.device.type, self.network)
         if self.settings.strategy and self.speed.precision == "fp16":
             # A strategy works on the gradients itself, and knows nothing of their scaling.
             self.speed = replace(self.speed, precision="fp32")
@@ -94,7 +95,6 @@ class Trainer:
             self.device.type, enabled=self.speed.precision == "fp16"
         )
 
-        self.network = task.build_network(self.seed, self.device.type).to(self.device)
         if checkpoint is None:
             load_start(self.network, task.run)
         self.speed.guard_long_kernels(self.network)
@@ -257,7 +257,9 @@ class Trainer:
         # No metric needs averaging, but all processes must learn of a SIGTERM.
         self._all_reduce({})
         if metrics is not None:
-            self.state.record_validation(metrics, self.task.monitor, network)
+            self.state.record_validation(metrics)
+            if not self.state.is_preview(self.settings):
+                self.state.keep_if_best(metrics, self.task.monitor, network)
 
     def save(self) -> None:
         """Write a checkpoint, if there is a folder for it and this is the first process."""
@@ -351,7 +353,7 @@ class Trainer:
         torch._foreach_lerp_(list(averages), list(weights), 1 - decay)
 
     def _decide_on_compiling(self) -> None:
-        """Resolve `is_compiled: auto`: compile the network if a compiled step is faster."""
+        """Resolve `is_compiled: auto`: compile the network if that saves time in all."""
         if self.settings.speed.is_compiled != "auto":
             return
         self.compile_trial = self.group.broadcast(measure_compiling(self))

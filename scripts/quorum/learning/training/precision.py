@@ -12,6 +12,8 @@ from typing import Literal, Protocol, TypeAlias, cast
 
 import torch
 from torch import Tensor, nn
+from torch.nn.modules.batchnorm import _BatchNorm
+from torch.nn.modules.instancenorm import _InstanceNorm
 
 from quorum.config.training import SpeedConfig
 
@@ -81,8 +83,11 @@ class Speed:
         return cast(Predict, predict)
 
 
-def choose_speed(config: SpeedConfig, device: str) -> Speed:
-    """Return the block `speed` with `auto` resolved for a device: `cpu`, `cuda` or `mps`."""
+def choose_speed(config: SpeedConfig, device: str, network: nn.Module | None = None) -> Speed:
+    """Return the block `speed` with `auto` resolved for a device: `cpu`, `cuda` or `mps`.
+
+    On a GPU, only a `network` that is known to gain by it gets the channels-last layout.
+    """
     if device == "mps":
         # Apple's GPU has no transposed 3D convolutions in bf16 (pytorch/pytorch#160739). Nobody has
         # measured the other two settings there.
@@ -97,9 +102,10 @@ def choose_speed(config: SpeedConfig, device: str) -> Speed:
     is_channels_last = config.is_channels_last
     if is_channels_last == "auto":
         # Convolutions took 0.5 to 0.7 of the time on a CPU (tests/bench).
-        # ASSUME: on a GPU, it only pays off in 16 bits, for tensor cores (PyTorch's channels-last
-        # docs).
-        is_channels_last = device == "cpu" or precision != "fp32"
+        # ASSUME: on a GPU, it pays off for convolutions with batch normalisation in 16 bits
+        # (PyTorch's channels-last tutorial).
+        suits_gpu = precision != "fp32" and network is not None and _normalises_batches(network)
+        is_channels_last = device == "cpu" or suits_gpu
 
     # Training resolves `auto` by measuring (trial_steps.py); prediction isn't compiled.
     is_compiled = config.is_compiled is True
@@ -117,6 +123,17 @@ def has_fast_bf16(device: str) -> bool:
     # torch has no public functions for these two yet.
     has_bf16 = torch.cpu._is_avx512_bf16_supported() or torch.cpu._is_amx_tile_supported()
     return device == "cpu" and has_bf16
+
+
+def _normalises_batches(network: nn.Module) -> bool:
+    """Return whether a network has batch normalisation, and none by instance or group.
+
+    On a GPU, those two copy a channels-last input to the other layout, which slowed a step of
+    nnU-Net by a quarter (pytorch/pytorch#59168).
+    """
+    modules = list(network.modules())
+    has_others = any(isinstance(module, _InstanceNorm | nn.GroupNorm) for module in modules)
+    return not has_others and any(isinstance(module, _BatchNorm) for module in modules)
 
 
 def _guarded_forward(

@@ -43,11 +43,13 @@ class CompileTrial(Settings):
     """The result of timing a few steps with and without `torch.compile`."""
 
     is_faster: bool = False
-    """Whether compiling was measured to pay off."""
+    """Whether the remaining steps save more time than the compiling takes."""
     plain_step_s: float | None = None
     """Median time of a step without compiling [s]; empty if it wasn't measured."""
     compiled_step_s: float | None = None
     """The same with compiling [s]."""
+    compiling_s: float | None = None
+    """Time of the first compiled step, which includes the compiling [s]."""
 
 
 class SpeedRecord(Settings):

@@ -14,6 +14,8 @@ from quorum.learning.training.task import Metrics, Monitor
 
 # ASSUME: losing 10 s of training is no loss (choice); small data sets have hundreds of epochs.
 MIN_CHECKPOINT_AGE_S = 10.0
+# ASSUME: by this step, a user wants to see whether a long run learns (choice).
+PREVIEW_STEP = 1000
 
 
 class BestWeights(TypedDict):
@@ -56,13 +58,21 @@ class TrainerState:
     def is_validation_due(self, settings: TrainingConfig) -> bool:
         """Return whether the step that was just completed still has to be validated.
 
-        A run validates every `validate_every_steps` steps, and after its final step. Without a
-        validation fold, it only validates after the final step.
+        A run validates every `validate_every_steps` steps, for its preview, and after its final
+        step. Without a validation fold, it only validates after the final step.
         """
         if self.step <= self.validated_step:
             return False
         is_regular = settings.has_validation_fold and self.step % settings.validate_every_steps == 0
-        return is_regular or self.step == settings.max_steps
+        return is_regular or self.is_preview(settings) or self.step == settings.max_steps
+
+    def is_preview(self, settings: TrainingConfig) -> bool:
+        """Return whether this step is validated only because the first validation is far off.
+
+        A preview chooses no weights, and doesn't count for early stopping.
+        """
+        first_step = min(settings.validate_every_steps, settings.max_steps)
+        return settings.has_validation_fold and self.step == PREVIEW_STEP < first_step
 
     def is_checkpoint_due(self, settings: TrainingConfig, next_epoch: int, age_s: float) -> bool:
         """Return whether to save: regularly, and after an epoch unless a checkpoint is recent.
@@ -82,11 +92,15 @@ class TrainerState:
         is_stalled = patience is not None and self.num_worse >= patience
         return is_stalled or self.step >= settings.max_steps
 
-    def record_validation(self, metrics: Metrics, monitor: Monitor, network: nn.Module) -> None:
-        """Add a validation to the history, and keep the weights if they are the best so far."""
+    def record_validation(self, metrics: Metrics) -> None:
+        """Add a validation to the history and the log."""
         self.validated_step = self.step
         self.history[-1] |= {f"validation_{name}": value for name, value in metrics.items()}
+        listed = ", ".join(f"{name} {value:.4f}" for name, value in metrics.items())
+        LOG.info("step %d: %s in validation", self.step, listed)
 
+    def keep_if_best(self, metrics: Metrics, monitor: Monitor, network: nn.Module) -> None:
+        """Keep a network's weights if their validation is the best so far."""
         monitored = metrics[monitor.metric]
         sign = 1 if monitor.mode == "max" else -1
         if self.best is None or sign * monitored > sign * self.best["value"]:
@@ -96,6 +110,3 @@ class TrainerState:
             self.num_worse = 0
         else:
             self.num_worse += 1
-
-        listed = ", ".join(f"{name} {value:.4f}" for name, value in metrics.items())
-        LOG.info("step %d: %s in validation", self.step, listed)

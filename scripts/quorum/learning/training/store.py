@@ -341,6 +341,7 @@ def fits_memory(
     memory_mb: int | None = None,
     num_processes: int = 1,
     bytes_per_vox: float = BYTES_PER_VOX,
+    step_mb: float = 0,
 ) -> bool:
     """Return whether samples fit into both the host's memory and that of the device.
 
@@ -351,9 +352,10 @@ def fits_memory(
             hold counts against it.
         num_processes: The job's processes on this host; each loads all samples.
         bytes_per_vox: Size of a voxel in all arrays together.
+        step_mb: What a training step needs of the device's memory.
     """
     # The device is asked first: that starts CUDA, which takes some of the host's memory.
-    device_mb = memory.device_memory(device).free_mb
+    device_mb = memory.device_memory(device).free_mb - step_mb
     host_mb = memory.device_memory("cpu").free_mb
     if memory_mb:
         host_mb = min(host_mb, memory_mb - num_processes * memory.used_mb())

@@ -140,7 +140,8 @@ class Task(Generic[BatchT, CalibrationT]):
         if dimensions == 3 and has_2d_layers:
             # Convolutions over slices don't have the layout of volumes.
             return network
-        memory_format = choose_speed(self.settings.speed, device).memory_format(dimensions)
+        speed = choose_speed(self.settings.speed, device, network)
+        memory_format = speed.memory_format(dimensions)
         network.to(memory_format=memory_format)  # type: ignore[call-overload]
         return network
 

@@ -11,7 +11,7 @@ from quorum.learning.training.processes import ProcessGroup
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import MemoryStore, Stores
 from quorum.learning.training.task import create_task
-from quorum.learning.training.trial_steps import median_step_s
+from quorum.learning.training.trial_steps import time_steps
 
 # Few, because a step of a large network takes seconds on a CPU.
 _NUM_TIMED_STEPS = 3
@@ -49,7 +49,7 @@ def time_experiment(experiment: Experiment, device: torch.device, max_threads: i
     num_threads = torch.get_num_threads()
     torch.set_num_threads(min(num_threads, max_threads))
     try:
-        return median_step_s(trainer, _NUM_TIMED_STEPS)
+        return time_steps(trainer, _NUM_TIMED_STEPS).median_s
     finally:
         torch.set_num_threads(num_threads)
 

@@ -7,7 +7,7 @@ import statistics
 import time
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import torch
 
@@ -20,11 +20,22 @@ from quorum.learning.training.step_sequence import Steps
 if TYPE_CHECKING:
     from quorum.learning.training.loop import Trainer
 
-# ASSUME: compiling takes about a minute, which is never recovered in fewer steps (PyTorch's docs).
-MIN_STEPS_TO_COMPILE = 2000
+# ASSUME: compiling takes about a minute, and saves at most 30 % of a step (PyTorch 2.0's release
+# notes). It is done twice: in the trial, and for the run.
+_EXPECTED_COMPILING_S = 2 * 60
+_BEST_SAVED_SHARE = 0.3
 # ASSUME: maximum time of a compiled step relative to the plain one (choice).
 _MAX_COMPILED_TIME_RATIO = 0.95
 _NUM_TIMED_STEPS = 5
+
+
+class StepTimes(NamedTuple):
+    """How long training steps take [s]."""
+
+    first_s: float
+    """The first, which includes any compiling."""
+    median_s: float
+    """The median of the others."""
 
 
 def find_batch_size(trainer: "Trainer", *, limit_mb: int | None = None) -> int:
@@ -61,34 +72,40 @@ def largest_batch(fits: Callable[[int], bool], max_size: int) -> int:
 
 def measure_compiling(trainer: "Trainer") -> CompileTrial:
     """Time a trainer's steps with and without `torch.compile`, if compiling could pay off."""
-    settings = trainer.settings
-    is_short = settings.max_steps - trainer.state.step < MIN_STEPS_TO_COMPILE
-    if trainer.speed.device != "cuda" or is_short or settings.is_deterministic:
+    if trainer.speed.device != "cuda" or trainer.settings.is_deterministic:
         return CompileTrial()
+    num_steps_left = trainer.settings.max_steps - trainer.state.step
+    plain_s = time_new_trainer(trainer, is_compiled=False).median_s
+    if _BEST_SAVED_SHARE * plain_s * num_steps_left < _EXPECTED_COMPILING_S:
+        return CompileTrial(plain_step_s=plain_s)
 
-    plain_s = time_step(trainer, is_compiled=False)
     try:
-        compiled_s = time_step(trainer, is_compiled=True)
+        compiling_s, compiled_s = time_new_trainer(trainer, is_compiled=True)
     except (RuntimeError, ImportError, OSError) as error:
         # There is no compiler, or the network can't be compiled: training goes on without.
         LOG.info("not compiled: %s", repr(error).splitlines()[0])
         return CompileTrial(plain_step_s=plain_s)
-    is_faster = compiled_s <= _MAX_COMPILED_TIME_RATIO * plain_s
-    LOG.info("a step takes %.4f s, compiled %.4f s: %s", plain_s, compiled_s, is_faster)
-    return CompileTrial(is_faster=is_faster, plain_step_s=plain_s, compiled_step_s=compiled_s)
+    saved_s = (plain_s - compiled_s) * num_steps_left
+    LOG.info("compiling takes %.0f s, and saves %.0f s in the steps", compiling_s, saved_s)
+    return CompileTrial(
+        is_faster=compiled_s <= _MAX_COMPILED_TIME_RATIO * plain_s and saved_s > compiling_s,
+        plain_step_s=plain_s,
+        compiled_step_s=compiled_s,
+        compiling_s=compiling_s,
+    )
 
 
-def time_step(trainer: "Trainer", *, is_compiled: bool) -> float:
-    """Return the median time of a step after the first [s], on a new trainer of the same kind."""
+def time_new_trainer(trainer: "Trainer", *, is_compiled: bool) -> StepTimes:
+    """Return the times of some steps on a new trainer of the same kind."""
     # Alone, so that no process waits for one that couldn't compile.
     alone = ProcessGroup(trainer.device)
     speed = replace(trainer.speed, is_compiled=is_compiled)
     trial = type(trainer)(trainer.task, trainer.stores, alone, speed=speed)
-    return median_step_s(trial, _NUM_TIMED_STEPS)
+    return time_steps(trial, _NUM_TIMED_STEPS)
 
 
-def median_step_s(trainer: "Trainer", num_steps: int) -> float:
-    """Train for some steps, and return their median time [s]. A warm-up step isn't counted."""
+def time_steps(trainer: "Trainer", num_steps: int) -> StepTimes:
+    """Train for a first step and `num_steps` more, and return their times."""
     steps = Steps(trainer.task, trainer.stores.train, trainer.seed)
     durations_s = []
     for number in range(1 + num_steps):
@@ -96,7 +113,7 @@ def median_step_s(trainer: "Trainer", num_steps: int) -> float:
         # A step returns plain numbers, so the GPU has finished.
         trainer.training_step(*steps[number])
         durations_s.append(time.perf_counter() - started_s)
-    return statistics.median(durations_s[1:])
+    return StepTimes(durations_s[0], statistics.median(durations_s[1:]))
 
 
 def _step_fits(trainer: "Trainer", batch_size: int) -> bool:

@@ -14,7 +14,7 @@ from pydantic import (
     model_validator,
 )
 
-from quorum.config.downloads import Download
+from quorum.config.downloads import PublishedFiles
 from quorum.config.papers import PaperSelection
 from quorum.core.errors import InputError, check_name
 from quorum.core.extensions import extension_files
@@ -48,13 +48,11 @@ class Methods(Settings):
     """What was measured."""
 
 
-class PaperFiles(Settings):
+class PaperFiles(PublishedFiles):
     """The files that a paper needs."""
 
     licence: _Text
     """Their licence."""
-    downloads: tuple[Download, ...] = Field(min_length=1)
-    """Where they are published."""
 
 
 class Figure(Settings):

@@ -29,8 +29,9 @@ def load_predictor(model: TrainedModel, precision: str = "fp32") -> LoadedNetwor
         precision: As in `SpeedConfig`. In bf16, a scan's findings would depend on the machine.
     """
     device = choose_device()
-    speed = choose_speed(model.settings.speed.replace(precision=precision), device.type)
-    return LoadedNetwork(speed.predictor(model.load_network(device)), device)
+    network = model.load_network(device)
+    speed = choose_speed(model.settings.speed.replace(precision=precision), device.type, network)
+    return LoadedNetwork(speed.predictor(network), device)
 
 
 def load_predictor_for(model: TrainedModel, samples: SampleSet) -> LoadedNetwork:

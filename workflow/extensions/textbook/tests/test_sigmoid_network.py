@@ -5,7 +5,7 @@ import pytest
 
 from quorum.results.papers.measuring import PaperInputs
 from quorum.results.papers.paper import find_paper
-from quorum.steps.fetch_paper_files import fetch_paper_files
+from quorum.steps.download_files import download_files
 from quorum_textbook.papers.protocols.sigmoid_network.training import SigmoidLayers, summarize_runs
 
 
@@ -54,7 +54,7 @@ def test_runs_are_summarised_by_their_best_mean_and_worst_accuracy():
 
 def test_a_short_run_on_mnist_learns_and_repeats_itself(real_data, tmp_path):
     paper = find_paper("nielsen2015")
-    fetch_paper_files(files=paper.files, copy=real_data / "mnist", out_folder=tmp_path / "mnist")
+    download_files(files=paper.files, copy=real_data / "mnist", out_folder=tmp_path / "mnist")
     protocol = paper.protocol.replace(num_training_digits=5000, num_epochs=2, seeds=[0, 0])
     measurements = protocol.measure(PaperInputs(files=tmp_path / "mnist"))
     mean = measurements["mean_run.last_epoch"]

@@ -20,7 +20,7 @@ from quorum.data.samples.source import DATASETS, DOWNLOADED_FILES
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
 
-LUNA16_FILES = "fetch_paper_files/zhu2018"
+LUNA16_FILES = "download_files/zhu2018"
 """The folder below the results with LUNA16's tables and DeepLung's candidates."""
 
 

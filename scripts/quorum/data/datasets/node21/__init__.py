@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
 from quorum.data.datasets.lidc.source import LidcNodulesConfig
-from quorum.data.download.node21 import cube_url, read_checksums
+from quorum.data.download.node21 import archive_url
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.source import DATASETS, DOWNLOADED_FILES
 
@@ -36,8 +36,8 @@ class Node21Config(LidcNodulesConfig):
 
     @property
     def download_url(self) -> str:
-        """The address of the first cube."""
-        return cube_url(min(read_checksums()), self.endpoint)
+        """The address of the archive with all cubes."""
+        return archive_url(self.endpoint)
 
     @property
     def listing_tables(self) -> Mapping[str, str]:

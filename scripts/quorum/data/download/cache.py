@@ -1,0 +1,83 @@
+"""The user's cache of published files, which all studies share."""
+
+import contextlib
+import os
+import tempfile
+from collections.abc import Callable
+from pathlib import Path, PurePosixPath
+from typing import TypeVar
+from urllib.parse import urlsplit
+
+import platformdirs
+
+from quorum.core.errors import InputError
+from quorum.core.files import atomic_file
+from quorum.core.http import HttpClient, TransferError
+from quorum.core.logs import LOG
+
+_STALL_S = 60.0
+
+_Content = TypeVar("_Content")
+
+
+def read_published(
+    url: str, read: Callable[[Path], _Content], *, key: str | None, limit: int, fix: str
+) -> _Content:
+    """Return what `read` makes of a published file. It is downloaded unless the cache has it.
+
+    Args:
+        url: The file's address.
+        read: Reads the file, and raises an `InputError` unless it has the expected checksum. A file
+            that it refuses doesn't stay in the cache.
+        key: A checksum or a commit that identifies the content. Without one, nothing is cached.
+        limit: The file's largest size [bytes].
+        fix: What the user can do instead of downloading, for error messages.
+
+    Raises:
+        InputError: If the cache can't be written, the transfer fails, or `read` refuses the file.
+    """
+    if key is None:
+        with tempfile.TemporaryDirectory(prefix="quorum-") as folder:
+            path = Path(folder, file_name_in(url))
+            _download(url, path, limit, fix)
+            return read(path)
+
+    path = _make_cache_folder(key) / file_name_in(url)
+    if path.is_file():
+        LOG.info("found %s", path)
+        with contextlib.suppress(InputError):
+            return read(path)
+    _download(url, path, limit, fix)
+    try:
+        return read(path)
+    except InputError:
+        path.unlink(missing_ok=True)
+        raise
+
+
+def file_name_in(url: str) -> str:
+    """Return the last part of an address's path."""
+    return PurePosixPath(urlsplit(url).path).name or "download"
+
+
+def _make_cache_folder(key: str) -> Path:
+    cache = Path(os.environ.get("QUORUM_CACHE") or platformdirs.user_cache_path("quorum"))
+    try:
+        (cache / key).mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise InputError(
+            f"the cache of downloads, {cache}, can't be written ({error.strerror})",
+            "a folder with free space",
+            "name another in the environment variable QUORUM_CACHE",
+        ) from error
+    return cache / key
+
+
+def _download(url: str, path: Path, limit: int, fix: str) -> None:
+    LOG.info("downloading %s", url)
+    with atomic_file(path, is_shared=True) as temporary:
+        try:
+            HttpClient(_STALL_S).fetch(url, temporary, limit=limit)
+        except TransferError as error:
+            fix = f"check the network and run again, or {fix}"
+            raise InputError(str(error), "the publisher's file", fix) from error
