@@ -1,5 +1,6 @@
 """Steps on the simulated GPU: training, resuming, predicting, scoring and explaining."""
 
+import contextlib
 import logging
 import shutil
 from pathlib import Path
@@ -25,7 +26,6 @@ from quorum.core.tables import read_table
 from quorum.learning.training import devices, fit
 from quorum.learning.training.devices import CPU
 from quorum.learning.training.hardware import Hardware
-from quorum.learning.training.records import load_record
 from quorum.learning.training.workers import map_in_workers
 from quorum.results.prediction.explanations.heat_maps import check_sanity
 from quorum.steps.explain_predictions import explain_predictions
@@ -128,9 +128,15 @@ def train_on_a_mac(cohort, folder: Path) -> str:
     """Train the compact U-Net, whose layout is channels-last; return the device that it used."""
     network = {"name": "compact_unet", "channels": [8, 8]}
     experiment = cohort.write_experiment("compact", network=network, max_steps=1)
-    with simulated_gpu(is_apple=True):
-        cohort.train(experiment, folder)
-    return "gpu" if load_record(folder / "record.json").training.num_gpus else "cpu"
+    # Validating and calibrating would take longer than the step, and show nothing more.
+    validating = mock.patch.object(fit.Trainer, "validate")
+    finishing = mock.patch.object(fit, "finish_training", side_effect=InterruptedError)
+    with simulated_gpu(is_apple=True), validating, finishing as finish:
+        with contextlib.suppress(InterruptedError):
+            cohort.train(experiment, folder)
+        (trainer,) = finish.call_args.args
+    assert trainer.state.step == 1
+    return "cpu" if trainer.device == CPU else "gpu"
 
 
 def test_apples_gpu_trains_a_network_with_batch_normalisation(cohort, tmp_path):
