@@ -1,6 +1,8 @@
 """quorum predict: masks and classes of new images, however they are stored."""
 
 import json
+import os
+import time
 
 import numpy as np
 import onnxruntime
@@ -20,6 +22,7 @@ from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
+from quorum.core.files import write_text
 from quorum.core.tables import read_table, write_table
 from quorum.folders.reading import open_scans
 from quorum.images.dicom_masks.reading import read_segments
@@ -34,6 +37,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.describing import describe_runs
+from quorum.results.prediction.new_images.ensembles import load_ensembles
 from quorum.results.prediction.quality import ensemble_digest
 
 # A bright box on dark ground, off-centre along every axis.
@@ -256,6 +260,29 @@ def test_every_channel_needs_its_file(images):
     assert num_files_by_name(images, num_channels=2) == {"p1": 2}
     add("p2_0001")
     assert num_files_by_name(images, num_channels=2) == {"p1": 2, "p2": 2}
+
+
+def test_the_console_the_table_and_the_page_say_which_file_became_which_channel(images, capsys):
+    for name in ("03_T1", "04_CT1"):
+        write_photograph(images / f"p1/{name}.png")
+    legend = Legend((Channel("CT1", "8-bit"), Channel("T1", "8-bit")), has_spacing=False)
+    run = photograph_run().replace(num_channels=2, legend=legend)
+    out = segment(images, run, pattern=("{case}/*_{channel}.png",))
+    said = "CT1 = p1/04_CT1.png, T1 = p1/03_T1.png"
+    assert said in capsys.readouterr().out
+    assert read_table(out / "cases.csv", "predicted_cases")["channels"].tolist() == [said]
+    assert said in (out / "index.html").read_text(encoding="utf-8")
+
+
+def test_a_run_from_an_earlier_split_is_no_part_of_the_ensemble(tmp_path):
+    save_folds(tmp_path, photograph_run(), WholeImageCalibration(thresholds=[0.5]))
+    write_text(tmp_path / "list_runs/runs.csv", "experiment,fold,seed\ntiny,1,0\n")
+    splits = tmp_path / "split_patients/splits.csv"
+    write_text(splits, "")
+    for written_s, folds in ((0, [0, 1]), (time.time() + 60, [1])):
+        os.utime(splits, (written_s, written_s))
+        (ensemble,) = load_ensembles([tmp_path])
+        assert [model.run.fold for model in ensemble.models] == folds
 
 
 def test_named_channels_come_in_the_order_of_training(images):

@@ -9,7 +9,7 @@ from quorum.folders.description import describe_folder
 from quorum.folders.settings import FolderSettings
 from quorum.images.legend import Channel, Legend
 from quorum.inference.description import ModelDescription
-from quorum.inference.listing import describe_channels, list_images
+from quorum.inference.listing import channel_sources, list_images
 
 
 def write(root, *paths):
@@ -62,7 +62,7 @@ def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_pa
     model = model_of("CT1", "T1")
     cases = {case.name: case for case in list_images(tmp_path, model)}
     assert "ct1_first_0000.png for CT1, ct1_first_0001.png for T1" in caplog.text
-    assert describe_channels(cases["t1_first"], tmp_path, model) == (
+    assert channel_sources(cases["t1_first"], tmp_path, model) == (
         "CT1 = t1_first_0000.png, T1 = t1_first_0001.png"
     )
     assert "it has 0000, but the model needs CT1, T1" in cases["t1_only"].dropped.detail

@@ -30,6 +30,7 @@ def predict(
     images: Path,
     models: list[Path],
     out_folder: Path = Path("predictions"),
+    pattern: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     probabilities: bool = False,
     heat_maps: bool = False,
     dicom: DicomFormat = "seg",
@@ -48,12 +49,14 @@ def predict(
 
     Args:
         images: A file or a folder: NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG or DICOM. Channels in
-            separate files end in _0000, _0001 and so on, as in nnU-Net. Clinical data are in a CSV
-            in the folder, as in training.
+            separate files have the channels' names, or end in _0000, _0001 and so on, as in
+            nnU-Net. Clinical data are in a CSV in the folder, as in training.
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results, an
             experiment's folder in its train_model, or model.pt files.
         out_folder: It gets index.html and cases.csv; masks on each image's own grid, with
             structures.csv; classes.csv; for nodules, boxes.csv and ratings.csv.
+        pattern: A pattern of the images' paths in the folder, such as `{case}/*_{channel}.nii.gz`.
+            Repeat the flag for several. By default, those of training are tried.
         probabilities: Also write each structure's probability, for segmenters of whole images.
         heat_maps: Also write a classifier's heat maps.
         dicom: How the masks of DICOM series are written besides NIfTI.
@@ -69,7 +72,7 @@ def predict(
     loaded = load_for_many_images(models, outputs, max(threads, 1), point_lps_mm)
     root = root_of(images)
     clinical_names = sorted({name for model in loaded.models for name in model.clinical})
-    cases = with_clinical_data(list_images(images, loaded.models[0]), root, clinical_names)
+    cases = with_clinical_data(list_images(images, loaded.models[0], pattern), root, clinical_names)
     if point_lps_mm and (len(cases) > 1 or not loaded.shown[0].is_for_nodules):
         raise InputError(
             "--point-lps-mm was given for several scans, or for a model of whole images",
@@ -88,8 +91,9 @@ def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropRea
     print(f"{len(results)} of {num_images} images have a prediction. The first on the page:")
     for result in results[:_MAX_PRINTED_CASES]:
         warnings = (f"warning: {warning}" for warning in result.warnings)
-        print(
-            f"  {result.name}", *(f"    {line}" for line in (*warnings, *result.remarks)), sep="\n"
-        )
+        lines = [*warnings, *result.remarks]
+        if result.channels:
+            lines.append(f"channels: {result.channels}")
+        print(f"  {result.name}", *(f"    {line}" for line in lines), sep="\n")
     if num_more := sum(bool(result.warnings) for result in results[_MAX_PRINTED_CASES:]):
         print(f"warning: {num_more} more images have warnings; cases.csv lists them")

@@ -145,8 +145,11 @@ class Batch:
     ) -> list[Row]:
         rows: dict[str, Row] = {}
         for result in results:
-            warnings = "; ".join(result.warnings) or None
-            rows[result.name] = {"expected_quality": result.expected_quality, "warnings": warnings}
+            rows[result.name] = {
+                "expected_quality": result.expected_quality,
+                "warnings": "; ".join(result.warnings) or None,
+                "channels": result.channels or None,
+            }
         for name, why in excluded.items():
             rows[name] = {"reason": why.reason, "detail": why.detail}
         sources = {case.name: "; ".join(case.images) or None for case in self.cases}

@@ -81,7 +81,7 @@ def list_images(
     return cases
 
 
-def describe_channels(case: Case, root: Path, model: ModelDescription) -> str:
+def channel_sources(case: Case, root: Path, model: ModelDescription) -> str:
     """Return which file became which channel, such as `T1 = p1/t1.nii.gz, T2 = p1/t2.nii.gz`.
 
     It is empty for a model of grey or colour images, and for an excluded case.

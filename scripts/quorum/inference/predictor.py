@@ -32,7 +32,7 @@ from quorum.inference.in_memory import (
     from_nibabel,
     spacing_zyx_mm,
 )
-from quorum.inference.listing import list_images, root_of
+from quorum.inference.listing import channel_sources, list_images, root_of
 from quorum.inference.masks import DicomFormat, SegmentedImage, structure_legend
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage, check_and_prepare, read_new_image, with_channels
@@ -254,10 +254,16 @@ class Predictor:
         """
         with collecting_warnings() as warnings:
             prepared = [read_new_image(case, root, model) for model in self.models]
-        return partial(self._predict_case, prepared, warnings, outputs)
+        channels = channel_sources(case, root, self.models[0])
+        return partial(self._predict_case, prepared, warnings, channels, outputs)
 
     def _predict_case(
-        self, prepared: Sequence[NewImage], warnings: Sequence[str], outputs: Outputs, folder: Path
+        self,
+        prepared: Sequence[NewImage],
+        warnings: Sequence[str],
+        channels: str,
+        outputs: Outputs,
+        folder: Path,
     ) -> CasePredictions:
         shown = prepared[0]
         predictions = []
@@ -275,7 +281,8 @@ class Predictor:
         contours = {name: mask for one in predictions for name, mask in one.contours.items()}
         all_names = [*self.contour_names, HOT_REGION]
         draw = partial(draw_contours, shown.case, shown.original, contours, all_names)
-        return CasePredictions(predictions, draw, _join_warnings(warnings, segmented, classified))
+        all_warnings = _join_warnings(warnings, segmented, classified)
+        return CasePredictions(predictions, draw, all_warnings, channels)
 
     def _apply(
         self, prepared: Sequence[NewImage], storage: IO[bytes] | None

@@ -37,6 +37,8 @@ class CasePredictions(NamedTuple):
     """Returns their pictures, which only the most doubtful images need."""
     warnings: Sequence[str] = ()
     """Why the results need a look."""
+    channels: str = ""
+    """Which file became which channel; empty for grey and colour images."""
 
 
 class CaseResult(NamedTuple):
@@ -51,6 +53,8 @@ class CaseResult(NamedTuple):
     """By the name of their table."""
     pictures: Sequence[str] = ()
     """As HTML."""
+    channels: str = ""
+    """See `CasePredictions`."""
 
     @staticmethod
     def of(name: str, results: CasePredictions) -> "CaseResult":
@@ -65,6 +69,7 @@ class CaseResult(NamedTuple):
             remarks=[remark for one in predictions for remark in one.remarks],
             warnings=list(results.warnings),
             rows=rows,
+            channels=results.channels,
         )
 
 

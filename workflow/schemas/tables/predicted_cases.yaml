@@ -8,3 +8,4 @@ columns:
   - {name: reason, dtype: string, unit: null, nullable: true, meaning: "why it has no prediction"}
   - {name: detail, dtype: string, unit: null, nullable: true, meaning: "more on that reason"}
   - {name: source, dtype: string, nullable: true, meaning: "its files, or the UIDs of its series, in the order of the channels"}
+  - {name: channels, dtype: string, unit: null, nullable: true, meaning: "which file became which of the model's channels; missing for grey and colour images"}

@@ -8,6 +8,7 @@ from typing import Literal, TypeAlias
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
+from quorum.core.tables import read_columns
 from quorum.images.legend import HU
 from quorum.inference.card import ModelCard
 from quorum.inference.predictor import Predictor
@@ -208,7 +209,28 @@ def _model_files(location: Path) -> list[Path]:
             "the results of a study, such as results/studies/my_folder",
             "correct --models, or train first",
         )
-    return paths
+    outdated = [path for path in paths if _is_outdated(path)]
+    if outdated == paths:
+        # The user has named their folder.
+        return paths
+    for path in outdated:
+        LOG.warning("skipped: %s, which is left over from an earlier split of its study", path)
+    return [path for path in paths if path not in outdated]
+
+
+def _is_outdated(model_file: Path) -> bool:
+    """Return whether its study has split anew since, and now has other runs of its experiment."""
+    run_folder = model_file.resolve().parent
+    results = run_folder.parent.parent.parent
+    splits = results / "split_patients" / "splits.csv"
+    listed = results / "list_runs" / "runs.csv"
+    if not (splits.is_file() and listed.is_file()):
+        return False
+    runs = read_columns(listed, "experiment", "fold", "seed")
+    runs = runs[runs["experiment"] == run_folder.parent.name]
+    names = {f"fold{run.fold}_seed{run.seed}" for run in runs.itertuples()}
+    is_replaced = bool(names) and run_folder.name not in names
+    return is_replaced and model_file.stat().st_mtime < splits.stat().st_mtime
 
 
 def _refusal(what: str) -> InputError:
