@@ -137,7 +137,7 @@ def _surroundings(is_segmented: BoolArray, spacing_mm: tuple[float, ...]) -> tup
 def _resample_axis(values: IntArray, axis: int, weights: FloatArray) -> IntArray:
     """Resample labels along an axis, given the weights (new, old) that would interpolate it."""
     old = np.moveaxis(values, axis, 0)
-    new = old[weights.argmax(axis=1)]
+    new: IntArray = old[weights.argmax(axis=1)]
     for old_plane, nearest in zip(old, weights.argmax(axis=0), strict=True):
         np.copyto(new[nearest], old_plane, where=new[nearest] == _UNDRAWN)
     return np.moveaxis(new, 0, axis)
