@@ -25,4 +25,6 @@ def dice_of_counts(num_shared: ArrayLike, num_total: ArrayLike, *, if_empty: flo
         if_empty: The result where both are empty.
     """
     shared, total = np.broadcast_arrays(np.asarray(num_shared, float), np.asarray(num_total, float))
-    return np.divide(2 * shared, total, out=np.full(total.shape, float(if_empty)), where=total > 0)
+    dices = np.full(total.shape, float(if_empty))
+    np.divide(2 * shared, total, out=dices, where=total > 0)
+    return dices

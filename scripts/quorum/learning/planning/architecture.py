@@ -175,10 +175,11 @@ def _plan_classifier(draft: Draft) -> None:
     assert isinstance(task, ImageLevelTaskConfig)
     if _may_start_from_dinov2(draft):
         _choose_dinov2(draft, "dinov2_classifier")
-    draft.choose(
-        {"network": {"name": "class_map"}},
-        "volumes, thumbnails and other channels than grey or colour get a small network",
-    )
+    else:
+        draft.choose(
+            {"network": {"name": "class_map"}},
+            "volumes, thumbnails and other channels than grey or colour get a small network",
+        )
     if not draft.is_open("crop_vox"):
         return
 
@@ -324,7 +325,8 @@ def _plan_unet(draft: Draft) -> None:
     if is_compact and draft.is_open("training_crop_vox") and math.prod(whole_vox) <= max_voxels:
         draft.choose({"training_crop_vox": crop_vox}, reason)
         draft.choose({"crop_vox": whole_vox}, "it predicts most images, or slices, in one piece")
-    draft.choose({"crop_vox": crop_vox}, reason)
+    else:
+        draft.choose({"crop_vox": crop_vox}, reason)
 
 
 def _suits_slices(data: Fingerprint) -> bool:

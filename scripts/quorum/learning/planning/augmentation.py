@@ -54,16 +54,16 @@ _DISPLACEMENT_SHARE_OF_CELL = 0.13
 def choose_intensities(draft: Draft) -> None:
     """Choose the window, and how much the intensities vary in training."""
     data = draft.data
+    is_picture = data.window == _EIGHT_BIT_WINDOW
     if data.is_scaled_per_image:
         draft.choose(
             {"intensity_window": (min(data.window[0], 0), max(data.window[1], FULL_SCALE))},
             "the intensities have no unit, so each image is scaled by its own percentiles",
         )
-    is_picture = data.window == _EIGHT_BIT_WINDOW
-    draft.choose(
-        {"intensity_window": data.window},
-        "the whole range of 8 bits" if is_picture else "the range of intensities inside the masks",
-    )
+    elif is_picture:
+        draft.choose({"intensity_window": data.window}, "the whole range of 8 bits")
+    else:
+        draft.choose({"intensity_window": data.window}, "the range of intensities inside the masks")
 
     lower, upper = draft.settings.intensity_window
     has_unit = not (is_picture or data.is_scaled_per_image)

@@ -8,7 +8,7 @@ from pydantic import JsonValue
 
 from quorum.config.experiment import Choice
 from quorum.config.network import NetworkConfig
-from quorum.config.training import TrainingConfig
+from quorum.config.training import AUTO_KEYS, TrainingConfig
 from quorum.config.types import Shape
 from quorum.core.yaml_files import Block
 from quorum.learning.networks import count_inputs
@@ -50,12 +50,18 @@ class Draft:
         return None if self.is_open("crop_vox") else self.settings.crop_vox
 
     def is_open(self, key: str) -> bool:
-        """Return whether a setting of `AUTO_KEYS` is still to be chosen."""
+        """Return whether a setting is still to be chosen: neither given, nor chosen earlier.
+
+        Raises:
+            KeyError: If it isn't one of `AUTO_KEYS`.
+        """
+        if key not in AUTO_KEYS:
+            raise KeyError(f"the planner can't choose {key}, since it isn't in AUTO_KEYS")
         unsuited = self.settings.unsuited_keys(self.settings.task.augmentation_kinds())
         return key in self.settings.auto and key.partition(".")[0] not in unsuited
 
     def choose(self, values: Mapping[str, object], reason: str) -> None:
-        """Give a value to each of these settings that is still open, and record the reason."""
+        """Give a value to each of these settings that `is_open`, and record the reason."""
         chosen = {key: _plain(value) for key, value in values.items() if self.is_open(key)}
         if not chosen:
             return

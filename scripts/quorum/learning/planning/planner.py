@@ -92,6 +92,7 @@ def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:
             {"batch_size": size},
             f"as many crops as fit into {settings.gpu_memory_gb:g} GB, but at most 5 % of the data",
         )
+        return
     batch_voxels = _BATCH_VOXELS if settings.task.predicts_masks else _CLASSIFIER_BATCH_VOXELS
     size = min(int(batch_voxels * draft.budget**GROWTH_EXPONENT / crop_voxels), _MAX_BATCH_SIZE)
     if cost:
@@ -150,9 +151,12 @@ def _choose_optimizer(draft: Draft) -> None:
     settings = draft.settings
     if settings.network.name == "dynunet" and draft.budget >= GPU_BUDGET:
         draft.choose({"optimizer.name": "sgd"}, "as in nnU-Net")
-    if settings.start_from.weights:
+    elif settings.start_from.weights:
         draft.choose({"optimizer.name": "adamw"}, "its small steps preserve what was pretrained")
-    draft.choose({"optimizer.name": "muon"}, "with Muon, convolutions learn in the fewest steps")
+    else:
+        draft.choose(
+            {"optimizer.name": "muon"}, "with Muon, convolutions learn in the fewest steps"
+        )
 
     name = draft.settings.optimizer.name
     learning_rate, weight_decay = _OPTIMIZERS[name]
@@ -175,16 +179,18 @@ def _choose_outputs(draft: Draft) -> None:
         draft.choose({"activation": "sigmoid"}, "there is one structure")
     elif data.has_exclusive_labels and not settings.network.num_sampled_masks:
         draft.choose({"activation": "softmax"}, "the structures never overlap, so they compete")
-    draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
+    else:
+        draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
     draft.choose({"target": "soft"}, "it learns the share of the readers who drew each voxel")
 
     sees_whole_images = _crops_per_epoch(draft) <= data.num_cases
     if sees_whole_images and not data.has_sparse_masks:
         draft.choose({"losses": {"dice": 1.0}}, "Dice per image, as it is scored")
-    draft.choose(
-        {"losses": {"dice": 0.0, "batch_dice": 1.0}},
-        "a crop may lack a structure, so Dice is taken over the whole batch",
-    )
+    else:
+        draft.choose(
+            {"losses": {"dice": 0.0, "batch_dice": 1.0}},
+            "a crop may lack a structure, so Dice is taken over the whole batch",
+        )
 
 
 def _choose_postprocessing(draft: Draft) -> None:

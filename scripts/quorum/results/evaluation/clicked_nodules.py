@@ -158,7 +158,9 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
         "has_cavity": has_cavity(image_hu, readers > 0),
         "malignancy": np.nanmedian(nodule.ratings["malignancy"]),
         "model": np.mean([dice(mask, reference, if_empty=np.nan) for reference in others]),
-        "reader": np.mean(list(map(dice, drawn, others))),
+        "reader": np.mean(
+            [dice(*pair, if_empty=np.nan) for pair in zip(drawn, others, strict=True)]
+        ),
         "has_leaked": mask.sum() > _LEAK_RATIO * np.count_nonzero(drawn) / _NUM_READERS,
         "share_suspecting": ratings.share_suspecting if ratings else np.nan,
         "rated_texture": ratings.texture if ratings else None,
