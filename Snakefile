@@ -76,6 +76,7 @@ rule all:
                 CONFIG.list_masks.has_masks, "<results>/write_comparison", "<results>/write_report"
             ),
         ),
+        branch(RUNS.previewed_models() and not CONFIG.run_folds, "<results>/preview_masks"),
         FINAL_MODELS,
         branch(STUDY.needed and FINAL_MODELS, "<results>/export_pretrained"),
 

@@ -31,6 +31,7 @@ OTHER_TARGETS = [
     "download_weights/lesion.weights",
     "require_samples/dropped.csv",
     "score_radiomics",
+    "preview_masks",
     "list_dataset/rider_lung_ct.csv",
     "reproduce_papers/results.csv",
 ]
@@ -42,6 +43,7 @@ STEPS_WITH_NETWORKS = {
     "learn_gates",
     "generate_nodules",
     "predict_samples",
+    "preview_masks",
     "score_other_tasks",
     "score_external_model",
     "score_radiomics",

@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from operator import attrgetter
 from pathlib import Path
 from typing import TypeAlias
@@ -22,6 +23,7 @@ from quorum.folders.settings import OpenQuestionError, pattern_line
 CASE_FIELDS = ("case", "patient", "category", "part", "site")
 """The fields of a `FileRow` that tell its case from others."""
 FOR_PREDICTION = "kept for prediction"
+NO_MASK = "no mask"
 
 RowsByCase: TypeAlias = dict[str, list[FileRow]]
 _Identity: TypeAlias = tuple[str, ...]
@@ -63,9 +65,9 @@ def mark_incomplete(rows_by_case: RowsByCase, query: FolderQuery) -> None:
         dropped = None
         if not has_target and published_part(first.part) == "test":
             for row in rows:
-                row.set_unused(FOR_PREDICTION)
+                row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
         elif not has_target:
-            dropped = DropReason("no mask", f"no mask or class belongs to {first.path}")
+            dropped = DropReason(NO_MASK, f"no mask or class belongs to {first.path}")
         elif needs_images and not channels:
             dropped = DropReason("no image", f"the mask {first.path} has none")
         elif needs_images and (missing := usual - channels):
@@ -123,6 +125,16 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
         )
 
     return [to_case(name, rows) for name, rows in rows_by_case.items()]
+
+
+def undrawn_cases(table: FileTable, query: FolderQuery) -> list[Case]:
+    """Return the images without a mask or class in a table from `listing.list_files`, as cases."""
+    rows = [
+        replace(row, role="image", reason="", detail="")
+        for row in table.rows
+        if row.reason == FOR_PREDICTION or (row.role, row.reason) == ("image", NO_MASK)
+    ]
+    return to_cases(replace(table, rows=rows), query)
 
 
 def mask_source(row: FileRow, root: Path) -> MaskSource:

@@ -146,6 +146,9 @@ def outcome_lines(results: Path) -> list[str]:
         lines.append(f"report: {report.resolve()}")
     elif any(results.glob("make_samples/*.h5")):
         lines.append(f"samples: {(results / 'make_samples').resolve()}")
+    preview = results / "preview_masks" / "index.html"
+    if preview.is_file() and not _retrained_since(preview, results):
+        lines.append(f"masks of undrawn images: {preview.resolve()}")
     for label, rule in (("comparison", "write_comparison"), ("papers", "reproduce_papers")):
         page = results / rule / "index.html"
         if page.is_file():

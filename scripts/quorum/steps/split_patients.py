@@ -25,7 +25,7 @@ from quorum.data.splits.stratification import (
 )
 from quorum.learning.training.records import load_record
 
-_NEW_SPLIT = "remove split_patients/assignments.json from the results to draw a new split"
+_NEW_SPLIT = "remove the folder split_patients from the results to draw a new split"
 
 
 @step

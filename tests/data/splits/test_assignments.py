@@ -92,7 +92,7 @@ def test_a_forgotten_test_fraction_releases_nobody(tmp_path, caplog):
 
 def test_a_test_set_of_patients_who_were_trained_on_is_refused(tmp_path):
     split(tmp_path, cases(range(20)), test_fraction=0)
-    with pytest.raises(InputError, match=r"remove split_patients/assignments\.json"):
+    with pytest.raises(InputError, match="remove the folder split_patients"):
         split(tmp_path, cases(range(20)), test_fraction=0.2)
 
 

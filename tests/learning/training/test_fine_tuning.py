@@ -4,64 +4,19 @@ import shutil
 
 import pytest
 import torch
+from few_cases import study_of, train_on_all
 from labelled_folders import LABELS, ct, save, save_pairs
-from sample_steps import make_data_set
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.folders.channels import inherit_scaling
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
-from quorum.jobs.study import Study
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.task import create_task
-from quorum.steps.list_runs import list_runs
-from quorum.steps.plan_experiment import plan_experiment
-from quorum.steps.split_patients import split_patients
-from quorum.steps.train_model import train_model
 
 NETWORK = {"name": "compact_unet", "channels": [4, 8]}
 SPACING_MM = (1.0, 1.5, 1.5)
-
-
-def study_of(data, **settings) -> Study:
-    return Study.from_config({"source": {"kind": "folder", "root": str(data)}, **settings})
-
-
-def train(study: Study, results):
-    """Call a study's steps up to one model from all patients, and return that model."""
-    config = study.config
-    source = config.source.model_dump(include={"kind", "root", "inherited_channels"})
-    make_data_set(results, spacing_mm=config.make_samples.spacing_mm, **source)
-    splits = results / "split_patients/splits.csv"
-    split_patients(
-        samples=results / "listed.parquet",
-        earlier_records=study.earlier.records if study.earlier else (),
-        earlier_assignments=study.earlier.assignments if study.earlier else None,
-        out_splits=splits,
-        out_assignments=splits.with_name("assignments.json"),
-        needs_folds=False,
-        config=config.split_patients,
-    )
-    plan = results / "unet.yaml"
-    fingerprint = results / "fingerprint.yaml"
-    plan_experiment(
-        experiment=study.experiment("unet"), fingerprint=fingerprint, out_experiment=plan
-    )
-    run = results / "train_model/unet/fold5_seed0"
-    train_model(
-        experiment=plan,
-        splits=splits,
-        shards=[results / "shard00.h5"],
-        out_model=run / "model.pt",
-        out_history=run / "history.csv",
-        out_record=run / "record.json",
-        fold=5,
-        num_folds=5,
-        seed=0,
-    )
-    list_runs(records=[run / "record.json"], out_runs=results / "list_runs/runs.csv")
-    return load_model(run / "model.pt")
 
 
 @pytest.fixture(scope="module")
@@ -72,7 +27,7 @@ def first(tmp_path_factory):
     (folder / "data/quorum.yaml").write_text("structures: {organ: 1, lesion: 2}")
     training = {"network": NETWORK, "max_steps": 3, "intensity_window": [-700, 300]}
     study = study_of(folder / "data", train_model=training, make_samples={"spacing_mm": SPACING_MM})
-    train(study, folder / "results")
+    train_on_all(study, folder / "results")
     return folder
 
 
@@ -87,7 +42,7 @@ def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(fi
     for number in range(2, 7):
         save(data / f"images/c{number}.nii.gz", ct(number))
         save(data / f"masks/c{number}.nii.gz", LABELS)
-    model = train(study_of(data, train_model=tuning(first)), tmp_path / "results")
+    model = train_on_all(study_of(data, train_model=tuning(first)), tmp_path / "results")
 
     assert model.run.spacing_zyx_mm == SPACING_MM
     assert model.settings.network.channels == (4, 8)

@@ -1,4 +1,4 @@
-# Show where networks look.
+# Show where networks look, and what a model without a score predicts.
 
 
 rule explain_predictions:
@@ -45,6 +45,37 @@ rule explain_predictions:
         " --out-sanity {output.sanity:q}"
         " --out-tests {output.tests:q}"
         " --out-evidence {output.evidence:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule preview_masks:
+    """Show the masks of a model without a score on a few undrawn images."""
+    input:
+        models=RUNS.previewed_models(),
+    output:
+        preview=directory("<results>/preview_masks"),
+    log:
+        "<logs>/preview_masks/preview_masks.log",
+    benchmark:
+        "<benchmarks>/preview_masks/preview_masks.tsv"
+    conda:
+        "../../../envs/quorum.yaml"
+    threads: 2
+    resources:
+        **ON_GPU,
+        mem_mb=RESOURCES.for_samples(3000, bytes_per_vox=30),
+        runtime=SITE.runtime(60),
+    params:
+        script=script("preview_masks"),
+        code=step_code("preview_masks"),
+        python=python,
+        flags=as_flags(source=SOURCE),
+    shell:
+        "{params.python} {params.script:q}"
+        " --models {input.models:q}"
+        " --out-preview {output.preview:q}"
         " --threads {threads}"
         " {params.flags}"
         " > {log:q} 2>&1"

@@ -87,6 +87,16 @@ class RunInputs:
         networks = [name for name in experiments if self.settings_of(name).method == "network"]
         return self.all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", networks)
 
+    def previewed_models(self) -> list[str]:
+        """Return the models of the last network that segments, whose masks preview_masks shows."""
+        networks = [
+            name
+            for name in self.experiments
+            if self.settings_of(name).task.predicts_masks
+            if self.settings_of(name).method == "network"
+        ]
+        return self.all_runs("<results>/train_model/{run}/model.pt", networks[-1:])
+
     def ranked_experiments(self) -> list[str]:
         """Return the networks that score_ranking can judge: several runs predict the test set."""
         if not self._config.judge_fifth_reader.opens_test_set:

@@ -1,0 +1,54 @@
+"""The step of the rule preview_masks."""
+
+from pathlib import Path
+from typing import Annotated
+
+from quorum.core.command_line import json_flag
+from quorum.core.errors import InputError
+from quorum.core.files import atomic_folder
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.data.datasets.folder import FolderSource
+from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.inference.predictor import Outputs
+from quorum.learning.planning.fingerprint import spread_out
+from quorum.results.prediction.many_images import load_for_many_images
+
+_NUM_IMAGES = 4
+
+
+@step
+def preview_masks(
+    *,
+    models: list[Path],
+    out_preview: Path,
+    source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
+    threads: int = 1,
+) -> None:
+    """Show a model's masks on a few of the folder's images that nobody has drawn.
+
+    A model that has learned from all drawn cases has no score, so these pictures are the first
+    sign of how good it is.
+
+    Args:
+        models: The `model.pt` of each run of one experiment.
+        out_preview: The folder to write, as `quorum predict` does. It is empty if no undrawn image
+            can be used.
+        source: The configuration's block `source`.
+        threads: Number of threads.
+    """
+    undrawn = source.undrawn_cases() if isinstance(source, FolderSource) else []
+    LOG.info("%d images have no mask", len(undrawn))
+    if undrawn:
+        outputs = Outputs(dicom="none", probabilities=False, heat_maps=False)
+        try:
+            loaded = load_for_many_images(models, outputs, threads)
+            cases = spread_out(undrawn, _NUM_IMAGES)
+            loaded.predict(cases, source.require_root(), out_preview, _NUM_IMAGES)
+        except InputError as error:
+            # The model itself is fine, so the run goes on.
+            LOG.warning("warning: no masks of undrawn images are shown: %s", error.what)
+        else:
+            return
+    with atomic_folder(out_preview):
+        pass

@@ -1,0 +1,50 @@
+"""A study of a small folder in one process, up to one model that learns from all patients."""
+
+from sample_steps import make_data_set
+
+from quorum.jobs.study import Study
+from quorum.learning.training.model_files import load_model
+from quorum.steps.list_runs import list_runs
+from quorum.steps.plan_experiment import plan_experiment
+from quorum.steps.split_patients import split_patients
+from quorum.steps.train_model import train_model
+
+
+def study_of(data, **settings) -> Study:
+    return Study.from_config({"source": {"kind": "folder", "root": str(data)}, **settings})
+
+
+def train_on_all(study: Study, results):
+    """Call a study's steps up to one model from all patients, and return that model."""
+    config = study.config
+    source = config.source.model_dump(include={"kind", "root", "inherited_channels"})
+    make_data_set(results, spacing_mm=config.make_samples.spacing_mm, **source)
+    splits = results / "split_patients/splits.csv"
+    split_patients(
+        samples=results / "listed.parquet",
+        earlier_records=study.earlier.records if study.earlier else (),
+        earlier_assignments=study.earlier.assignments if study.earlier else None,
+        out_splits=splits,
+        out_assignments=splits.with_name("assignments.json"),
+        needs_folds=False,
+        config=config.split_patients,
+    )
+    plan = results / "unet.yaml"
+    fingerprint = results / "fingerprint.yaml"
+    plan_experiment(
+        experiment=study.experiment("unet"), fingerprint=fingerprint, out_experiment=plan
+    )
+    run = results / "train_model/unet/fold5_seed0"
+    train_model(
+        experiment=plan,
+        splits=splits,
+        shards=[results / "shard00.h5"],
+        out_model=run / "model.pt",
+        out_history=run / "history.csv",
+        out_record=run / "record.json",
+        fold=5,
+        num_folds=5,
+        seed=0,
+    )
+    list_runs(records=[run / "record.json"], out_runs=results / "list_runs/runs.csv")
+    return load_model(run / "model.pt")
