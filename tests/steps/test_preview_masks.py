@@ -51,8 +51,8 @@ def test_one_patients_model_shows_undrawn_images_whose_masks_count_as_drawn(tmp_
     folder = describe_folder(data)
     assert [structure.label for structure in folder.structures] == [1, 2]
     (case,) = (case for case in folder.cases if case.name == "c1")
-    sizes = read_table(preview / "structures.csv", "predicted_regions").query("image == 'c1'")
-    read = read_masks(case, data, ()).drawn.values()
+    sizes = read_table(preview / "structures.csv", "segmented_images").query("image == 'c1'")
+    read = read_masks(case, data).drawn.values()
     num_voxels = [np.count_nonzero(one.inside) for readers in read for one in readers.values()]
     assert num_voxels == sizes["num_voxels"].tolist()
     assert any(num_voxels)
