@@ -38,13 +38,14 @@ class NetworkImage:
             crop_vox: Its size.
             constants: The values of further channels, such as clinical data.
         """
-        indices = [
+        z, y, x = (
             np.arange(first, first + size).clip(side.start, side.stop - 1)
             for first, size, side in zip(start, crop_vox, self._covered_box, strict=True)
-        ]
+        )
         num_channels = len(self.values)
         crop = np.empty((num_channels + len(constants), *crop_vox), np.float32)
-        crop[:num_channels] = self.values[:, *np.ix_(*indices)]
+        inside = self.values[:, z[0] : z[-1] + 1, y[0] : y[-1] + 1, x[0] : x[-1] + 1]
+        crop[:num_channels] = inside.take(z - z[0], 1).take(y - y[0], 2).take(x - x[0], 3)
         crop[num_channels:] = np.reshape(constants, (-1, 1, 1, 1))
         return crop
 

@@ -90,8 +90,10 @@ def load_onnx_predictor(paths: Sequence[Path], threads: int) -> Predictor:
         InputError: If a file is damaged, unsafe or of another kind, or two have the same task.
     """
     files = [OnnxNetworks(path, threads) for path in paths]
-    segmenters = [Segmenter(model, one) for one in files if (model := one.metadata.segmenter)]
-    classifiers = [Classifier(model, one) for one in files if (model := one.metadata.classifier)]
+    segmenters = [Segmenter(one.metadata.segmenter, one) for one in files if one.metadata.segmenter]
+    classifiers = [
+        Classifier(one.metadata.classifier, one) for one in files if one.metadata.classifier
+    ]
     if len(segmenters) > 1 or len(classifiers) > 1:
         raise InputError(
             f"the models are {', '.join(path.name for path in paths)}",
@@ -142,12 +144,15 @@ class OnnxNetworks(Networks):
             InputError: If the graph fails, or doesn't give what its metadata say.
         """
         model = self.metadata.model
+        shape: tuple[int, ...]
         if isinstance(model, SegmenterDescription):
             shape = (1, len(model.structures), *model.crop_vox)
         else:
             shape = (1, len(model.classes))
         with reading(f"the model {self._path}", _EXPECTED, _EXPORT_AGAIN, Exception):
-            outputs = self._session.run(run_outputs(model.num_runs), {"image": crops})
+            outputs: list[FloatArray] = self._session.run(
+                run_outputs(model.num_runs), {"image": crops}
+            )
             if any(one.shape != shape or one.dtype != np.float32 for one in outputs):
                 raise ValueError(f"its output isn't {list(shape)} probabilities")
         return iter(outputs)

@@ -37,11 +37,12 @@ def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
 def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
     """Return the description of an ensemble that segments whole images."""
     calibrations = [model.calibration_as(WholeImageCalibration) for model in models]
-    thresholds = [calibration.thresholds for calibration in calibrations]
+    # After a softmax, no run has any.
+    thresholds = tuple(one.thresholds for one in calibrations if one.thresholds is not None)
     return SegmenterDescription(
         **dict(describe_runs([model.run for model in models])),
         structures=models[0].run.structures,
-        thresholds=None if None in thresholds else thresholds,
+        thresholds=thresholds or None,
         largest_component=joint_largest_component(calibrations),
     )
 
@@ -56,14 +57,14 @@ def describe_classifier(models: Sequence[TrainedModel]) -> ClassifierDescription
         classes=models[0].run.classes,
         negative_class=calibrations[0].negative_class,
         is_exclusive=task.is_exclusive,
-        thresholds=[calibration.thresholds for calibration in calibrations],
+        thresholds=tuple(calibration.thresholds for calibration in calibrations),
     )
 
 
-def _known_categories(runs: Sequence[RunSpec], name: str) -> list[str]:
+def _known_categories(runs: Sequence[RunSpec], name: str) -> tuple[str, ...]:
     """Return the values that any run has seen in a clinical column; none if it holds numbers."""
     categories: set[str] = set()
     for run in runs:
         if isinstance(column := run.clinical[name], CategoricalColumn):
             categories.update(column.values)
-    return sorted(categories)
+    return tuple(sorted(categories))

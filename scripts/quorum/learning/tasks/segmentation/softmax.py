@@ -41,7 +41,7 @@ def softmax_probabilities(logits: Tensor, num_structures: int) -> Tensor:
     """
     by_structure = logits.unflatten(1, (num_structures, -1))
     highest = by_structure.amax(1, keepdim=True).clamp_(min=0)
-    shares = by_structure.sub_(highest).clamp_(min=_MIN_LOG_SHARE).exp_()
+    shares: Tensor = by_structure.sub_(highest).clamp_(min=_MIN_LOG_SHARE).exp_()
     shares = shares.div_(shares.sum(1, keepdim=True) + torch.exp(-highest))
     return shares[:, :, 0] if logits.shape[1] == num_structures else shares.mean(2)
 

@@ -10,6 +10,7 @@ from quorum.core.tables import read_table
 from quorum.inference.card import HeldOutScore, ModelCard
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.records import load_record
+from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.ranking import describe_ranking
 from quorum.results.prediction.quality import ensemble_digest
 
@@ -23,13 +24,18 @@ def make_card(models: Sequence[TrainedModel], files: Sequence[Path]) -> ModelCar
         experiment=run.experiment.name,
         network=run.settings.network.name,
         data_kind=run.data_kind,
-        channels=[f"{channel.name} [{channel.unit}]" for channel in run.legend.channels],
+        channels=tuple(f"{channel.name} [{channel.unit}]" for channel in run.legend.channels),
         num_training_patients=_num_training_patients(files),
-        runs=[f"fold {one.run.fold} of {one.run.num_folds}, seed {one.run.seed}" for one in models],
-        held_out=_held_out_scores(run.experiment.name, files),
+        runs=tuple(_describe_run(model.run) for model in models),
+        held_out=tuple(_held_out_scores(run.experiment.name, files)),
         ranking=_ranking_verdict(models[0], files),
         versions={name: version for name, version in installed_versions().items() if version},
     )
+
+
+def _describe_run(run: RunSpec) -> str:
+    held_out = f"fold {run.fold} of {run.num_folds}" if run.fold < run.num_folds else "no fold"
+    return f"{held_out} held out, seed {run.seed}"
 
 
 def _num_training_patients(files: Sequence[Path]) -> int | None:
