@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from quorum.core.errors import InputError
     from quorum.data.samples.dataset import SampleDataset
     from quorum.learning.training.model_files import load_model
-    from quorum.results.prediction.predictors import load_predictor
+    from quorum.results.new_images.predictors import load_predictor
     from quorum.screening.reading import read_scan
 
 __version__ = "1.0.0"
@@ -31,7 +31,7 @@ _MODULE_BY_NAME = {
     "SampleDataset": "quorum.data.samples.dataset",
     "compare": "quorum.agreement.comparing",
     "load_model": "quorum.learning.training.model_files",
-    "load_predictor": "quorum.results.prediction.predictors",
+    "load_predictor": "quorum.results.new_images.predictors",
     "read_scan": "quorum.screening.reading",
 }
 

@@ -38,7 +38,8 @@ from quorum.inference.onnx_file import OnnxNetworks
 from quorum.inference.predictor import Predictor
 from quorum.inference.preparation import read_new_image
 from quorum.results.export.ensembles import export_ensemble
-from quorum.results.prediction.new_images.ensembles import Ensemble, load_ensembles, to_predictor
+from quorum.results.new_images.trained_predictor import to_predictor
+from quorum.results.prediction.ensembles import Ensemble, load_ensembles
 from quorum.results.prediction.prediction_files import Predictions
 
 NETWORK_ALONE = """

@@ -37,7 +37,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.describing import describe_runs
-from quorum.results.prediction.new_images.ensembles import load_ensembles
+from quorum.results.prediction.ensembles import load_ensembles
 from quorum.results.prediction.quality import ensemble_digest
 
 # A bright box on dark ground, off-centre along every axis.

@@ -25,7 +25,7 @@ from quorum.learning.training.model_files import TrainedModel, load_model, pretr
 from quorum.learning.training.run_spec import NumericColumn
 from quorum.learning.training.task import create_task
 from quorum.results.export.screening_models import ScreeningGraph, model_metadata
-from quorum.results.prediction.new_images.chest_networks import ChestRun, EnsembleNetwork
+from quorum.results.new_images.chest_networks import ChestRun, EnsembleNetwork
 
 pytestmark = pytest.mark.slow
 

@@ -32,7 +32,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import MemoryStore
 from quorum.learning.training.task import create_task
 from quorum.results.export.ensembles import export_ensemble
-from quorum.results.prediction.new_images.ensembles import load_ensembles
+from quorum.results.prediction.ensembles import load_ensembles
 
 SPACING_MM = (2.5, 0.8, 1.2)
 HU = np.kron(

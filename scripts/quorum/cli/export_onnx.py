@@ -10,7 +10,7 @@ from quorum.core.terminal import say
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
 from quorum.results.export.screening_models import export_screening_model, metadata_class, why_unfit
-from quorum.results.prediction.new_images.ensembles import (
+from quorum.results.prediction.ensembles import (
     group_runs,
     is_same_experiment,
     needs_crf,

@@ -17,7 +17,7 @@ from quorum.inference.listing import list_images, root_of
 from quorum.inference.masks import DicomFormat
 from quorum.inference.predictor import Outputs
 from quorum.inference.results import CaseResult
-from quorum.results.prediction.many_images import load_for_many_images
+from quorum.results.new_images.many_images import load_for_many_images
 from quorum.screening.points import Point
 
 _NUM_CPUS = os.cpu_count() or 1

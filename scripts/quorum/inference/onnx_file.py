@@ -32,6 +32,9 @@ from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
 
+ENSEMBLE_SUFFIX = "_ensemble.onnx"
+"""How the name of a file ends, unless its user has renamed it."""
+
 MEAN_OUTPUT = "output"
 CLASS_MAPS_OUTPUT = "class_maps"
 METADATA_KEY = "quorum_model"

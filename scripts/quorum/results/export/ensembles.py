@@ -15,6 +15,7 @@ from quorum.inference import onnx_file
 from quorum.inference.description import ModelDescription
 from quorum.learning.networks import NUM_POSITION_CHANNELS, HasClassMap
 from quorum.learning.training.model_files import TrainedModel
+from quorum.results.evaluation.ensemble_cards import make_card
 from quorum.results.export.onnx import trace_onnx
 from quorum.results.export.screening_models import ScreeningGraph, example_images, model_metadata
 from quorum.results.prediction.describing import (
@@ -22,14 +23,13 @@ from quorum.results.prediction.describing import (
     describe_runs,
     describe_segmenter,
 )
-from quorum.results.prediction.networks import ClassifierGraph, RunGraph, SegmenterGraph
-from quorum.results.prediction.new_images.ensembles import (
+from quorum.results.prediction.ensembles import (
     Ensemble,
     is_for_nodules,
     kind_of,
     needs_crf,
 )
-from quorum.results.prediction.predictors import ENSEMBLE_SUFFIX
+from quorum.results.prediction.networks import ClassifierGraph, RunGraph, SegmenterGraph
 
 # Rounding changes a probability by far less; a trace that has frozen a branch, by more.
 _MAX_ERROR = 1e-3
@@ -68,7 +68,7 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
         expected, *_ = graph(other_image)
     if not np.allclose(output, expected.numpy(), atol=_MAX_ERROR):
         raise _refusal(ensemble, "its graph gives other results than PyTorch")
-    path = folder / f"{safe_file_name(ensemble.name)}{ENSEMBLE_SUFFIX}"
+    path = folder / f"{safe_file_name(ensemble.name)}{onnx_file.ENSEMBLE_SUFFIX}"
     with atomic_file(path) as temporary:
         temporary.write_bytes(content)
     return path
@@ -167,7 +167,7 @@ def _metadata(ensemble: Ensemble, graph: bytes) -> dict[str, str]:
         version=onnx_file.FORMAT_VERSION,
         segmenter=describe_segmenter(models) if ensemble.kind == "masks" else None,
         classifier=describe_classifier(models) if ensemble.kind == "classes" else None,
-        card=ensemble.card(),
+        card=make_card(ensemble),
     ).model_dump_json()
     checksum = onnx_file.checksum(graph, text.encode())
     return {onnx_file.METADATA_KEY: text, onnx_file.CHECKSUM_KEY: checksum}

@@ -27,7 +27,7 @@ from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.model_files import PRETRAINED_TASKS, TrainedModel
 from quorum.results.export.onnx import trace_onnx
 from quorum.results.export.sliced_detector import NUM_PHASES, declare_equal_shapes, slice_detectors
-from quorum.results.prediction.new_images.ensembles import needs_crf
+from quorum.results.prediction.ensembles import needs_crf
 from quorum.screening.models.metadata import (
     MAX_SPACING_MM,
     METADATA_KEY,

@@ -6,11 +6,8 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.core.logs import collecting_warnings
-from quorum.inference.onnx_file import load_onnx_predictor
+from quorum.inference.onnx_file import ENSEMBLE_SUFFIX, load_onnx_predictor
 from quorum.inference.predictor import Predictor
-
-ENSEMBLE_SUFFIX = "_ensemble.onnx"
-"""How the name of an exported ensemble's file ends, unless its user has renamed it."""
 
 
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
@@ -34,7 +31,8 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     if files := exported_files(locations):
         return load_onnx_predictor(files, threads)
     try:
-        from quorum.results.prediction.new_images.ensembles import load_ensembles, to_predictor
+        from quorum.results.new_images.trained_predictor import to_predictor
+        from quorum.results.prediction.ensembles import load_ensembles
     except ModuleNotFoundError as error:
         raise InputError(
             f"a study's results need the package {error.name}, which is not installed",

@@ -34,16 +34,16 @@ from quorum.learning.training.added_inputs import position_in_scan
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.export.screening_models import ScreeningGraph, model_metadata
-from quorum.results.prediction.describing import describe_runs
-from quorum.results.prediction.networks import load_classifier
-from quorum.results.prediction.new_images.chest_networks import (
+from quorum.results.new_images.chest_networks import (
     ChestRun,
     chest_models,
     detection_agreements,
     mask_agreement,
     several_runs,
 )
-from quorum.results.prediction.new_images.ensembles import Ensemble, Kind
+from quorum.results.prediction.describing import describe_runs
+from quorum.results.prediction.ensembles import Ensemble, Kind
+from quorum.results.prediction.networks import load_classifier
 from quorum.results.prediction.quality import rating_agreement
 from quorum.screening.findings import Finding
 from quorum.screening.masks.segmenter import NoduleMask

@@ -17,7 +17,7 @@ from quorum.inference.onnx_file import load_onnx_predictor
 from quorum.inference.page import ReviewPage, ShownEnsemble
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.results import CaseResult
-from quorum.results.prediction.predictors import exported_files
+from quorum.results.new_images.predictors import exported_files
 from quorum.screening.points import Point
 
 
@@ -103,11 +103,9 @@ def _load_with_torch(
     # These take seconds to import, and exported files need none of them.
     import torch
 
-    from quorum.results.prediction.new_images.ensembles import (
-        is_for_nodules,
-        load_ensembles,
-        to_predictor,
-    )
+    from quorum.results.evaluation.ensemble_cards import make_card
+    from quorum.results.new_images.trained_predictor import to_predictor
+    from quorum.results.prediction.ensembles import is_for_nodules, load_ensembles
 
     torch.set_num_threads(threads)
     ensembles = load_ensembles(locations)
@@ -115,13 +113,15 @@ def _load_with_torch(
     if not is_for_nodules(ensembles[0].models[0]):
         return _for_whole_images(to_predictor(ensembles), files, outputs)
 
-    from quorum.results.prediction.new_images.nodules import NodulePredictor
+    from quorum.results.new_images.nodules import NodulePredictor
 
     has_classifier = any(ensemble.kind == "classes" for ensemble in ensembles)
     _require_models_for(outputs, has_segmenter=False, has_classifier=has_classifier)
     predictor = NodulePredictor(ensembles, points, outputs, threads)
     shown = [
-        ShownEnsemble(one.name, one.kind, len(one.models), one.card().ranking, is_for_nodules=True)
+        ShownEnsemble(
+            one.name, one.kind, len(one.models), make_card(one).ranking, is_for_nodules=True
+        )
         for one in ensembles
     ]
     return LoadedModels(

@@ -10,15 +10,11 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.tables import read_columns
 from quorum.images.legend import HU
-from quorum.inference.card import ModelCard
-from quorum.inference.predictor import Predictor
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
 from quorum.learning.tasks.segmentation.postprocessing import steps_of
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.run_spec import RunSpec
-from quorum.results.prediction.networks import load_classifier, load_segmenter
-from quorum.results.prediction.new_images.cards import make_card
 
 Kind: TypeAlias = Literal["masks", "classes", "ratings", "boxes", "masses"]
 
@@ -53,10 +49,6 @@ class Ensemble:
         kind = kind_of(self.models[0])
         assert kind is not None, "only applicable models form ensembles"
         return kind
-
-    def card(self) -> ModelCard:
-        """Return its data, its study's scores of it, and the installed versions."""
-        return make_card(self.models, self.files)
 
 
 def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
@@ -95,28 +87,6 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
             "choose the experiments with --models, as in results/train_model/unet",
         )
     return ensembles
-
-
-def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
-    """Return the predictor of the ensembles of `load_ensembles`, which runs them in torch.
-
-    Raises:
-        InputError: If they are for nodules.
-    """
-    if is_for_nodules(ensembles[0].models[0]):
-        raise InputError(
-            f"the model of {ensembles[0].name} is for nodules in chest CTs",
-            "one that segments or classifies whole images",
-            "apply it with quorum predict",
-        )
-    by_kind = {ensemble.kind: ensemble for ensemble in ensembles}
-    masks = by_kind.get("masks")
-    classes = by_kind.get("classes")
-    return Predictor(
-        segmenter=load_segmenter(masks.models) if masks else None,
-        classifier=load_classifier(classes.models) if classes else None,
-        cards=tuple(ensemble.card() for ensemble in (masks, classes) if ensemble),
-    )
 
 
 def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:

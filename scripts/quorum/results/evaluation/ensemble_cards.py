@@ -8,27 +8,28 @@ import pandas as pd
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table
 from quorum.inference.card import HeldOutScore, ModelCard
-from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.ranking import describe_ranking
+from quorum.results.prediction.ensembles import Ensemble
 from quorum.results.prediction.quality import ensemble_digest
 
 _ALL = "all"
 
 
-def make_card(models: Sequence[TrainedModel], files: Sequence[Path]) -> ModelCard:
-    """Return the card of some runs of an experiment, given the model.pt of each."""
-    run = models[0].run
+def make_card(ensemble: Ensemble) -> ModelCard:
+    """Return an ensemble's data, its study's scores of it, and the installed versions."""
+    run = ensemble.run
+    files = ensemble.files
     return ModelCard(
         experiment=run.experiment.name,
         network=run.settings.network.name,
         data_kind=run.data_kind,
         channels=tuple(f"{channel.name} [{channel.unit}]" for channel in run.legend.channels),
         num_training_patients=_num_training_patients(files),
-        runs=tuple(_describe_run(model.run) for model in models),
+        runs=tuple(_describe_run(model.run) for model in ensemble.models),
         held_out=tuple(_held_out_scores(run.experiment.name, files)),
-        ranking=_ranking_verdict(models[0], files),
+        ranking=_ranking_verdict(ensemble),
         versions={name: version for name, version in installed_versions().items() if version},
     )
 
@@ -82,15 +83,15 @@ def _scores(rows: pd.DataFrame, subject_column: str) -> list[HeldOutScore]:
     ]
 
 
-def _ranking_verdict(model: TrainedModel, files: Sequence[Path]) -> str:
+def _ranking_verdict(ensemble: Ensemble) -> str:
     """Return how well exactly these runs ranked their study's test set, if that was measured."""
-    for folder in files[0].resolve().parents:
-        path = folder / "score_ranking" / model.run.experiment.name / "rankings.csv"
+    for folder in ensemble.files[0].resolve().parents:
+        path = folder / "score_ranking" / ensemble.name / "rankings.csv"
         if path.is_file():
             rankings = read_table(path, "rankings")
-            if set(rankings["models_sha256"]) == {ensemble_digest(files)}:
+            if set(rankings["models_sha256"]) == {ensemble_digest(ensemble.files)}:
                 return describe_ranking(rankings)
     verdict = "How well that works wasn't measured for these runs."
-    if model.settings.task.name != "masses":
+    if ensemble.kind != "masses":
         verdict += " A study measures it with the setting judge_fifth_reader.opens_test_set."
     return verdict

@@ -16,7 +16,7 @@ from quorum.learning.tasks.segmentation.crf import crf_probability
 from quorum.learning.training.added_inputs import encode_clinical, position_in_scan
 from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.model_files import TrainedModel
-from quorum.results.prediction.new_images.ensembles import Kind, needs_crf
+from quorum.results.prediction.ensembles import Kind, needs_crf
 from quorum.results.prediction.quality import dice_between_runs, f1_between_runs
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules

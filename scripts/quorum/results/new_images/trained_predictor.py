@@ -1,0 +1,31 @@
+"""The predictor of a study's own models, which needs torch."""
+
+from collections.abc import Sequence
+
+from quorum.core.errors import InputError
+from quorum.inference.predictor import Predictor
+from quorum.results.evaluation.ensemble_cards import make_card
+from quorum.results.prediction.ensembles import Ensemble, is_for_nodules
+from quorum.results.prediction.networks import load_classifier, load_segmenter
+
+
+def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
+    """Return the predictor of the ensembles of `load_ensembles`, which runs them in torch.
+
+    Raises:
+        InputError: If they are for nodules.
+    """
+    if is_for_nodules(ensembles[0].models[0]):
+        raise InputError(
+            f"the model of {ensembles[0].name} is for nodules in chest CTs",
+            "one that segments or classifies whole images",
+            "apply it with quorum predict",
+        )
+    by_kind = {ensemble.kind: ensemble for ensemble in ensembles}
+    masks = by_kind.get("masks")
+    classes = by_kind.get("classes")
+    return Predictor(
+        segmenter=load_segmenter(masks.models) if masks else None,
+        classifier=load_classifier(classes.models) if classes else None,
+        cards=tuple(make_card(ensemble) for ensemble in (masks, classes) if ensemble),
+    )

@@ -1,1 +1,0 @@
-"""Apply trained models to whole images that are in no study, as `quorum predict` does."""
