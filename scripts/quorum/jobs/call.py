@@ -283,7 +283,8 @@ def _split_flags(flags: Sequence[str]) -> tuple[list[str], list[str]]:
 
     parser = get_argument_parser()
     parser.exit_on_error = False
-    shared_flags, targets = [], []
+    shared_flags: list[str] = []
+    targets: list[str] = []
     for words in _split_before_flags(flags):
         # Only Snakemake knows how many of the words after a flag are its values.
         try:

@@ -74,6 +74,6 @@ def _gradients(
     outputs = [result] if isinstance(result, Tensor) else result
     # Detectors give -inf wherever they have no candidate.
     losses = [output.masked_fill(output.isneginf(), 0).square().mean() for output in outputs]
-    torch.stack(losses).sum().backward()  # type: ignore[no-untyped-call]
+    torch.stack(losses).sum().backward()
     weights = network.named_parameters()
     return {name: weight.grad.cpu() for name, weight in weights if weight.grad is not None}

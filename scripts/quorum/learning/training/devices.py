@@ -81,7 +81,7 @@ def choose_device() -> torch.device:
         return CPU
     if device_type == "mps":
         # For all networks of this process, whoever builds them.
-        register_module_forward_pre_hook(_make_batch_norm_contiguous)
+        register_module_forward_pre_hook(_make_batch_norm_contiguous)  # type: ignore[arg-type]
         return APPLE_GPU
     num_gpus = torch.cuda.device_count()
     # The processes of a training on several GPUs have been given one each.
