@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from dicom_factory import write_series
 from PIL import Image
 
 from quorum.core.errors import InputError
@@ -127,3 +128,18 @@ def test_a_file_of_another_sequence_never_stands_in_for_the_only_channel(tmp_pat
     assert files_by_case(tmp_path, model_of("T2"), ["{case}/{channel}.png"]) == {
         "p1": ["p1/t2.png"]
     }
+
+
+def test_a_link_out_of_the_folder_is_named(tmp_path, caplog):
+    write(tmp_path, "new/a.png", "elsewhere.png")
+    (tmp_path / "new/b.png").symlink_to(tmp_path / "elsewhere.png")
+    assert list(files_by_case(tmp_path / "new", model_of("image"))) == ["a", "b"]
+    assert "1 file is outside the folder, such as b.png" in caplog.text
+
+
+def test_dicom_series_are_found_by_a_pattern(tmp_path):
+    for number, folder in enumerate(["p1/3-t1", "p1/5-t2", "p1/1-scout"]):
+        write_series(tmp_path / folder, range(3), Modality="MR", SeriesInstanceUID=f"1.2.{number}")
+    model = model_of("T2", "T1")
+    (case,) = list_images(tmp_path, model, ["{case}/*-{channel}/*"])
+    assert (case.name, case.images, case.channel_names) == ("p1", ("1.2.1", "1.2.0"), ("MR", "MR"))

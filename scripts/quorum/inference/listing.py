@@ -12,7 +12,15 @@ from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
 from quorum.folders.declarations import read_declaration
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
+from quorum.folders.file_table import (
+    FileRow,
+    FileTable,
+    FolderQuery,
+    match_patterns,
+    may_be_dicom,
+    outside_files,
+    outside_warning,
+)
 from quorum.folders.formats import dicom, files_csv, unlabelled
 from quorum.folders.grouping import assign_cases, to_cases
 from quorum.folders.label_files import looks_like_mask
@@ -22,7 +30,7 @@ from quorum.folders.patterns import PatternEntry, reusable_patterns
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.image_files import SUFFIXES
-from quorum.images.legend import COLOURS
+from quorum.images.legend import COLOURS, RELATIVE
 from quorum.images.limits import BadFile
 from quorum.inference.description import ModelDescription
 
@@ -69,6 +77,7 @@ def list_images(
     query = FolderQuery(root, settings, trusts_patient_ids=True)
     if location.is_dir():
         cases = _list_folder(query, model)
+        _warn_of_outside_files(cases, root)
     elif image_stem(location) or not _is_slice(location):
         name = image_stem(location) or location.name.removesuffix(".dcm")
         cases = [Case(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)]
@@ -123,6 +132,15 @@ def _list_folder(query: FolderQuery, model: ModelDescription) -> list[Case]:
     paths = [*query.image_paths, *filter(may_be_dicom, query.paths)]
     rows = _without_masks([FileRow(path, "image") for path in paths], query.root)
     return _to_cases(unlabelled.list_files(query, rows, _channel_names(model)), query, model)
+
+
+def _warn_of_outside_files(cases: Sequence[Case], root: Path) -> None:
+    # A case's files start with the root, but those of its series don't.
+    files = (path for one in cases if not one.is_series for path in one.images)
+    paths = [os.path.relpath(path, root) for path in files]
+    paths += [path for one in cases for slices in one.series_files for path in slices]
+    if outside := outside_files(root, paths):
+        LOG.warning("warning: %s", outside_warning(outside))
 
 
 def _users_table(query: FolderQuery) -> FileTable | None:
@@ -186,7 +204,7 @@ def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> 
         rows_by_case[row.case].append(row)
     by_position = [rows for rows in rows_by_case.values() if _match_channels(rows, names, declared)]
     if by_position and len(names) > 1:
-        _warn_of_numbers(by_position[0], names)
+        _warn_of_numbers(by_position[0], model)
     if unused := {row.series for row in table.with_role("unused") if row.series}:
         LOG.warning("skipped: %d DICOM series of channels that the model doesn't use", len(unused))
 
@@ -271,12 +289,15 @@ def _exclude(rows: Sequence[FileRow], detail: str) -> None:
         row.reason, row.detail = _UNCLEAR_CHANNELS, detail
 
 
-def _warn_of_numbers(rows: Sequence[FileRow], names: Sequence[str]) -> None:
+def _warn_of_numbers(rows: Sequence[FileRow], model: ModelDescription) -> None:
+    names = _channel_names(model)
+    unit_of = {channel.name: channel.unit for channel in model.legend.channels}
     file_of = {row.channel: os.path.basename(row.path) for row in rows}
     LOG.warning(
         "warning: numbered files are taken in the order of training, such as %s. If yours have "
-        "another, list its names under `channels` in a %s in the folder",
+        "another, write `channels: {%s}` in their order into %s in the folder",
         ", ".join(f"{file_of[name]} for {name}" for name in names),
+        ", ".join(f"{name}: {unit_of.get(name, RELATIVE)}" for name in names),
         SETTINGS_FILE,
     )
 
