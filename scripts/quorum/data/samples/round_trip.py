@@ -12,6 +12,7 @@ import scipy  # Loads its parts on first use.
 from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
 from quorum.core.errors import InputError
+from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.sample import Sample
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
@@ -143,7 +144,7 @@ def _compare(
         num_after += int(restored.sum())
         num_shared += int((drawn & restored).sum())
         num_lost_parts += _count_lost_parts(drawn, restored)
-    dice = 2 * num_shared / (num_before + num_after)
+    dice = float(dice_of_counts(num_shared, num_before + num_after, if_empty=np.nan))
     return RoundTrip(dice, num_after / num_before, num_lost_parts, merged)
 
 
