@@ -12,6 +12,7 @@ from torch import Tensor
 
 from quorum.agreement.consensus import consensus_table
 from quorum.core.arrays import IntArray
+from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.grid import PLACES_PER_STRUCTURE
 from quorum.learning.training.batches import Draw, clip_starts, plain_draw
 from quorum.learning.training.crops import crop_batch, read_crops
@@ -139,7 +140,8 @@ def _sample_dice(
             predicted = _predicted_masks(probability, threshold, run) & is_valid
             num_total[:, column] += _count_by_structure(predicted)
             num_shared[:, column] += _count_by_structure(predicted & reference)
-    return torch.where(drawn_by[:, None] != 0, 2 * num_shared / num_total, torch.nan)
+    dice = dice_of_counts(num_shared.numpy(), num_total.numpy(), if_empty=torch.nan)
+    return torch.where(drawn_by[:, None] != 0, torch.from_numpy(dice).float(), torch.nan)
 
 
 def _predicted_masks(probability: Tensor, threshold: float, run: RunSpec) -> Tensor:
