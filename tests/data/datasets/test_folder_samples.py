@@ -141,3 +141,19 @@ def test_a_published_split_stays_and_its_copies_are_reported(data):
     contents = [summarize_content(samples, index) for index in range(4)]
     check = check_copies({one.sample_id: one.fingerprint for one in contents}, parts.to_dict())
     assert check.detail == f"c1 ({parts['c1']}) = t (test)"
+
+
+def test_many_poor_cases_stop_the_run_although_nothing_vanishes(data):
+    thin = box(*np.s_[2:6, 4:20, 5:7])
+    save_pairs(data, [ORGAN, thin, thin])
+    with pytest.raises(InputError, match=r"Dice below 0.7 with their files in 2 of 3 cases"):
+        make(data, spacing_mm=(1, 1, 2))
+
+
+def test_the_window_holds_a_small_bright_structure_of_few_cases(data):
+    spot = box(*np.s_[4:5, 10:11, 10:12])
+    masks = [ORGAN.astype(np.uint8) + spot, ORGAN, ORGAN]
+    save_pairs(data, masks, image=lambda seed: np.where(spot & (seed == 0), 2000, ct(seed)))
+    make(data)
+    grid = read_table(data.parent / "out" / "grid.csv", "grid").set_index("property")
+    assert grid["values"]["window"][1] == 2000

@@ -238,3 +238,29 @@ def test_a_gpus_plan_is_comparable_to_nnunets(name):
     assert len(ours.network.channels) == pytest.approx(len(theirs["channels"]), abs=1)
     assert list(ours.network.channels[:4]) == theirs["channels"][:4]
     assert list(ours.network.kernels[0]) == theirs["first_kernel"]
+
+
+KIDNEYS = ("left kidney", "right kidney")
+
+
+@pytest.mark.parametrize("budget", [1, 20000])
+def test_mixed_planes_are_learned_slice_by_slice(budget):
+    mixed = data((32, 32, 32), mixes_planes=True, left_right_pair=KIDNEYS)
+    settings = plan(mixed, budget=budget).settings
+    assert settings.train_crop_vox[0] == 1
+    assert "x" not in settings.flip_axes
+
+
+def test_sagittal_slices_are_not_asked_for_their_side():
+    sagittal = THICK_SLICES.replace(left_right_axes=["z"], left_right_pair=KIDNEYS)
+    settings = plan(sagittal).settings
+    assert settings.train_crop_vox[0] > 1
+    assert "z" not in settings.flip_axes
+    with pytest.raises(InputError, match="a sagittal slice doesn't show whether it has left"):
+        plan(sagittal.replace(mixes_planes=True, left_right_axes=["x", "z"]))
+    assert plan(sagittal.replace(structures=[]), **CLASSES).settings.flip_axes == ("z",)
+
+
+def test_the_window_of_mr_holds_a_structure_that_is_brighter_than_the_body():
+    mr = THICK_SLICES.replace(is_scaled_per_image=True, window=(200, 2500))
+    assert plan(mr).settings.intensity_window == (0, 2500)

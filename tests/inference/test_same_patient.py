@@ -1,0 +1,248 @@
+"""What doesn't change the patient doesn't change the result, from files to masks."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+import SimpleITK as sitk
+from dicom_factory import ct_dataset
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from labelled_folders import made
+from sample_steps import make_data_set
+from scipy import ndimage
+from scipy.spatial.transform import Rotation
+
+from quorum.folders.description import describe_folder
+from quorum.folders.summary import summarize
+from quorum.inference.description import SegmenterDescription
+from quorum.inference.domain import Intensities, TrainingDomain
+from quorum.inference.networks import Networks
+from quorum.inference.predictor import Predictor
+from quorum.inference.preparation import read_new_image
+from quorum.inference.segmenting import Segmenter
+from quorum.learning.planning.fingerprint import extract_fingerprint
+
+THICK_MM = (6.0, 1.0, 1.0)
+ISOTROPIC_MM = (1.0, 1.0, 1.0)
+SHAPE = (6, 36, 42)
+AXIAL = np.eye(3)
+CORONAL = np.array([[1, 0, 0], [0, 0, 1], [0, -1, 0]])
+SAGITTAL = np.array([[0, 0, -1], [1, 0, 0], [0, -1, 0]])
+STORED_AXES = st.tuples(st.permutations([0, 1, 2]), st.tuples(*[st.booleans()] * 3))
+AS_IT_IS = ((0, 1, 2), (False, False, False))
+
+
+def turned(direction, axes: str, *angles_deg):
+    return Rotation.from_euler(axes, angles_deg, degrees=True).as_matrix() @ direction
+
+
+def patient(seed):
+    """Return an MR (z, y, x) of a body with a bright organ off its middle, and the organ's mask."""
+    mask = np.zeros(SHAPE, np.uint8)
+    mask[1:4, 9:18, 21:33] = 1
+    values = np.zeros(SHAPE)
+    values[:, 6:-6, 6:-6] = 300
+    noise = np.random.default_rng(seed).normal(0, 15, SHAPE)
+    return np.abs(values + 400.0 * mask + noise).astype(np.int16), mask
+
+
+def as_image(array, direction, spacing_mm=THICK_MM, stored_axes=AS_IT_IS):
+    image = sitk.GetImageFromArray(array)
+    image.SetSpacing(spacing_mm[::-1])
+    image.SetDirection(np.ravel(direction).astype(float))
+    order, flips = stored_axes
+    return sitk.PermuteAxes(sitk.Flip(image, flips), order)
+
+
+def write_folder(root: Path, directions, spacing_mm=THICK_MM):
+    """Write a patient for each direction. Each stores its axes in another way."""
+    random = np.random.default_rng(0)
+    for seed, direction in enumerate(directions):
+        stored_axes = (random.permutation(3).tolist(), (random.random(3) < 0.5).tolist())
+        for folder, array in zip(("images", "masks"), patient(seed), strict=True):
+            image = as_image(array, direction, spacing_mm, stored_axes)
+            sitk.WriteImage(image, made(root / folder / f"p{seed}.nii.gz"))
+    return root
+
+
+def make_samples(folder: Path, directions, spacing_mm=THICK_MM, grid_mm=None):
+    root = write_folder(folder / "data", directions, spacing_mm)
+    samples, _ = make_data_set(folder / "out", spacing_mm=grid_mm, kind="folder", root=root)
+    return samples
+
+
+class ShiftingNetwork(Networks):
+    """Finds what is bright, but moves it, so that a turned or mirrored input gives other masks."""
+
+    def predict(self, crops):
+        moved = ndimage.shift(crops, (0, 0, 0, 1, 3), order=0)
+        yield np.clip(moved / 1000, 0, 1).astype(np.float32)
+
+    def heat_map(self, crop, output):
+        return None
+
+
+def predictor_for(samples):
+    indices = range(len(samples))
+    intensities = [[Intensities.of(samples.image(index)[0])] for index in indices]
+    model = SegmenterDescription(
+        name="fixed",
+        num_runs=1,
+        legend=samples.legend,
+        num_channels=1,
+        image_unit="",
+        spacing_zyx_mm=samples.spacing_zyx_mm,
+        crop_vox=(1, 64, 64),
+        domain=TrainingDomain.of(map(samples.geometry, indices), intensities, samples.legend),
+        clinical={},
+        structures=samples.structures,
+        thresholds=[[0.7]],
+        largest_component=(),
+    )
+    return Predictor(Segmenter(model, ShiftingNetwork()), None, ())
+
+
+PLANES = {
+    "isotropic": (AXIAL, ISOTROPIC_MM),
+    "axial": (AXIAL, THICK_MM),
+    "sagittal": (SAGITTAL, THICK_MM),
+    # At 45 degrees to the patient's axes both across the slices and within them.
+    "oblique": (turned(SAGITTAL, "xz", 45, 45), THICK_MM),
+}
+
+
+@pytest.fixture(scope="module", params=PLANES)
+def study(request, tmp_path_factory):
+    """Return a model's predictor, its samples, and the direction and spacing of its images."""
+    direction, spacing_mm = PLANES[request.param]
+    directions = [turned(direction, "xyz", tilt, -tilt, tilt) for tilt in (-3, 0, 3)]
+    grid_mm = (spacing_mm[0], 1.5, 1.5)
+    samples = make_samples(tmp_path_factory.mktemp("study"), directions, spacing_mm, grid_mm)
+    return predictor_for(samples), samples, direction, spacing_mm
+
+
+def predict_file(predictor, image, path, stored_axes=AS_IT_IS):
+    """Return the labels of an image that is saved, with the axes of `patient`, and the warnings."""
+    sitk.WriteImage(image, made(path))
+    result = predictor.predict(path, probabilities=False)
+    order, flips = stored_axes
+    labels = sitk.PermuteAxes(sitk.GetImageFromArray(result.labels), np.argsort(order).tolist())
+    return sitk.GetArrayFromImage(sitk.Flip(labels, flips)), result.warnings
+
+
+@settings(max_examples=12, derandomize=True, deadline=None, database=None)
+@given(
+    stored_axes=STORED_AXES,
+    tilts_deg=st.tuples(*[st.integers(-15, 15)] * 3),
+    name=st.sampled_from(["a.nii.gz", "z 9.nii", "scan.nrrd", "0.mha"]),
+    gain=st.sampled_from([1, 0.013, 37]),
+    # Whole voxels of both grids. Otherwise, the two would differ by interpolation.
+    border=st.sampled_from([0, 3, 9]),
+)
+def test_the_masks_are_the_same(
+    study, tmp_path_factory, stored_axes, tilts_deg, name, gain, border
+):
+    predictor, _, direction, spacing_mm = study
+    folder = tmp_path_factory.mktemp("new")
+    values, _ = patient(100)
+    expected, _ = predict_file(predictor, as_image(values, direction, spacing_mm), folder / "a.nii")
+    assert expected.sum() > 200
+
+    margins = [(0, 0), (border, 0), (border, border)]
+    changed = np.pad(values * np.float32(gain), margins)
+    image = as_image(changed, turned(direction, "xyz", *tilts_deg), spacing_mm, stored_axes)
+    labels, warnings = predict_file(predictor, image, folder / "other" / name, stored_axes)
+    np.testing.assert_array_equal(labels, np.pad(expected, margins))
+    assert not warnings
+
+
+def test_a_series_gives_the_masks_of_its_volume(study, tmp_path):
+    predictor, _, direction, spacing_mm = study
+    values, _ = patient(100)
+    for name, index in enumerate([3, 0, 5, 1, 4, 2]):
+        ct_dataset(
+            index,
+            0,
+            values[index],
+            Modality="MR",
+            RescaleIntercept=0,
+            PixelSpacing=list(spacing_mm[1:]),
+            ImageOrientationPatient=direction.T[:2].ravel().round(6).tolist(),
+            ImagePositionPatient=(index * spacing_mm[0] * direction[:, 2]).round(4).tolist(),
+        ).save_as(made(tmp_path / "series" / f"{name}.dcm"))
+    (written,) = predictor.predict(tmp_path / "series").write(tmp_path, "new", dicom="none")
+    image = as_image(values, direction, spacing_mm)
+    found = sitk.Resample(sitk.ReadImage(written), image, interpolator=sitk.sitkNearestNeighbor)
+    np.testing.assert_array_equal(sitk.GetArrayFromImage(found), predictor.predict(image).labels)
+
+
+def test_more_air_or_less_of_the_body_keeps_the_masks(study):
+    predictor, _, direction, spacing_mm = study
+    values, _ = patient(100)
+    expected = predictor.predict(as_image(values, direction, spacing_mm)).labels
+    less = predictor.predict(as_image(values[:5, :27], direction, spacing_mm)).labels
+    np.testing.assert_array_equal(less, expected[:5, :27])
+    air = np.abs(np.random.default_rng(0).normal(0, 15, (6, 360, 42))).astype(np.int16)
+    more = predictor.predict(as_image(np.hstack([values, air]), direction, spacing_mm))
+    np.testing.assert_array_equal(more.labels[:, :36], expected)
+    assert more.warnings == ("it measures 396 mm from top to bottom, but the training images 36",)
+
+
+def test_training_and_prediction_see_all_patients_alike(study, tmp_path):
+    predictor, samples, direction, spacing_mm = study
+    first = samples.readers(0)
+    assert all(np.array_equal(samples.readers(index), first) for index in (1, 2))
+    root = write_folder(tmp_path, [direction], spacing_mm)
+    (case,) = describe_folder(root).cases
+    prepared = read_new_image(case, root, predictor.models[0]).prepared
+    np.testing.assert_array_equal(
+        prepared.values, samples.image(list(samples.sample_id).index("p0"))
+    )
+
+
+@pytest.mark.parametrize("study", ["axial"], indirect=True)
+@pytest.mark.parametrize(
+    ("change", "warning"),
+    [
+        (lambda values: as_image(values, SAGITTAL), "tilted by 90 degrees"),
+        (lambda values: as_image(values[:2], AXIAL), "12 mm across its slices"),
+        (lambda values: as_image(values[:, ::5, ::5], AXIAL, (6, 5, 5)), "3.3 times as coarse"),
+        (lambda values: as_image(800 - values, AXIAL), "typical intensity"),
+    ],
+)
+def test_an_unusual_image_gets_a_warning(study, change, warning):
+    (found,) = study[0].predict(change(patient(100)[0])).warnings
+    assert warning in found
+
+
+def test_slices_on_either_side_of_45_degrees_keep_their_pixels(tmp_path):
+    directions = [turned(SAGITTAL, "xz", *angles) for angles in [(43, 47), (47, 43)] * 2]
+    samples = make_samples(tmp_path, directions)
+    assert samples.spacing_zyx_mm == THICK_MM
+    assert all(np.array_equal(samples.readers(k), samples.readers(0)) for k in range(4))
+    lines = summarize(describe_folder(tmp_path / "data"))
+    assert "spacing: 6 x 1 x 1 mm (the files' headers)" in lines
+    assert "slices: oblique (the files' headers)" in lines
+
+
+def test_mixed_planes_each_keep_their_slices(tmp_path):
+    samples = make_samples(tmp_path, [AXIAL, CORONAL, SAGITTAL] * 2)
+    for index in range(6):
+        np.testing.assert_array_equal(samples.readers(index)[0], patient(0)[1])
+    fingerprint = extract_fingerprint(samples, range(6), (0, 1))
+    assert fingerprint.mixes_planes
+    assert fingerprint.left_right_axes == ("x", "z")
+
+
+@pytest.mark.parametrize(("direction", "is_pair"), [(SAGITTAL, True), (AXIAL, False)])
+def test_left_and_right_come_from_the_patient(tmp_path, direction, is_pair):
+    mask = np.zeros(SHAPE, np.uint8)
+    mask[:2, 9:18, 21:33] = 1
+    mask[4:, 9:18, 21:33] = 2
+    for seed in range(2):
+        for folder, array in {"images": patient(seed)[0], "masks": mask}.items():
+            path = made(tmp_path / "data" / folder / f"p{seed}.nii.gz")
+            sitk.WriteImage(as_image(array, direction), path)
+    samples, _ = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data")
+    assert bool(extract_fingerprint(samples, range(2), (0, 1)).left_right_pair) == is_pair
