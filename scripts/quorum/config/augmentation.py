@@ -180,7 +180,7 @@ class AugmentationSettings(Settings):
     max_translation: float = Field(default=0.0, ge=0, le=0.5)
     """Largest further shift, as a share of the crop's side. It may pass the image's border."""
     flip_axes: Annotated[tuple[Axis, ...], AfterValidator(unique)] = ("y", "x")
-    """Axes along which image and mask are flipped at random."""
+    """Axes along which image and mask are flipped at random; z runs across thick slices."""
     max_hidden_end_slices: NonNegativeInt = 0
     """Most end slices to hide at random, so that a cut-out volume's end gives nothing away."""
     rotation: RotationConfig = RotationConfig()

@@ -40,7 +40,7 @@ class View:
         slices_zyx: The axial, coronal and sagittal slice.
         start_zyx: The first voxel of the window. It may lie outside the sample.
         side_vox: The side of the square window.
-        is_2d: Whether only the axial plane is shown.
+        is_2d: Whether only the slice across z is shown.
     """
 
     slices_zyx: Sequence[int]

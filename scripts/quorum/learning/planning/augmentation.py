@@ -63,7 +63,7 @@ def choose_intensities(draft: Draft) -> None:
     elif is_picture:
         draft.choose({"intensity_window": data.window}, "the whole range of 8 bits")
     else:
-        draft.choose({"intensity_window": data.window}, "the range of intensities inside the masks")
+        draft.choose({"intensity_window": data.window}, "the intensities inside every structure")
 
     lower, upper = draft.settings.intensity_window
     has_unit = not (is_picture or data.is_scaled_per_image)

@@ -1,5 +1,6 @@
 """A sample's picture with the masks of readers and models, and the legend of such pictures."""
 
+from dataclasses import replace
 from typing import NamedTuple
 
 import pandas as pd
@@ -7,7 +8,9 @@ import pandas as pd
 from quorum.agreement.consensus import reader_indices
 from quorum.agreement.lesions import label_lesions, largest_missed
 from quorum.core.arrays import BoolArray, ReaderBits
+from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
+from quorum.images.orientation import plane_name
 from quorum.pages.pictures import (
     Contour,
     Picture,
@@ -48,6 +51,7 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     readers = samples.label_map(index).union()
     consensus = inputs.consensus_masks(index)
     view = _choose_view(inputs, index, readers > 0, consensus.union() > 0)
+    view = in_own_plane(view, samples, index)
     levels = display_levels(samples.image(index), is_hu=samples.is_hu)
     return Picture(
         title=inputs.picture_title(sample_id),
@@ -56,6 +60,13 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
         + _model_contours(inputs, sample_id, view),
         view=view,
     )
+
+
+def in_own_plane(view: View, samples: SampleSet, index: int) -> View:
+    """Return a view of only a sample's slice, if its axes aren't those of an axial scan."""
+    if samples.legend.planes and plane_name(samples.geometry(index).vector(0)) != "axial":
+        return replace(view, is_2d=True)
+    return view
 
 
 def reader_color_class(reader: int) -> str:

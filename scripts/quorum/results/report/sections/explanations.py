@@ -14,6 +14,7 @@ from quorum.pages.formatting import Record, python_value
 from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER
+from quorum.results.report.sample_pictures import in_own_plane
 from quorum.results.report.section import Content, File, Section
 
 # From transparent to bright: share of the maximum, red, green, blue, opacity.
@@ -91,6 +92,7 @@ class HeatMaps(Section):
         index = samples.index_of[sample_id]
         consensus = self.inputs.consensus_masks(index).mask(0).to_array()
         view = pictures.choose_view(samples.label_map(index).mask(0).to_array(), consensus)
+        view = in_own_plane(view, samples, index)
         contour = pictures.Contour("consensus", "consensus", pictures.contour_path(consensus, view))
         levels = pictures.display_levels(samples.image(index), is_hu=samples.is_hu)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
