@@ -11,6 +11,7 @@ from quorum.core.errors import DropReason, InputError
 from quorum.core.files import check_replaceable
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
+from quorum.core.terminal import say
 from quorum.inference.batch import count_reasons
 from quorum.inference.clinical import with_clinical_data
 from quorum.inference.listing import list_images, root_of
@@ -81,19 +82,19 @@ def predict(
         )
     results, excluded = loaded.predict(cases, root, out_folder, max(max_cases, 0))
     _print_summary(results, excluded)
-    print(f"\nOpen {out_folder / 'index.html'}")
+    say("", f"Open {out_folder / 'index.html'}")
 
 
 def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropReason]) -> None:
     for line in count_reasons(excluded):
         LOG.warning("warning: %s", line)
     num_images = len(results) + len(excluded)
-    print(f"{len(results)} of {num_images} images have a prediction. The first on the page:")
+    say(f"{len(results)} of {num_images} images have a prediction. The first on the page:")
     for result in results[:_MAX_PRINTED_CASES]:
         warnings = (f"warning: {warning}" for warning in result.warnings)
         lines = [*warnings, *result.remarks]
         if result.channels:
             lines.append(f"channels: {result.channels}")
-        print(f"  {result.name}", *(f"    {line}" for line in lines), sep="\n")
+        say(f"  {result.name}", *(f"    {line}" for line in lines))
     if num_more := sum(bool(result.warnings) for result in results[_MAX_PRINTED_CASES:]):
-        print(f"warning: {num_more} more images have warnings; cases.csv lists them")
+        say(f"warning: {num_more} more images have warnings; cases.csv lists them")

@@ -18,7 +18,12 @@ from quorum.folders import matching, trials
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.declarations import read_declaration
 from quorum.folders.description import FolderDescription, split_segments
-from quorum.folders.file_table import FolderQuery, match_patterns, unsupported_format_error
+from quorum.folders.file_table import (
+    FolderQuery,
+    match_patterns,
+    unsupported_format_error,
+    warn_of_outside_files,
+)
 from quorum.folders.formats import annotations, dicom
 from quorum.folders.grouping import mask_source
 from quorum.folders.mask_facts import Fact, joined, treatment_facts
@@ -401,6 +406,7 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
             found[case.name] += [mask_source(row, folder) for row in rows]
 
     query = FolderQuery(folder, read_settings(folder))
+    warn_of_outside_files(folder, query.paths)
     aliases = case_aliases(cases)
     if query.settings.masks:
         rows = [row for row in match_patterns(query, query.settings) if row.role == "mask"]

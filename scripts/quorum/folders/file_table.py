@@ -15,6 +15,7 @@ import pandas as pd
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.files import MANIFEST_NAME
+from quorum.core.logs import LOG
 from quorum.core.tables import csv_text
 from quorum.folders.cases import CaseLabel, Coding
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidden
@@ -165,6 +166,12 @@ def outside_warning(real_paths: Mapping[str, str], *, is_private: bool = False) 
     count = "1 file is" if len(real_paths) == 1 else f"{len(real_paths)} files are"
     named = [f"{path} ({real})" for path, real in real_paths.items()][:_NUM_NAMED_OUTSIDE]
     return f"{count} outside the folder" + ("" if is_private else f", such as {', '.join(named)}")
+
+
+def warn_of_outside_files(root: Path, paths: Iterable[str]) -> None:
+    """Log a warning if some of a folder's paths are `outside_files`."""
+    if real_paths := outside_files(root, paths):
+        LOG.warning("warning: %s", outside_warning(real_paths))
 
 
 def match_patterns(
