@@ -166,18 +166,18 @@ def test_dicom_is_valid(files):
 
 
 @pytest.mark.parametrize(
-    ("seed", "width_mm", "is_same_nodule", "is_same_slice"),
-    [(0, None, True, True), (1, None, False, False), (0, 80.0, True, False)],
+    ("seed", "cube_mm", "is_same_nodule", "is_same_slice"),
+    [(0, None, True, True), (1, None, False, False), (0, (40.0, 80.0, 80.0), True, False)],
     ids=["same seed", "other seed", "only the cube is rendered"],
 )
 def test_same_seed_same_pixels_whatever_else_is_in_the_shard(
-    files, inputs, tmp_path, seed, width_mm, is_same_nodule, is_same_slice
+    files, inputs, tmp_path, seed, cube_mm, is_same_nodule, is_same_slice
 ):
     """One series is simulated alone, and compared with itself in `files`, which has the seed 0."""
     series_files, slices, nodule = of_patient(files, inputs, THICK)
     tables = [read_table(inputs[name], name) for name in ("series", "slices")]
     real = RealSeries.from_tables(nodule.series_uid, *tables)
-    written = simulate_series(tmp_path, real, [nodule], width_mm, seed)
+    written = simulate_series(tmp_path, real, [nodule], cube_mm, seed)
     middle = 5  # a slice through the nodule
     file = written[middle]
     alone = pydicom.dcmread(tmp_path / file.path).pixel_array

@@ -70,11 +70,11 @@ def contours_by_annotation(
     pieces = {piece for annotation_id in wanted_ids for piece in pieces_of(annotation_id)}
 
     by_piece = defaultdict(list)
-    for row in contours[contours["annotation_id"].isin(pieces)].itertuples():
-        contour = Contour(
-            float(row.z_mm), bool(row.is_inclusion), np.asarray(row.rows), np.asarray(row.columns)
-        )
-        by_piece[row.annotation_id].append(contour)
+    wanted = contours[contours["annotation_id"].isin(pieces)]
+    fields = (wanted[name].tolist() for name in ("annotation_id", *Contour._fields))
+    for piece, z_mm, is_inclusion, rows, columns in zip(*fields, strict=True):
+        contour = Contour(float(z_mm), bool(is_inclusion), np.asarray(rows), np.asarray(columns))
+        by_piece[piece].append(contour)
     if missing := sorted(pieces - set(by_piece)):
         raise InputError(
             f"the contours table has no contour of the annotations {', '.join(missing[:5])}",
@@ -145,18 +145,20 @@ def slice_masks(
     # Within a slice, inclusions come first, so that exclusions can be cut out of them.
     ordered = sorted(contours, key=lambda contour: (contour.z_mm, not contour.is_inclusion))
     areas = fill_contours(ordered, row_range, column_range)
-    _, num_rows, num_columns = areas.shape
+    own_points = _own_points(ordered, row_range, column_range)
+    enclosed = areas & ~own_points
     masks: dict[float, BoolArray] = {}
-    for contour, area in zip(ordered, areas, strict=True):
-        mask = masks.setdefault(contour.z_mm, np.zeros((num_rows, num_columns), bool))
-        if contour.is_inclusion:
-            mask |= area
+    for index, contour in enumerate(ordered):
+        mask = masks.get(contour.z_mm)
+        if mask is None and contour.is_inclusion:
+            mask = enclosed[index]
+        elif mask is None:
+            mask = np.zeros_like(areas[index])
+        elif contour.is_inclusion:
+            mask = (mask | areas[index]) & ~own_points[index]
         else:
-            mask &= ~area
-        rows = contour.rows - row_range[0]
-        columns = contour.columns - column_range[0]
-        is_within = (rows >= 0) & (rows < num_rows) & (columns >= 0) & (columns < num_columns)
-        mask[rows[is_within], columns[is_within]] = False
+            mask = mask & ~(areas[index] | own_points[index])
+        masks[contour.z_mm] = mask
     return masks
 
 
@@ -194,6 +196,19 @@ def fill_contours(contours: Sequence[Contour], row_range: Range, column_range: R
     is_odd_bottom_up = is_odd[:, ::-1]
     is_inside_bottom_up: BoolArray = np.logical_xor.accumulate(is_odd_bottom_up, axis=1)
     return is_inside_bottom_up[:, ::-1]
+
+
+def _own_points(contours: Sequence[Contour], row_range: Range, column_range: Range) -> BoolArray:
+    """Return the pixels that each contour's points are on: (contours, rows, columns)."""
+    num_rows = row_range[1] - row_range[0]
+    num_columns = column_range[1] - column_range[0]
+    index = np.repeat(np.arange(len(contours)), [len(contour.rows) for contour in contours])
+    rows = np.concatenate([contour.rows for contour in contours]) - row_range[0]
+    columns = np.concatenate([contour.columns for contour in contours]) - column_range[0]
+    is_within = (rows >= 0) & (rows < num_rows) & (columns >= 0) & (columns < num_columns)
+    is_point = np.zeros((len(contours), num_rows, num_columns), bool)
+    is_point[index[is_within], rows[is_within], columns[is_within]] = True
+    return is_point
 
 
 class _Edges(NamedTuple):

@@ -177,13 +177,13 @@ class Study:
         )
 
     @property
-    def simulated_width_mm(self) -> float | None:
-        """How much around each nodule must be simulated [mm]; None for whole images."""
+    def simulated_cube_mm(self) -> tuple[float, ...] | None:
+        """How much around each nodule must be simulated, (z, y, x) [mm]; None for whole images."""
         samples = self.config.make_samples
         if self.config.source.keep_dicom or not (samples.shape_vox and samples.spacing_mm):
             return None
         sides = zip(samples.shape_vox, samples.spacing_mm, strict=True)
-        return max(side_vox * spacing_mm for side_vox, spacing_mm in sides)
+        return tuple(side_vox * spacing_mm for side_vox, spacing_mm in sides)
 
     def as_module_config(self) -> Block:
         """Return the `config` of a Snakemake module that runs this study in its own folders."""

@@ -21,7 +21,7 @@ def simulate_images(
     slices: Path,
     out_folder: Path,
     out_files: Path,
-    width_mm: float | None = None,
+    cube_mm: tuple[float, float, float] | None = None,
 ) -> None:
     """Simulate one shard of phantom DICOM series from the real readers' contours.
 
@@ -40,7 +40,7 @@ def simulate_images(
         out_folder: Folder to write, with a folder for each series (its UID is under 2.25). That has
             the slices, and each nodule's true surface in latent.h5.
         out_files: Table `files` to write, one row per slice.
-        width_mm: Render only what cubes of this width need; the rest is air.
+        cube_mm: Render only what cubes of this size along z, y and x need; the rest is air.
 
     Raises:
         InputError: If a nodule's series isn't in the tables.
@@ -57,7 +57,7 @@ def simulate_images(
     with atomic_folder(out_folder) as folder:
         for uid in progress(sorted(nodules_by_series), "series simulated"):
             real = RealSeries.from_tables(uid, series_table, slice_table)
-            files = simulate_series(folder, real, nodules_by_series[uid], width_mm)
+            files = simulate_series(folder, real, nodules_by_series[uid], cube_mm)
             rows += [_file_row(file, uid, out_folder) for file in files]
     write_table(rows, out_files, "files")
 

@@ -25,7 +25,7 @@ rule simulate_images:
     params:
         script=script("simulate_images"),
         code=step_code("simulate_images"),
-        flags=as_flags(width_mm=STUDY.simulated_width_mm),
+        flags=as_flags(cube_mm=STUDY.simulated_cube_mm),
     shell:
         "python {params.script:q}"
         " --assignment {input.assignment:q}"

@@ -4,10 +4,12 @@ Source: Fedorov et al. 2023, doi 10.1148/rg.230180.
 """
 
 import importlib.util
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pyarrow.parquet as pq
 
 from quorum.core.errors import InputError, reading, suggest_name
@@ -40,6 +42,7 @@ _MATCHING_COLUMNS = [
 # As in idc_index.sql.
 _BYTES_PER_MB = 1_000_000
 _MAX_ACRONYM_LENGTH = 3
+_ROWS_PER_BATCH = 1 << 14
 
 
 def index_path() -> Path:
@@ -77,8 +80,7 @@ def collection_series(
     _check_index(index)
     modalities = [modality] if isinstance(modality, str) else list(modality)
     collections = [collection] if isinstance(collection, str) else list(collection)
-    filters = [("collection_id", "in", collections), ("Modality", "in", modalities)]
-    series = pq.read_table(index, columns=list(COLUMNS), filters=filters).to_pandas()
+    series = _read_rows(index, {"collection_id": collections, "Modality": modalities})
     series = series[series["SeriesDescription"].fillna("").str.contains(described)]
     if series.empty:
         raise InputError(
@@ -96,8 +98,26 @@ def series_by_uid(index: Path, series_uids: Sequence[str]) -> pd.DataFrame:
         InputError: If the index can't be read.
     """
     _check_index(index)
-    filters = [("SeriesInstanceUID", "in", list(series_uids))]
-    return _in_our_terms(pq.read_table(index, columns=list(COLUMNS), filters=filters).to_pandas())
+    return _in_our_terms(_read_rows(index, {"SeriesInstanceUID": series_uids}))
+
+
+def _read_rows(index: Path, wanted: Mapping[str, Sequence[str]]) -> pd.DataFrame:
+    """Return the `COLUMNS` of the rows that have one of the wanted values in each of some columns.
+
+    The index is one group of a million rows, so pyarrow's own filters would unpack all of it first.
+    """
+    with pq.ParquetFile(index) as file:
+        keys = file.read(list(wanted)).to_pandas()
+        is_wanted = np.logical_and.reduce([keys[name].isin(wanted[name]) for name in wanted])
+        parts = []
+        for batch in file.iter_batches(_ROWS_PER_BATCH, columns=list(COLUMNS)):
+            parts.append(batch.filter(is_wanted[: len(batch)]))
+            is_wanted = is_wanted[len(batch) :]
+            if not is_wanted.any():
+                break
+        if not parts:
+            return pd.DataFrame(columns=list(COLUMNS))
+    return pa.Table.from_batches(parts).to_pandas()
 
 
 def _check_index(index: Path) -> None:

@@ -11,7 +11,6 @@ import math
 
 import numpy as np
 import pandas as pd
-import scipy  # loads its parts on first use
 
 from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import MIN_PATIENTS, Bootstrap, Estimate
@@ -107,7 +106,9 @@ def _verdict(rows: pd.DataFrame) -> str:
 
 def _chance_among_lowest(values: FloatArray, count: int) -> FloatArray:
     """Return each value's probability of being among the `count` lowest, if ties are drawn."""
-    num_lower = scipy.stats.rankdata(values, "min") - 1
-    num_tied = scipy.stats.rankdata(values, "max") - num_lower
+    # Importing scipy.stats for its ranks would take longer than the whole step.
+    ascending = np.sort(values)
+    num_lower = np.searchsorted(ascending, values, "left")
+    num_tied = np.searchsorted(ascending, values, "right") - num_lower
     chance: FloatArray = np.clip((count - num_lower) / num_tied, 0, 1)
     return chance

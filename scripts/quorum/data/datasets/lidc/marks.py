@@ -98,11 +98,11 @@ def make_mark(
 
 def contour_points(contours: Sequence[Contour]) -> FloatArray:
     """Return all points of the contours, (points, 3): row, column and z [mm]."""
-    points = [
-        (contour.rows, contour.columns, np.full(len(contour.rows), contour.z_mm))
-        for contour in contours
-    ]
-    return np.hstack(points).T
+    rows = np.concatenate([contour.rows for contour in contours])
+    columns = np.concatenate([contour.columns for contour in contours])
+    num_points = [len(contour.rows) for contour in contours]
+    z_mm = np.repeat([contour.z_mm for contour in contours], num_points)
+    return np.array([rows, columns, z_mm], float).T
 
 
 def voxel_points(contours: Sequence[Contour], slice_z_mm: FloatArray) -> FloatArray:
@@ -193,7 +193,12 @@ def nearest_distances(clouds: Sequence[FloatArray], reach: float) -> FloatArray:
     limit = np.nextafter(reach, np.inf)
     distances = np.full(is_near.shape, np.inf)
     trees = {}
-    for i, j in np.argwhere(is_near):
+    point_sets = [_as_set(points) for points in clouds]
+    for i, j in np.argwhere(is_near).tolist():
+        # Nearly all outlines of one nodule share a point, which is quicker to find.
+        if not point_sets[i].isdisjoint(point_sets[j]):
+            distances[i, j] = 0
+            continue
         # Those points of the small cloud that are in reach are looked up in the large one's tree.
         small, large = sorted((i, j), key=lambda k: len(clouds[k]))
         is_in_reach = (clouds[small] >= low[large] - reach) & (clouds[small] <= high[large] + reach)
@@ -207,6 +212,12 @@ def nearest_distances(clouds: Sequence[FloatArray], reach: float) -> FloatArray:
         to_nearest, _ = trees[large].query(points_in_reach, distance_upper_bound=limit)
         distances[i, j] = to_nearest.min()
     return distances
+
+
+def _as_set(points: FloatArray) -> set[bytes]:
+    """Return the bytes of each point of an array (points, 3)."""
+    rows = np.ascontiguousarray(points, float)
+    return set(rows.view(f"V{3 * rows.itemsize}").ravel().tolist())
 
 
 def _bounding_boxes(clouds: Sequence[FloatArray]) -> tuple[FloatArray, FloatArray]:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from quorum.core.arrays import FloatArray
+from quorum.core.arrays import FloatArray, paste
 from quorum.core.seeding import seeded_rng
 from quorum.data.datasets.lidc.latent import Latent
 from quorum.data.datasets.lidc.nodules import Nodule
@@ -62,18 +62,6 @@ def needed_slices(nodules: Sequence[Nodule], z_mm: FloatArray) -> FloatArray:
     return z_mm[max(start, 0) : stop]
 
 
-def needed_window(
-    nodules: Sequence[Nodule], pixel_mm: float, width_mm: float | None
-) -> tuple[slice, slice]:
-    """Return the rows and the columns that cubes of this width need; without a width, all."""
-    if width_mm is None:
-        return WHOLE_SLICE
-    reach_px = (width_mm / 2 + _WINDOW_MARGIN_MM) / pixel_mm
-    rows = _between_nodes([nodule.center_row_px for nodule in nodules], reach_px)
-    columns = _between_nodes([nodule.center_column_px for nodule in nodules], reach_px)
-    return rows, columns
-
-
 def make_patient(
     nodules: Sequence[Nodule], slab: Slab, z_range_mm: tuple[float, float], seed: int
 ) -> Patient:
@@ -112,30 +100,66 @@ def make_patient(
 
 
 def scan_patient(
-    patient: Patient, noise_hu: float, rng: np.random.Generator
+    patient: Patient,
+    nodules: Sequence[Nodule],
+    cube_mm: Sequence[float] | None,
+    noise_hu: float,
+    rng: np.random.Generator,
 ) -> Iterator[NDArray[np.int16]]:
-    """Yield each slice from the lowest up, (rows, columns) [HU]. Outside the window is air."""
+    """Yield each slice from the lowest up, (rows, columns) [HU].
+
+    With `cube_mm`, only what cubes of this size (z, y, x) around the nodules need is rendered, and
+    the rest is air. The pixels inside the cubes don't depend on that.
+    """
     slab = patient.slab
-    rows, columns = slab.window
+    noise_window = _needed_window(nodules, slab.pixel_mm, cube_mm)
+    noise_corner = (noise_window[0].start or 0, noise_window[1].start or 0)
     previous_noise = None
     for start in range(0, len(slab.z_mm), _SLICES_PER_CHUNK):
         chunk = replace(slab, z_mm=slab.z_mm[start : start + _SLICES_PER_CHUNK])
+        # These are drawn for every chunk, so that later ones get the same random numbers.
         texture = scanner.lung_texture(chunk, rng)
-        clean = scanner.render_slices(
-            patient.chest, chunk, patient.tubes, patient.bodies, texture, first_slice=start
-        )
         noise = scanner.noise_slices(
-            len(clean),
-            slab.window,
+            len(chunk.z_mm),
+            noise_window,
             sigma_hu=noise_hu,
             correlation=_noise_correlation(slab),
             previous=previous_noise,
             rng=rng,
         )
         previous_noise = noise[-1]
-        image = np.full((len(clean), AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
-        image[:, rows, columns] = scanner.to_pixels(clean + noise)
+        image = np.full((len(noise), AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
+        if shown := _nodules_near(chunk.z_mm, nodules, cube_mm):
+            chunk = replace(chunk, window=_needed_window(shown, slab.pixel_mm, cube_mm))
+            clean = scanner.render_slices(
+                patient.chest, chunk, patient.tubes, patient.bodies, texture, first_slice=start
+            )
+            offset = (0, noise_corner[0] - chunk.rows[0], noise_corner[1] - chunk.columns[0])
+            rows, columns = chunk.window
+            image[:, rows, columns] = scanner.to_pixels(clean + paste(noise, offset, clean.shape))
         yield from image
+
+
+def _nodules_near(
+    z_mm: FloatArray, nodules: Sequence[Nodule], cube_mm: Sequence[float] | None
+) -> Sequence[Nodule]:
+    """Return the nodules whose cubes need some of these ascending slices; without cubes, all."""
+    if cube_mm is None:
+        return nodules
+    reach_mm = cube_mm[0] / 2 + _WINDOW_MARGIN_MM
+    return [one for one in nodules if z_mm[0] - reach_mm <= one.center_z_mm <= z_mm[-1] + reach_mm]
+
+
+def _needed_window(
+    nodules: Sequence[Nodule], pixel_mm: float, cube_mm: Sequence[float] | None
+) -> tuple[slice, slice]:
+    """Return the rows and the columns that the nodules' cubes need; without cubes, all."""
+    if cube_mm is None:
+        return WHOLE_SLICE
+    reach_px = (max(cube_mm[1:]) / 2 + _WINDOW_MARGIN_MM) / pixel_mm
+    rows = _between_nodes([nodule.center_row_px for nodule in nodules], reach_px)
+    columns = _between_nodes([nodule.center_column_px for nodule in nodules], reach_px)
+    return rows, columns
 
 
 def _between_nodes(centers_px: Sequence[float], reach_px: float) -> slice:

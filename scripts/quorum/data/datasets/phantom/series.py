@@ -17,7 +17,6 @@ from quorum.data.datasets.phantom.dicom import SliceFile, series_header, write_s
 from quorum.data.datasets.phantom.patient import (
     make_patient,
     needed_slices,
-    needed_window,
     scan_patient,
 )
 from quorum.data.datasets.phantom.slab import Slab
@@ -74,7 +73,7 @@ def simulate_series(
     parent_folder: Path,
     real: RealSeries,
     nodules: Sequence[Nodule],
-    width_mm: float | None = None,
+    cube_mm: Sequence[float] | None = None,
     seed: int = 0,
 ) -> list[SliceFile]:
     """Write a phantom series and its latent surfaces into a new folder named after its UID.
@@ -83,7 +82,7 @@ def simulate_series(
         parent_folder: Where to create that folder.
         real: The series to imitate.
         nodules: Its nodules. Only the slices that their cubes need are written.
-        width_mm: Render only what cubes of this width need, and leave the rest air.
+        cube_mm: Render only what cubes of this size (z, y, x) need, and leave the rest air.
         seed: Seed of the anatomy, the nodules' surfaces and the noise.
     """
     slab = Slab(
@@ -91,7 +90,6 @@ def simulate_series(
         pixel_mm=real.pixel_spacing_mm,
         thickness_mm=real.slice_thickness_mm,
         sign=-1 if real.patient_id in _ROTATED_PATIENTS else 1,
-        window=needed_window(nodules, real.pixel_spacing_mm, width_mm),
     )
     patient = make_patient(nodules, slab, (real.z_mm[0], real.z_mm[-1]), seed)
     header = series_header(
@@ -113,5 +111,5 @@ def simulate_series(
         series_uid=real.series_uid,
     )
     noise_rng = seeded_rng(seed, real.series_uid, "noise")
-    planes_hu = scan_patient(patient, _NOISE_HU, noise_rng)
+    planes_hu = scan_patient(patient, nodules, cube_mm, _NOISE_HU, noise_rng)
     return write_slices(folder, header, patient.slab, planes_hu)
