@@ -13,7 +13,7 @@ import os
 import numpy as np
 import pytest
 import yaml
-from hypothesis import given, settings
+from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from labelled_folders import made
 from PIL import Image
@@ -137,7 +137,8 @@ def test_a_damaged_file_is_read_or_refused(name, tmp_path):
     (tmp_path / name).write_text(dump(content))
     assert read_all(tmp_path).cases[0].masks, "the undamaged file is valid"
 
-    @settings(max_examples=NUM_EXAMPLES, derandomize=True)
+    # Shrinking a failure would take minutes.
+    @settings(max_examples=NUM_EXAMPLES, derandomize=True, phases=[Phase.generate])
     @given(damaged(content, dump))
     def check(data):
         (tmp_path / name).write_bytes(data)

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 import numpy as np
-from scipy import ndimage
+import scipy  # loads its parts on first use
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 
@@ -23,7 +23,7 @@ MIN_LESION_VOX = 5
 
 def label_lesions(mask: BoolArray) -> IntArray:
     """Return a mask's lesions (z, y, x), numbered from 1 without gaps."""
-    components, _ = ndimage.label(mask, TOUCHING)
+    components, _ = scipy.ndimage.label(mask, TOUCHING)
     sizes = np.bincount(components[mask], minlength=1)
     is_lesion = sizes >= MIN_LESION_VOX
     numbers = np.cumsum(is_lesion, dtype=np.int32) * is_lesion
@@ -60,9 +60,9 @@ def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
     """
     if not mask.any():
         return np.nan
-    components, _ = ndimage.label(mask, TOUCHING)
+    components, _ = scipy.ndimage.label(mask, TOUCHING)
     largest = int(np.bincount(components[mask]).argmax())
-    box = ndimage.find_objects(components, largest)[-1]
+    box = scipy.ndimage.find_objects(components, largest)[-1]
     inside = components[box] == largest
     # Along an axis on which it is one voxel thick, a component is treated as 2D.
     axes = [axis for axis, length in enumerate(inside.shape) if length > 1] or [2]

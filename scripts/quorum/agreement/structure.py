@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from itertools import chain, combinations, product
 
 import numpy as np
-from scipy import ndimage
+import scipy  # loads its parts on first use
 
 from quorum.agreement.consensus import majority_of_votes
 from quorum.agreement.lesions import TOUCHING
@@ -105,7 +105,7 @@ class DrawnStructure:
     @functools.cached_property
     def lesions(self) -> IntArray:
         """The connected components of the readers' union, numbered from 1."""
-        labels: IntArray = ndimage.label(self.votes, TOUCHING)[0]
+        labels: IntArray = scipy.ndimage.label(self.votes, TOUCHING)[0]
         return labels
 
     @functools.cached_property

@@ -11,6 +11,7 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.core.terminal import printable
 from quorum.folders import channels, checks, readers, segments, structures, trials
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.copies import find_copies
@@ -40,6 +41,8 @@ from quorum.images.orientation import find_planes
 _SETTINGS = "your settings"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
 _MAX_SPACING_RATIO = 100
+# Channels and structures are keys in quorum.yaml, and YAML limits a key's length.
+_MAX_NAME_LENGTH = 500
 _NUM_TRIED_CASES = 3
 _NUM_CANDIDATE_CASES = 50
 
@@ -368,6 +371,11 @@ class _Draft:
         self.surveys = {name: survey.turned_to(planes) for name, survey in self.surveys.items()}
 
     def finish(self, warnings: Sequence[str]) -> FolderDescription:
+        named: list[Channel | Structure] = [*self.legend.channels, *self.legend.structures]
+        for name in (printable(one.name) for one in named):
+            if len(name) > _MAX_NAME_LENGTH:
+                expected = f"at most {_MAX_NAME_LENGTH} characters"
+                raise InputError(f"the name {name[:20]}... is too long", expected, "shorten it")
         return FolderDescription(
             root=self.query.root,
             settings=self.settings,

@@ -18,8 +18,7 @@ from quorum.folders.file_table import (
     FolderQuery,
     match_patterns,
     may_be_dicom,
-    outside_files,
-    outside_warning,
+    warn_of_outside_files,
 )
 from quorum.folders.formats import dicom, files_csv, unlabelled
 from quorum.folders.grouping import assign_cases, to_cases
@@ -139,8 +138,7 @@ def _warn_of_outside_files(cases: Sequence[Case], root: Path) -> None:
     files = (path for one in cases if not one.is_series for path in one.images)
     paths = [os.path.relpath(path, root) for path in files]
     paths += [path for one in cases for slices in one.series_files for path in slices]
-    if outside := outside_files(root, paths):
-        LOG.warning("warning: %s", outside_warning(outside))
+    warn_of_outside_files(root, paths)
 
 
 def _users_table(query: FolderQuery) -> FileTable | None:
