@@ -163,8 +163,9 @@ def is_for_nodules(model: TrainedModel) -> bool:
 
 def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:
     """Return whether two runs differ only in their fold and seed, and what follows from these."""
-    # Each run scales the clinical data by its own training samples.
-    return other.replace(fold=run.fold, seed=run.seed, clinical=run.clinical) == run
+    # The scaling of the clinical data and the domain come from each run's own training samples.
+    aligned = other.replace(fold=run.fold, seed=run.seed, clinical=run.clinical, domain=run.domain)
+    return aligned == run
 
 
 def _model_files(location: Path) -> list[Path]:
