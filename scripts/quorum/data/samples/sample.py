@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from quorum.core.arrays import Array, BoolArray, ReaderBits
     from quorum.images.geometry import Geometry
     from quorum.images.label_map import LabelMap
-from quorum.images.sparse_masks import SparseMasks
+    from quorum.images.sparse_masks import SparseMasks
 
 MAX_READERS = 8
 """Of a data set whose legend names no readers, such as LIDC-IDRI."""
@@ -163,6 +163,8 @@ class Sample:
     @property
     def sparse_masks(self) -> SparseMasks | None:
         """The `masks` with their undrawn voxels; None unless they are sparse."""
+        from quorum.images.sparse_masks import SparseMasks
+
         if not self.is_sparse or self.masks is None or self.ignored is None:
             return None
         return SparseMasks(self.masks, self.ignored)
