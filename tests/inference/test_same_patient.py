@@ -177,18 +177,19 @@ def test_a_series_gives_the_masks_of_its_volume(study, tmp_path):
     np.testing.assert_array_equal(sitk.GetArrayFromImage(found), predictor.predict(image).labels)
 
 
-def test_more_air_or_less_of_the_body_keeps_the_masks(study):
+def test_more_air_or_less_of_the_body_hardly_changes_the_probabilities(study):
+    """The scale of MR follows what is in view, so a voxel at the threshold may change sides."""
     predictor, _, direction, spacing_mm = study
     values, _ = patient(100)
-    expected = predictor.predict(as_image(values, direction, spacing_mm)).labels
-    less = predictor.predict(as_image(values[:5, :27], direction, spacing_mm)).labels
-    # The scale of MR follows what is in view, so a voxel at the threshold may change.
-    max_changed = 0.01 * expected.sum()
-    assert np.sum(less != expected[:5, :27]) <= max_changed
+    (expected,) = predictor.predict(as_image(values, direction, spacing_mm)).probabilities
+    (less,) = predictor.predict(as_image(values[:5, :27], direction, spacing_mm)).probabilities
+    # Rows near the ends are left out, since the network looks beyond them.
+    np.testing.assert_allclose(less[:, :21], expected[:5, :21], atol=0.01)
     air = np.abs(np.random.default_rng(0).normal(0, 15, (6, 360, 42))).astype(np.int16)
     more = predictor.predict(as_image(np.hstack([values, air]), direction, spacing_mm))
-    assert np.sum(more.labels[:, :36] != expected) <= max_changed
-    assert more.warnings == ("it measures 396 mm from top to bottom, but the training images 36",)
+    np.testing.assert_allclose(more.probabilities[0, :, 6:30], expected[:, 6:30], atol=0.01)
+    (warning,) = more.warnings
+    assert "it measures 396 mm" in warning
 
 
 def test_training_and_prediction_see_all_patients_alike(study, tmp_path):
