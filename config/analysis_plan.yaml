@@ -28,6 +28,11 @@ margin_volume_reason: A reader's volume differs from that of the majority of the
 lesions: [auto]
 margin_lesions: 0.05
 margin_lesions_reason: A model may miss, and may invent, one more lesion in twenty than a reader does. Five percentage points are a usual margin for sensitivity in reader studies (McKinney 2020, doi 10.1038/s41586-019-1799-6).
+# A lesion has at least the volume of a ball, or in 2D the area of a disc, of this diameter.
+min_lesion_mm: 2.0
+# Structures that aren't lesions must pass on HD95 and on the maximal Hausdorff distance.
+margin_boundary: 0.25
+margin_boundary_reason: The geometric mean of a model's distances to the readers may be a quarter longer than that between readers. A ratio of 1.25 is the customary limit for geometric means in studies of bioequivalence.
 averaging: The Dice of 0.808 with a majority and of 0.773 with a single reader differ by more than the margin for Dice. A network learns from all readers, so it averages them, and gains as much without seeing more than a reader does. Its volume is therefore tested as well, and the report says how much averaging gives on the nodules tested.
 one_sided_alpha: 0.025
 interval: studentised bootstrap over patients, at least as wide as Student's t with half the degrees of freedom; the lower end of the two-sided 95 % interval must lie above minus the margin

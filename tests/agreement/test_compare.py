@@ -115,7 +115,7 @@ def test_a_model_pays_for_a_mask_where_no_reader_drew(tmp_path):
     masks = {"ann/p1": bar(9), "bob/p1": bar(9), "ann/p2": bar(0), "bob/p2": bar(0)}
     model = write(tmp_path / "model", {"p1": bar(9), "p2": bar(9)})
     result = quorum.compare(write(tmp_path / "in", masks), models={"eager": model})
-    assert result.fifth_reader["difference"].tolist() == [-0.5, -0.5, -1]
+    assert result.fifth_reader["difference"][:3].tolist() == [-0.5, -0.5, -1]
     assert result.readers["num_lesions_extra"].tolist() == [0, 0, 1]
 
 

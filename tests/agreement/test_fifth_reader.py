@@ -1,5 +1,8 @@
 """The fifth-reader test fails bad models and bad panels, passes good ones, and says why."""
 
+import functools
+from collections import Counter
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -12,17 +15,20 @@ from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredC
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import chance_of_passing
 from quorum.agreement.fifth_reader.safeguards import for_structure
-from quorum.agreement.lesions import match_lesions
+from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.lesions import label_lesions, match_lesions
 from quorum.agreement.page.contours import draw_panels
 from quorum.agreement.staple import estimate_staple
 from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.subgroups import list_subgroups
 from quorum.agreement.votes import Votes
 from quorum.cli import main
 from quorum.core.bootstrap import Bootstrap
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
+from quorum.pages.formatting import python_rows
 
-CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500, is_studentised=True))
+CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500, is_studentised=True), margin_boundary=0.25)
 # The scatter of the edge: a reader has 1.2.
 GOOD = 0.5
 POOR = 4
@@ -75,7 +81,8 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
     two, merged, touched = np.zeros((3, 1, 10, 40), bool)
     two[0, :, :10] = two[0, :, 20:30] = merged[0, :, :30] = True
     touched[0, 0, :10] = touched[0, 0, 20:29] = touched[0, 9, 39] = True
-    num_lesions, num_missed = match_lesions([two, merged, touched])
+    masks = [two, merged, touched]
+    num_lesions, num_missed = match_lesions(masks, [label_lesions(m, np.ones(3)) for m in masks])
     assert num_lesions.tolist() == [2, 1, 2], "a stray voxel is no lesion"
     assert num_missed[:, 0].tolist() == [0, 0, 1]
     assert num_missed[0].tolist() == [0, 0, 0]
@@ -87,10 +94,10 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
         (lambda p, _: (p.readers(2), p.blob(GOOD)), 30),
         (lambda p, _: (p.readers(5), p.blob(0)), 30),
         (lambda p, _: (p.readers(3), p.blob()), 120),
-        (lambda p, _: with_small_lesions(p), 20),
+        (lambda p, _: with_small_lesions(p), 30),
         (lambda p, i: (p.readers(3), p.blob(GOOD)) if i % 3 else ([EMPTY] * 3, EMPTY), 45),
         (lambda p, _: ([p.blob(radius=r) for r in (20.5, 22, 23.5)], p.blob(GOOD)), 40),
-        (lambda p, _: ([vessels(p, 2), vessels(p, 2)], vessels(p, 1)), 20),
+        (lambda p, _: ([vessels(p, 2), vessels(p, 2)], vessels(p, 2)), 60),
     ],
     ids=["precise", "true", "a reader", "lesions", "healthy cases", "biased readers", "vessels"],
 )
@@ -107,20 +114,121 @@ def test_missed_and_invented_lesions_are_a_question_of_their_own():
 
 
 def test_lesions_do_not_apply_to_vessels_to_one_organ_or_if_the_user_says_so():
-    overlap_and_size = ["others", "readers", "volume"]
     for rows in (
         run(lambda p, _: ([vessels(p, 2), vessels(p, 2)], vessels(p, 5)), num_cases=10),
         run(lambda p, _: (p.readers(2), p.blob()), num_cases=10),
         run(lambda p, _: with_small_lesions(p, ELSEWHERE), num_cases=10, lesions=["none"]),
     ):
-        assert rows.index.tolist() == overlap_and_size
-    assert len(run(lambda p, _: (p.readers(2), p.blob()), num_cases=10, lesions=["roi"])) == 5
+        assert rows.index.tolist() == ["others", "readers", "volume", "hd95", "hausdorff"]
+    named = run(lambda p, _: (p.readers(2), p.blob()), num_cases=10, lesions=["roi"])
+    assert set(named["question"]) == {"overlap", "size", "lesions"}
 
 
-def test_a_model_that_errs_on_no_more_lesions_than_readers_is_not_failed_for_lack_of_events():
-    missed = run(lambda p, _: with_small_lesions(p), num_cases=10).loc["missed"]
-    assert missed["low"] < -0.05
-    assert missed["answer"] == "not_inferior"
+def test_too_few_lesions_leave_that_question_open_and_the_answer_says_so():
+    rows = run(lambda p, _: with_small_lesions(p), num_cases=12).reset_index()
+    assert set(rows["verdict"]) == {"inconclusive"}
+    shown, still_open = Statement.of("net", python_rows(rows)).headline.split("Still open")
+    assert "overlap and size" in shown
+    assert "lesions" in still_open
+
+
+@pytest.mark.parametrize(
+    ("shape", "spacing_mm", "num_lesions"),
+    [
+        ((3, 9, 9), (5, 4, 4), 2),
+        ((3, 9, 9), (1, 1, 1), 1),
+        ((3, 9, 9), (1, 0.3, 0.3), 0),
+        ((1, 9, 9), (0.1, 1, 1), 1),
+    ],
+)
+def test_the_least_size_of_a_lesion_is_physical(shape, spacing_mm, num_lesions):
+    mask = np.zeros(shape, bool)
+    mask[0, :3, :3] = mask[0, 8, 8] = True
+    assert label_lesions(mask, np.array(spacing_mm)).max() == num_lesions
+
+
+@pytest.mark.parametrize(("min_lesion_mm", "num_missed"), [(2, 20), (8, 0)])
+def test_the_verdict_and_the_table_count_the_same_lesions(tmp_path, min_lesion_mm, num_missed):
+    panel = Panel()
+    metastases = panel.dots(SMALL_LESIONS[:2], radius=0.5)
+    cases = [
+        ([mask | metastases for mask in panel.readers(2)], panel.blob(GOOD)) for _ in range(10)
+    ]
+    readers, models = write_folders(tmp_path, cases, spacing_xyz_mm=(4, 4, 5))
+    result = quorum.compare(readers, models=models, lesions=["all"], min_lesion_mm=min_lesion_mm)
+    missed = result.fifth_reader.set_index("endpoint").loc["missed"]
+    assert missed["num_lesions"] == len(result.lesions) == 10 + num_missed
+    assert missed["model"] * missed["num_lesions"] == pytest.approx(num_missed)
+    assert (result.lesions["missed_by"] == "model").sum() == num_missed
+    if num_missed:
+        assert missed["verdict"] == "inferior"
+    else:
+        assert "20 of a reader's" in missed["notes"]
+
+
+def cord(panel, noise):
+    """Return a tube (z, y, x) whose centre shifts from slice to slice."""
+    _, y, x = np.indices((40, 24, 24))
+    center_y, center_x = 14 + noise * panel.random.normal(size=(2, 40, 1, 1))
+    return np.hypot(y - center_y, x - center_x) < 5 + 0.5 * noise * panel.random.normal()
+
+
+@pytest.mark.parametrize(
+    ("part", "is_drawn", "failed"),
+    [
+        (np.s_[0, 0, 0], True, set()),
+        (np.s_[20, :2, :2], True, {"hausdorff"}),
+        (np.s_[[10, 11, 12, 30, 31]], False, {"hd95", "hausdorff"}),
+    ],
+    ids=["a stray voxel", "a detached blob", "gaps"],
+)
+def test_a_cord_is_judged_by_its_boundary(part, is_drawn, failed):
+    panel = Panel()
+    cases = []
+    for number in range(10):
+        model = cord(panel, 0.1)
+        model[part] = is_drawn
+        readers = {name: cord(panel, 0.7) for name in ("ann", "bob")}
+        votes = Votes.count(readers, {"net": model}, np.array([3.0, 1, 1]))
+        cases.append(CaseVotes(str(number), str(number), "cord", votes))
+    results = judge(cases, for_structure(CRITERIA, cases, ["auto"])).results
+    boundary = {result.endpoint: result.answer for result in results[3:]}
+    assert boundary == {
+        endpoint: "inferior" if endpoint in failed else "not_inferior"
+        for endpoint in ("hd95", "hausdorff")
+    }
+
+
+def test_the_boundarys_advantage_is_a_share_of_the_readers_distance():
+    def bar(length):
+        return np.arange(40)[None, None] < length
+
+    votes = Votes.count({"ann": bar(10), "bob": bar(14)}, {"net": bar(26)}, np.array([1, 0.5, 0.5]))
+    result = ScoredCases.of([CaseVotes("a", "a", "roi", votes)], CRITERIA.ties).estimate(CRITERIA)[
+        -1
+    ]
+    expected = [np.sqrt(8 * 6), 2, 1 - np.sqrt(8 * 6) / 2]
+    assert [result.model, result.reader, result.advantage.value] == pytest.approx(expected)
+
+
+def test_a_paired_organ_is_tested_on_its_boundary_too():
+    def make(panel, _):
+        *readers, model = (mask | panel.dots([(80, 80)], 9) for mask in panel.readers(3))
+        return readers, model
+
+    assert {"lesions", "boundary"} <= set(run(make, num_cases=10)["question"])
+
+
+def test_a_model_that_invents_a_label_passes_on_no_structure(tmp_path):
+    panel = Panel()
+    cases = [(panel.readers(3), panel.blob(0.2)) for _ in range(12)]
+    readers, models = write_folders(tmp_path / "clean", cases)
+    invented = 2 * panel.dots([(80, 80)], 9)
+    _, painting = write_folders(tmp_path, [((), model + invented) for _, model in cases])
+    tests = quorum.compare(readers, models=models | {"painting": painting["model"]}).fifth_reader
+    first = tests.drop_duplicates("name").set_index("name")
+    assert first["verdict"].to_dict() == {"model": "not_inferior", "painting": "inconclusive"}
+    assert "label 2 in 12 cases" in first.loc["painting", "no_pass_reason"]
 
 
 @pytest.mark.parametrize("num_slices", [1, 3])
@@ -195,14 +303,18 @@ def test_readers_who_never_overlap_are_no_yardstick():
 
 
 def test_with_three_readers_too_large_costs_as_much_as_too_small():
-    def advantage(factor, ties):
+    @functools.cache
+    def cases_of(factor):
         generator = np.random.default_rng(0)
         cases = []
         for number, sizes in enumerate(np.exp(generator.normal(6, 0.15, (150, 4)))):
             bars = [np.arange(900)[None, None] < size for size in sizes * (1, 1, 1, factor)]
             votes = Votes.count(dict(zip("abc", bars, strict=False)), {"net": bars[3]}, np.ones(3))
             cases.append(CaseVotes(str(number), str(number), "roi", votes))
-        return ScoredCases.of(cases, ties).mean_advantages()[2]
+        return cases
+
+    def advantage(factor, ties):
+        return ScoredCases.of(cases_of(factor), ties).mean_advantages()[2]
 
     larger, smaller = (advantage(factor, CRITERIA.ties) for factor in (1.2, 1 / 1.2))
     assert larger == pytest.approx(smaller, abs=0.05)
@@ -229,6 +341,26 @@ def test_a_copy_is_named_and_gets_no_verdict(copy, source):
     verdict, text = outcome(make, num_cases=12)
     assert verdict == "none"
     assert source in text
+
+
+@pytest.mark.parametrize("num_independent", [1, 2])
+def test_a_reader_who_retouched_anothers_masks_leaves_no_verdict(num_independent):
+    def make(panel, _):
+        readers = panel.readers(num_independent)
+        retouched = readers[0].copy()
+        retouched[0, :, :30] |= np.roll(readers[0], 1, axis=1)[0, :, :30]
+        return [*readers, retouched], panel.blob(0)
+
+    verdict, text = outcome(make, num_cases=12)
+    assert verdict == "none"
+    assert "ann's mask is nearly identical" in text
+
+
+def test_an_accurate_model_beside_steady_readers_is_no_copy():
+    def make(panel, _):
+        return [panel.blob(0.15, radius) for radius in (18.5, 20, 21.5)], panel.blob(0.1, 20)
+
+    assert outcome(make)[0] == "not_inferior"
 
 
 @pytest.mark.parametrize("num_failed", [0, 2])
@@ -329,15 +461,28 @@ def test_no_bad_model_or_panel_of_a_hostile_reviewer_passes(make):
     assert outcome(make, num_cases=60)[0] != "not_inferior"
 
 
-def test_a_model_that_is_inferior_at_one_site_does_not_pass():
+@pytest.mark.parametrize("num_patients", [1, 4, 12])
+def test_a_model_that_is_inferior_at_one_site_does_not_pass_however_small_it_is(num_patients):
     def make(panel, number):
-        return panel.readers(3), shifted(panel.blob(GOOD), 6 if number < 12 else 0)
+        return panel.readers(3), shifted(panel.blob(GOOD), 7 if number < num_patients else 0)
 
-    assert outcome(make, num_cases=70)[0] == "not_inferior"
-    north = [f"p{number:03}" for number in range(12)]
-    verdict, text = outcome(make, num_cases=70, subgroups={"site: north": north})
+    sites = {"site: north": [f"p{number:03}" for number in range(num_patients)], "site: west": []}
+    verdict, text = outcome(make, num_cases=70, subgroups=sites)
     assert verdict == "inconclusive"
-    assert "site: north" in text
+    assert "inferior in the subgroup site: north" in text
+    assert "no case could be tested in the subgroup site: west" in text
+
+
+def test_any_number_of_sites_are_subgroups_and_a_column_of_names_is_said_to_be_none(caplog):
+    numbers = pd.Series(range(60))
+    columns = {
+        "site": numbers // 2,
+        "region": "r" + (numbers // 3).astype(str),
+        "file": "f" + numbers.astype(str),
+    }
+    labels = list_subgroups(pd.DataFrame(columns).astype(str))
+    assert Counter(label.split(":")[0] for label in labels) == {"site": 30, "region": 20}
+    assert "file has 60 values" in caplog.text
 
 
 @pytest.mark.parametrize("num_readers", [2, 3, 4])

@@ -2,13 +2,16 @@
 
     python tests/bench/bench_fifth_reader.py --out-figure docs/images/fifth_reader_validation.svg
 
-It needs pylidc, and lidc-vois/volumes.csv of the test data, which lists the nodules. Each simulated
-study draws patients with all their nodules, and gives each nodule's radiologists their roles at
-random. So the model is exactly as good as a reader, and its true advantage is 0.
+It needs pylidc, and lidc-vois/volumes.csv and lidc-xml of the test data. Each simulated study draws
+patients with all their cases, and gives each case's radiologists their roles at random. So the
+model is exactly as good as a reader, and its true advantage is 0. The cases are single nodules for
+overlap, size and boundary, and whole scans for lesions.
 """
 
 import itertools
 import os
+import re
+from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path
 
@@ -18,12 +21,13 @@ import pandas as pd
 import tyro
 
 from quorum.agreement.fifth_reader.endpoints import (
+    ENDPOINTS,
+    QUESTIONS,
     CaseVotes,
     Criteria,
     advantage_of,
     case_terms,
     combine,
-    passes,
     plausible_advantages,
 )
 from quorum.agreement.fifth_reader.judging import judge
@@ -33,36 +37,59 @@ from quorum.agreement.votes import Votes
 from quorum.core.bootstrap import INTERVAL
 from quorum.data.datasets.lidc import pylidc_database
 from quorum.data.datasets.lidc.marks import z_by_series
-from quorum.images.contours import contours_by_annotation
+from quorum.data.datasets.lidc.xml_files import read_members
+from quorum.data.datasets.lidc.xml_parser import Session, parse_message
+from quorum.images.contours import Contour, annotation_mask, contour_box, contours_by_annotation
 from quorum.results.evaluation.reader_overlap import DrawnNodule
 
 READERS = ("a", "b", "c", "d")
 DEFAULTS = ComparisonConfig()
 CRITERIA = Criteria(DEFAULTS.margin_dice, DEFAULTS.margin_volume)
-MARGINS = np.array(list(CRITERIA.margins.values()))
+WITH_BOUNDARY = replace(CRITERIA, margin_boundary=DEFAULTS.margin_boundary)
+WITH_LESIONS = replace(CRITERIA, margin_lesions=DEFAULTS.margin_lesions)
 SIZES = STUDY_SIZES[:-1]
 PILOT_PATIENTS = 50
+NUM_SITES = 13
 
 
 def main(num_studies: int = 2000, num_pilots: int = 50, out_figure: Path | None = None):
     """Print coverage, errors and power, by the number of readers beside the model and patients."""
-    nodules = read_nodules(Path(os.environ.get("QUORUM_REAL_DATA", "data/tests")))
-    print(len(nodules), "nodules of", len({nodule.patient for nodule in nodules}), "patients")
+    data = Path(os.environ.get("QUORUM_REAL_DATA", "data/tests"))
+    nodules, scans = read_nodules(data), read_whole_scans(data)
+    table = validate(nodules, CRITERIA, ("overlap", "size"), SIZES, num_studies, num_pilots)
+    validate(scans, WITH_LESIONS, ("lesions",), STUDY_SIZES[1:], num_studies, num_pilots // 5)
+    validate(nodules, WITH_BOUNDARY, ("boundary",), SIZES, num_studies, num_pilots // 5)
+    print(whole_verdicts(nodules, np.random.default_rng(0)).to_string())
+    if out_figure:
+        draw(table, out_figure)
+
+
+def validate(
+    cases: list[CaseVotes],
+    criteria: Criteria,
+    questions: tuple[str, ...],
+    sizes: tuple[int, ...],
+    num_studies: int,
+    num_pilots: int,
+) -> pd.DataFrame:
+    """Print and return how some of the criteria's questions fare in studies of these sizes."""
+    num_patients = len({case.patient for case in cases})
+    print(" and ".join(questions), "on", len(cases), "cases of", num_patients, "patients")
     generator = np.random.default_rng(0)
     rows = []
     for num_readers in (2, 3):
-        population = Population(nodules, num_readers, generator)
+        population = Population(cases, criteria, num_readers, generator)
         predicted = np.array([population.predict_from_pilot() for _ in range(num_pilots)])
-        for size, predictions in zip(SIZES, predicted.T, strict=False):
-            row = {"readers": num_readers, "patients": size, **population.test(size, num_studies)}
+        for size in sizes:
+            predictions = predicted[:, STUDY_SIZES.index(size)]
+            row = {"readers": num_readers, "patients": size}
+            row |= population.test(questions, size, num_studies)
             row["predicted"] = np.median(predictions)
-            row["median error"] = np.median(np.abs(predictions - row["passes"]))
+            row["median error"] = np.median(np.abs(predictions - row["passes all"]))
             rows.append(row)
     table = pd.DataFrame(rows)
-    print(table.round(3).to_string(index=False))
-    print(whole_verdicts(nodules, generator).to_string())
-    if out_figure:
-        draw(table, out_figure)
+    print(table.round(3).to_string(index=False), flush=True)
+    return table
 
 
 def read_nodules(data: Path) -> list[CaseVotes]:
@@ -77,14 +104,69 @@ def read_nodules(data: Path) -> list[CaseVotes]:
         z_mm = slice_z_mm[row.series_uid]
         spacing_mm = (np.median(np.diff(z_mm)), *[pixel_mm[row.series_uid]] * 2)
         drawn = DrawnNodule(row.file, [contours[each] for each in own_ids], z_mm, spacing_mm)
-        masks = dict(zip(READERS, drawn.rasterize()[0], strict=True))
+        # With a single slice, the masks would count as 2D.
+        padded = np.pad(drawn.rasterize()[0], ((0, 0), (0, 1), (0, 0), (0, 0)))
+        masks = dict(zip(READERS, padded, strict=True))
         votes = Votes.count(masks, {}, np.array(spacing_mm))
         nodules.append(CaseVotes(row.file, row.patient_id, "nodule", votes))
     return nodules
 
 
+def read_whole_scans(data: Path) -> list[CaseVotes]:
+    """Return the votes of each scan of these patients, with all that its four readers outlined."""
+    table = pd.read_csv(data / "lidc-vois/volumes.csv")
+    patients = dict(zip(table["series_uid"], table["patient_id"], strict=True))
+    slice_z_mm = z_by_series(pylidc_database.read_slices())
+    pixel_mm = pylidc_database.read_scans().set_index("series_uid")["pixel_spacing_mm"]
+    scans = {}
+    for name, content in read_members(data / "lidc-xml/tcia-lidc-xml.tar.xz").items():
+        found = re.search(rb"<SeriesInstanceUid>([\d.]+)", content)
+        if not found or (uid := found[1].decode()) not in patients:
+            continue
+        sessions = parse_message(name, content).sessions
+        if len(sessions) == len(READERS):
+            z_mm = slice_z_mm[uid]
+            masks = squeezed_masks([outlined_voxels(session, z_mm) for session in sessions])
+            spacing_mm = np.array([np.median(np.diff(z_mm)), pixel_mm[uid], pixel_mm[uid]])
+            votes = Votes.count(dict(zip(READERS, masks, strict=True)), {}, spacing_mm)
+            scans[uid] = CaseVotes(uid, patients[uid], "nodule", votes)
+    return list(scans.values())
+
+
+def outlined_voxels(session: Session, slice_z_mm: np.ndarray) -> np.ndarray:
+    """Return the indices (voxels, 3) of all that a reader outlined. Points are not outlines."""
+    voxels = [np.zeros((0, 3), int)]
+    for mark in session.marks:
+        contours = [
+            Contour(roi.z_mm, roi.is_inclusion, np.array(roi.rows), np.array(roi.columns))
+            for roi in mark.readable_rois
+            if len(roi.rows) > 2
+        ]
+        if mark.is_nodule and contours:
+            box = contour_box(contours, slice_z_mm)
+            starts = [start for start, _ in box]
+            voxels.append(np.argwhere(annotation_mask(contours, slice_z_mm, box)) + starts)
+    return np.concatenate(voxels)
+
+
+def squeezed_masks(voxels_by_reader: list[np.ndarray]) -> np.ndarray:
+    """Return masks (readers, z, y, x) in which each empty stretch is one voxel long.
+
+    That keeps all overlaps and lesions, but not the distances.
+    """
+    readers = np.repeat(range(len(voxels_by_reader)), list(map(len, voxels_by_reader)))
+    indices = []
+    for along_axis in np.concatenate(voxels_by_reader).T:
+        used, positions = np.unique(along_axis, return_inverse=True)
+        steps = np.minimum(np.diff(used, prepend=used[0]), 2)
+        indices.append(np.cumsum(steps)[positions])
+    masks = np.zeros((len(voxels_by_reader), *(np.max(indices, axis=1) + 2)), bool)
+    masks[readers, *indices] = True
+    return masks
+
+
 def whole_verdicts(nodules: list[CaseVotes], generator: np.random.Generator) -> pd.DataFrame:
-    """Count what the safeguards do to a radiologist, in 50 studies of 100 patients each."""
+    """Count what the safeguards do to a radiologist, in 50 studies of 100 patients at 13 sites."""
     patients = sorted({nodule.patient for nodule in nodules})
     rows = []
     for num_readers, _ in itertools.product((2, 3), range(50)):
@@ -96,72 +178,92 @@ def whole_verdicts(nodules: list[CaseVotes], generator: np.random.Generator) -> 
                 votes = nodule.votes.select(others[:num_readers], [model])
                 votes = replace(votes, readers=READERS[:num_readers], models=("model",))
                 cases.append(replace(nodule, votes=votes))
-        judgement = judge(cases, CRITERIA)
+        site_of = {patient: generator.integers(NUM_SITES) for patient in sorted(chosen)}
+        sites = defaultdict(list)
+        for case in cases:
+            sites[f"site: {site_of[case.patient]}"].append(case.name)
+        judgement = judge(cases, WITH_BOUNDARY, sites)
         by_intervals = combine(result.answer for result in judgement.results)
         rows.append((num_readers, by_intervals, judgement.shared["verdict"]))
     return pd.DataFrame(rows, columns=["readers", "intervals", "verdict"]).value_counts(sort=False)
 
 
 class Population:
-    """All patients, with every way of choosing the model and the readers in each nodule."""
+    """All patients, with every way of choosing the model and the readers in each case."""
 
-    def __init__(self, nodules: list[CaseVotes], num_readers: int, generator: np.random.Generator):
+    def __init__(
+        self,
+        cases: list[CaseVotes],
+        criteria: Criteria,
+        num_readers: int,
+        generator: np.random.Generator,
+    ):
+        self.criteria = criteria
         self.generator = generator
         self.num_readers = num_readers
-        self.by_patient = pd.Series(nodules).groupby([each.patient for each in nodules]).agg(list)
+        self.by_patient = pd.Series(cases).groupby([each.patient for each in cases]).agg(list)
         roles = [
             (readers, [model])
             for readers in itertools.combinations(READERS, num_readers)
             for model in READERS
             if model not in readers
         ]
-        terms = [
-            [case_terms(nodule.votes.select(*role), CRITERIA.ties) for role in roles]
-            for own in self.by_patient
-            for nodule in own
-        ]
-        # (nodules, roles, endpoints)
-        self.advantages = advantage_of(np.array(terms))[..., : len(MARGINS)]
-        assert np.allclose(self.advantages.mean(axis=1), 0)
+        terms = np.array(
+            [
+                [case_terms(case.votes.select(*role), criteria.ties) for role in roles]
+                for own in self.by_patient
+                for case in own
+            ]
+        )
+        # Advantages and their denominators: (cases, roles, endpoints, 2)
+        self.terms = np.stack([advantage_of(terms), terms[..., 2]], axis=-1)
+        assert np.allclose(self.terms[..., 0].mean(axis=1), 0)
 
-    def test(self, num_patients: int, num_studies: int) -> dict[str, float]:
-        """Return the shares of studies. Of the endpoints, the extreme ones are given."""
-        sums, counts = self._draw(num_patients, num_studies)
-        low, high, has_passed = np.zeros((3, num_studies, len(MARGINS)))
-        for index, (endpoint, margin) in enumerate(CRITERIA.margins.items()):
-            draws = plausible_advantages(endpoint, sums[..., index], counts, CRITERIA)
-            low[:, index], high[:, index] = np.percentile(draws, INTERVAL, axis=0)
-            has_passed[:, index] = passes(endpoint, sums[..., index].sum(0), low[:, index], margin)
-        coverage = ((low <= 0) & (high >= 0)).mean(axis=0)
+    def test(
+        self, questions: tuple[str, ...], num_patients: int, num_studies: int
+    ) -> dict[str, float]:
+        """Return the shares of studies. Of the questions' endpoints, the extreme ones are given."""
+        drawn = self._draw(num_patients, num_studies)
+        intervals = []
+        for endpoint in self.criteria.margins:
+            sums, counts = np.moveaxis(drawn[:, :, ENDPOINTS.index(endpoint)], -1, 0).copy()
+            draws = plausible_advantages(endpoint, sums, counts, self.criteria)
+            intervals.append(np.percentile(draws, INTERVAL, axis=0))
+        # Each is (studies, endpoints).
+        low, high = np.moveaxis(intervals, 0, -1)
+        margins = np.array(list(self.criteria.margins.values()))
+        is_shown = np.array([QUESTIONS[each] in questions for each in self.criteria.margins])
+        coverage = ((low <= 0) & (high >= 0)).mean(axis=0)[is_shown]
         return {
             "coverage, least": coverage.min(),
             "coverage, most": coverage.max(),
             # With all scores lowered by the margin, a study passes if its interval was above 0.
-            "false passes": (low > 0).mean(axis=0).max(),
-            "inferior": (high < -MARGINS).any(axis=1).mean(),
-            "passes": has_passed.all(axis=1).mean(),
+            "false passes": (low > 0).mean(axis=0)[is_shown].max(),
+            "inferior": (high < -margins)[:, is_shown].any(axis=1).mean(),
+            "passes": (low > -margins)[:, is_shown].all(axis=1).mean(),
+            "passes all": (low > -margins).all(axis=1).mean(),
         }
 
     def predict_from_pilot(self) -> list[float]:
         """Return the chances that the page would plot, from the readers of some patients."""
         pilot = [
-            nodule.select(self.generator.permutation(READERS)[: self.num_readers].tolist())
+            case.select(self.generator.permutation(READERS)[: self.num_readers].tolist())
             for own in self.by_patient.sample(PILOT_PATIENTS, random_state=self.generator)
-            for nodule in own
+            for case in own
         ]
-        return [row["chance"] for row in chance_of_passing(pilot, CRITERIA)]
+        return [row["chance"] for row in chance_of_passing(pilot, self.criteria)]
 
-    def _draw(self, num_patients: int, num_studies: int) -> tuple[np.ndarray, np.ndarray]:
-        """Return summed advantages (patients, studies, endpoints), and the numbers of nodules."""
+    def _draw(self, num_patients: int, num_studies: int) -> np.ndarray:
+        """Return the patients' summed terms: (patients, studies, endpoints, 2)."""
         sizes = self.by_patient.map(len).to_numpy()
         patients = self.generator.integers(len(sizes), size=(num_patients, num_studies))
         first, counts = (np.cumsum(sizes) - sizes)[patients], sizes[patients]
-        sums = np.zeros((*patients.shape, len(MARGINS)))
+        sums = np.zeros((*patients.shape, *self.terms.shape[2:]))
         for number in range(sizes.max()):
             has_it = counts > number
-            roles = self.generator.integers(self.advantages.shape[1], size=has_it.sum())
-            sums[has_it] += self.advantages[first[has_it] + number, roles]
-        return sums, counts.astype(float)
+            roles = self.generator.integers(self.terms.shape[1], size=has_it.sum())
+            sums[has_it] += self.terms[first[has_it] + number, roles]
+        return sums
 
 
 def draw(table: pd.DataFrame, path: Path):

@@ -1,6 +1,7 @@
 """The bootstrap resamples whole patients, and its intervals cover as often as they say."""
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -74,6 +75,12 @@ def test_studentised_intervals_of_skewed_values_cover_with_few_patients():
         coverage[is_studentised] = np.mean((low <= 0) & (high >= 0))
     assert coverage[False] < 0.9
     assert 0.93 <= coverage[True] <= 0.98
+
+
+def test_two_failures_in_forty_give_about_the_bca_interval():
+    dice = np.r_[0, 0, np.random.default_rng(0).normal(0.91, 0.02, 38)]
+    mean = Bootstrap(is_studentised=True).mean(dice, np.arange(40))
+    assert [mean.low, mean.high] == pytest.approx([0.76, 0.91], abs=0.015)
 
 
 @settings(max_examples=30, deadline=None)

@@ -61,7 +61,9 @@ def votes_table(cases: Sequence[Case], **run) -> pd.DataFrame:
     return pd.DataFrame(rows).assign(structure="roi", is_truncated=False, is_located=False, **run)
 
 
-def write_folders(folder: Path, cases: Sequence[Case]) -> tuple[Path, dict[str, Path]]:
+def write_folders(
+    folder: Path, cases: Sequence[Case], spacing_xyz_mm=(1, 1, 1)
+) -> tuple[Path, dict[str, Path]]:
     """Write the cases as volumes; return the readers' folder, and the model's by its name."""
     for number, case in enumerate(cases):
         readers, models = _named(case)
@@ -69,7 +71,9 @@ def write_folders(folder: Path, cases: Sequence[Case]) -> tuple[Path, dict[str, 
             path = folder / ("readers" if name in readers else "") / name / f"p{number:03}.nii.gz"
             path.parent.mkdir(parents=True, exist_ok=True)
             volume = np.pad(mask, ((1, 1), (0, 0), (0, 0))).astype(np.uint8)
-            sitk.WriteImage(sitk.GetImageFromArray(volume), path)
+            image = sitk.GetImageFromArray(volume)
+            image.SetSpacing(spacing_xyz_mm)
+            sitk.WriteImage(image, path)
     return folder / "readers", {"model": folder / "model"}
 
 

@@ -26,6 +26,7 @@ from quorum.results.evaluation.summary import offset_rows, summary_rows
 from quorum.steps.compare_experiments import compare_experiments
 
 BOOTSTRAP = Bootstrap(resamples=500)
+PLANNED = Bootstrap(resamples=500, seed=1, is_studentised=True)
 TABLES = ("summary", "offsets", "pairs", "spread", "ranks", "bland_altman", "calibration")
 
 
@@ -34,7 +35,7 @@ def by_measure(scores):
     scores = set_absent_apart(scores)
     distributions = make_distributions(scores)
     values = sample_values(scores, distributions)
-    summary = pd.DataFrame(summary_rows(scores, distributions, values, BOOTSTRAP))
+    summary = pd.DataFrame(summary_rows(scores, distributions, values, BOOTSTRAP, PLANNED))
     return summary[summary["subset"] == "whole"].set_index(["measure", "reference"])
 
 
@@ -55,6 +56,14 @@ def test_dice_against_the_other_readers_and_its_paired_difference(summary):
     assert difference["high"] - difference["low"] == pytest.approx(0, abs=1e-12)
     assert others.loc["dice", "high"] - others.loc["dice", "low"] > 0.01
     assert (difference["num_samples"], difference["num_patients"]) == (20, 10)
+
+
+def test_a_difference_to_a_reader_has_the_planned_interval():
+    scores = make_scores(nodules=20)
+    scores.loc[(scores["subject"] == "model") & (scores["sample_id"] == "nodule00"), "dice"] -= 0.5
+    row = by_measure(scores).loc["dice_difference", "others"]
+    expected = PLANNED.mean([-0.4] + [0.1] * 19, np.arange(20) // 2)
+    assert [row["low"], row["high"]] == pytest.approx([expected.low, expected.high])
 
 
 def test_images_without_a_lesion_are_scored_apart():

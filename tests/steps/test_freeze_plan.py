@@ -71,6 +71,18 @@ def test_a_test_set_that_was_used_under_version_1_keeps_that_plan(tmp_path):
     assert not criteria.bootstrap.is_studentised
 
 
+def test_a_test_set_that_was_used_before_the_boundarys_question_keeps_its_endpoints(tmp_path):
+    content = yaml.safe_load(ANALYSIS_PLAN.read_text())
+    for added in ("min_lesion_mm", "margin_boundary", "margin_boundary_reason"):
+        del content[added]
+    (tmp_path / "earlier.yaml").write_text(yaml.safe_dump(content))
+    earlier = read_frozen_plan(freeze(tmp_path, tmp_path / "earlier.yaml"))
+    use_test_set(tmp_path)
+    frozen = read_frozen_plan(freeze(tmp_path))
+    assert frozen.plan_sha256 == earlier.plan_sha256
+    assert "hd95" not in frozen.plan.criteria.margins
+
+
 def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):
     freeze(tmp_path)
     assert len(read_test_set_accesses(tmp_path / "test_set_accesses")) == 0

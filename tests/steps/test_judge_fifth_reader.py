@@ -136,13 +136,13 @@ def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(stud
 
 
 def assert_not_inferior_on_the_test_set(fifth):
-    """Check the three endpoints: Dice against the others, against single readers, and volume."""
+    """Check the five endpoints of overlap, size and boundary."""
     of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
-    assert of_test["verdict"].tolist() == ["not_inferior"] * 3
+    assert of_test["verdict"].tolist() == ["not_inferior"] * 5
     assert of_test["no_verdict_reason"].isna().all()
     assert (of_test["low"] > 0).all()
-    assert of_test["num_seeds"].tolist() == [3] * 3
-    assert of_test["num_samples"].tolist() == [NUM_NODULES] * 3
+    assert of_test["num_seeds"].tolist() == [3] * 5
+    assert of_test["num_samples"].tolist() == [NUM_NODULES] * 5
 
 
 def assert_no_verdict_on_cross_validation(fifth):
@@ -184,10 +184,10 @@ def test_the_pipeline_and_quorum_compare_give_the_same_test(fault, tmp_path):
         assert ours[column].tolist() == theirs[column].tolist()
 
 
-def test_a_model_that_is_told_the_place_is_not_tested_on_lesions():
+def test_a_model_that_is_told_the_place_is_tested_on_overlap_and_size_alone():
     panel = Panel()
     cases = [(readers, model | panel.dots(ELSEWHERE)) for readers, model in make_cases(3)]
-    for is_located, num_endpoints in ((False, 5), (True, 3)):
+    for is_located, num_endpoints in ((False, 7), (True, 3)):
         votes = votes_table(cases, seed=0).assign(is_located=is_located)
         (test,) = StructureTest.all_of(votes, PLAN)
         assert len(test.judge(obstacle=None)[0]) == num_endpoints

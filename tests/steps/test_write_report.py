@@ -215,6 +215,18 @@ def with_tables(inputs, folder, tables: dict[str, list[dict[str, object]]]) -> d
     return read_pages(folder / "r")
 
 
+def test_the_banner_does_not_call_the_planned_use_of_the_test_set_exploratory(tmp_path):
+    accesses = [
+        {"access": 1, "experiment": "unet", "is_exploratory": False},
+        {"access": 2, "experiment": "ball", "is_exploratory": True},
+    ]
+    path = save(tmp_path, "test_set_accesses", accesses, "test_set_accesses")
+    write_report(**settings_for(), tables=[path], out_report=tmp_path / "report")
+    page = read_pages(tmp_path / "report")["index"]
+    assert "Exploratory: access 2 (ball)." in page
+    assert "Exploratory results" not in page
+
+
 def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
     shared = {"experiment": "suspicion", "class": "suspicious", "data_kind": "phantom"}
     subjects = {"classifier": 0.91, "diameter": 0.87, "difference": 0.04}

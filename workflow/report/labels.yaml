@@ -59,6 +59,8 @@ codes:
     volume: relative error of the volume
     missed: share of lesions missed
     invented: share of lesions invented
+    hd95: HD95 with single readers
+    hausdorff: Hausdorff distance to single readers
   verdict:
     not_inferior: not inferior to these {reader}s
     inferior: inferior to these {reader}s

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 import scipy  # loads its parts on first use
 
+from quorum.agreement.settings import MIN_LESION_MM
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 
 TOUCHING = np.ones((3, 3, 3), bool)
@@ -15,26 +16,37 @@ TOUCHING = np.ones((3, 3, 3), bool)
 # lesions is no error of detection: the overlap judges contours.
 MIN_COVERED_SHARE = 0.1
 
-# ASSUME: smaller components are specks. All specks of a mask count as one lesion, if together they
-# have this size, so a stray voxel is no finding, but scattered noise is (choice; a lesion of 3 mm
-# has about 14 voxels of 1 mm).
-MIN_LESION_VOX = 5
 
+def label_lesions(
+    mask: BoolArray, spacing_mm: FloatArray, min_lesion_mm: float = MIN_LESION_MM
+) -> IntArray:
+    """Return a mask's lesions (z, y, x), numbered from 1 without gaps.
 
-def label_lesions(mask: BoolArray) -> IntArray:
-    """Return a mask's lesions (z, y, x), numbered from 1 without gaps."""
+    A lesion is a connected component with at least the volume of a ball of the diameter
+    `min_lesion_mm`. In a mask with a single slice, it has at least the area of such a disc. Smaller
+    components are specks, and get 0.
+    """
+    if len(mask) == 1:
+        min_voxels = np.pi / 4 * min_lesion_mm**2 / spacing_mm[1:].prod()
+    else:
+        min_voxels = np.pi / 6 * min_lesion_mm**3 / spacing_mm.prod()
     components, _ = scipy.ndimage.label(mask, TOUCHING)
-    sizes = np.bincount(components[mask], minlength=1)
-    is_lesion = sizes >= MIN_LESION_VOX
+    is_lesion = np.bincount(components[mask], minlength=1) >= max(min_voxels, 1)
     numbers = np.cumsum(is_lesion, dtype=np.int32) * is_lesion
-    if sizes[~is_lesion].sum() >= MIN_LESION_VOX:
-        numbers[~is_lesion & (sizes > 0)] = is_lesion.sum() + 1
     lesions: IntArray = numbers[components]
     return lesions
 
 
-def match_lesions(masks: Sequence[BoolArray]) -> tuple[IntArray, IntArray]:
-    """Match the lesions of every two masks (z, y, x).
+def count_specks(mask: BoolArray, lesions: IntArray) -> int:
+    """Return how many components of a mask (z, y, x) are not among its `label_lesions`."""
+    specks = mask & (lesions == 0)
+    return int(scipy.ndimage.label(specks, TOUCHING)[1]) if specks.any() else 0
+
+
+def match_lesions(
+    masks: Sequence[BoolArray], lesions: Sequence[IntArray]
+) -> tuple[IntArray, IntArray]:
+    """Match the lesions of every two masks (z, y, x), given each mask's `label_lesions`.
 
     Returns:
         Each mask's number of lesions, (masks,); and at [a, b] of (masks, masks), how many of b's
@@ -43,11 +55,11 @@ def match_lesions(masks: Sequence[BoolArray]) -> tuple[IntArray, IntArray]:
     num_lesions = np.zeros(len(masks), int)
     num_missed = np.zeros((len(masks), len(masks)), int)
     for column, mask in enumerate(masks):
-        lesions = label_lesions(mask)[mask]
-        sizes = np.bincount(lesions)[1:]
+        numbers = lesions[column][mask]
+        sizes = np.bincount(numbers)[1:]
         num_lesions[column] = len(sizes)
         for row, other in enumerate(masks):
-            covered = np.bincount(lesions, other[mask])[1:]
+            covered = np.bincount(numbers, other[mask])[1:]
             num_missed[row, column] = (covered < MIN_COVERED_SHARE * sizes).sum()
     return num_lesions, num_missed
 

@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
-from quorum.agreement.lesions import MIN_COVERED_SHARE
+from quorum.agreement.lesions import MIN_COVERED_SHARE, label_lesions
 from quorum.agreement.measures import COMMON_MEASURES, MaskPair, added_path_length_mm, surface_dice
 from quorum.agreement.settings import MeasuringConfig
 from quorum.agreement.structure import DrawnStructure
@@ -27,8 +27,8 @@ def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[st
     readers, models = (
         {name: each.mask for name, each in masks.items()} for masks in (drawn.readers, drawn.models)
     )
-    votes = Votes.count(readers, models, drawn.spacing_mm)
-    lesions = _Lesions(drawn)
+    votes = Votes.count(readers, models, drawn.spacing_mm, config.min_lesion_mm)
+    lesions = _Lesions(drawn, config.min_lesion_mm)
     return {
         "pairs": _pair_rows(drawn, config),
         "repeats": _repeat_rows(drawn, config),
@@ -50,14 +50,19 @@ def _pair_rows(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
 class _Lesions:
     """The components of the readers' union, and who found any reader's lesion in each."""
 
-    def __init__(self, drawn: DrawnStructure) -> None:
+    def __init__(self, drawn: DrawnStructure, min_lesion_mm: float) -> None:
         self.drawn = drawn
         self.sizes_vox, self.centers_vox = _sizes_and_centers(drawn.lesions)
         covered_vox = {
             name: np.bincount(drawn.lesions[mask.mask], minlength=len(self.sizes_vox) + 1)[1:]
             for name, mask in (drawn.readers | drawn.models).items()
         }
-        drawn_vox = np.array([covered_vox[name] for name in drawn.readers])
+        drawn_vox = np.zeros((len(drawn.readers), len(self.sizes_vox)), int)
+        for row, reader in zip(drawn_vox, drawn.readers.values(), strict=True):
+            is_lesion = label_lesions(reader.mask, drawn.spacing_mm, min_lesion_mm) > 0
+            row[:] = np.bincount(drawn.lesions[is_lesion], minlength=len(row) + 1)[1:]
+        # A component that has only specks is no lesion here, as in the fifth-reader test.
+        self.is_lesion = drawn_vox.any(axis=0)
         smallest_vox = np.where(drawn_vox > 0, drawn_vox, self.sizes_vox).min(axis=0)
         self.is_marked_by: dict[str, BoolArray] = {
             name: covered >= MIN_COVERED_SHARE * smallest_vox
@@ -69,7 +74,8 @@ class _Lesions:
         """Return a row per lesion, the largest first."""
         drawn = self.drawn
         rows: list[Row] = []
-        for number, index in enumerate(np.argsort(-self.sizes_vox, kind="stable"), start=1):
+        order = np.argsort(-self.sizes_vox, kind="stable")
+        for number, index in enumerate(order[self.is_lesion[order]], start=1):
             marking = [name for name, is_marked in self.is_marked_by.items() if is_marked[index]]
             center_mm = drawn.geometry.index_to_lps(drawn.start + self.centers_vox[index])
             rows.append(

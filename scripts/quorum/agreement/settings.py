@@ -9,7 +9,13 @@ from quorum.folders.settings import FolderSettings
 
 Ties: TypeAlias = Literal["inside", "outside"]
 ReaderNames: TypeAlias = Literal["kept", "letters"]
-EndpointName: TypeAlias = Literal["others", "readers", "volume", "missed", "invented"]
+EndpointName: TypeAlias = Literal[
+    "others", "readers", "volume", "missed", "invented", "hd95", "hausdorff"
+]
+
+# ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
+# an outline can enclose less than a ball of that size).
+MIN_LESION_MM = 2.0
 
 
 class MeasuringConfig(Settings):
@@ -23,6 +29,11 @@ class MeasuringConfig(Settings):
     """
     tolerance_mm: NonNegativeFloat = 1.0
     """Tolerance of the surface Dice and the added path length [mm; pixels without a spacing]."""
+    min_lesion_mm: NonNegativeFloat = MIN_LESION_MM
+    """A lesion's least size: the diameter of a ball, in 2D a disc [mm; pixels without a spacing].
+
+    Smaller components count as lesions neither in the tables nor in the fifth-reader test.
+    """
 
 
 class ComparisonConfig(MeasuringConfig):
@@ -43,11 +54,16 @@ class ComparisonConfig(MeasuringConfig):
 
     Source: the margin for sensitivity in McKinney 2020, doi 10.1038/s41586-019-1799-6.
     """
-    lesions: tuple[str, ...] = ("auto",)
-    """The structures in which missed and invented lesions are tested: names, `all`, `none`, `auto`.
+    margin_boundary: float = Field(default=0.25, gt=0)
+    """By what share a model's Hausdorff distances may be longer than a reader's.
 
-    `auto` leaves out vessels, and a structure that every mask has in one piece. Choose `none` for
-    organs, and if the model was told where to look.
+    Source: the customary limit for a ratio of geometric means, from studies of bioequivalence.
+    """
+    lesions: tuple[str, ...] = ("auto",)
+    """The structures that are lesions: names, `all`, `none`, or `auto` to tell by the masks.
+
+    They are tested for missed and invented lesions, and all others for their boundary. Choose
+    `none` for organs, and if the model was told where to look.
     """
     scale: tuple[str, ...] = ()
     """The scales of the ratings, each as `COLUMN=SCALE`; by default they follow from the values.

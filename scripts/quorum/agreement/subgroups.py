@@ -1,5 +1,6 @@
 """Divide cases into subgroups by what is known of them, such as their site or age."""
 
+import re
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -7,13 +8,20 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.core.tables import read_foreign_csv
 
-# ASSUME: numbers are divided into thirds, and texts with more than twelve values are names
-# (choice).
+# ASSUME: numbers are divided into thirds. Texts are names if they have more than twelve values, and
+# these have fewer than two cases on average (choice).
 _MAX_TEXT_LEVELS = 12
-# Up to so many different numbers are codes, such as those of sites.
+# Up to so many different numbers are codes.
 _MAX_CODES = 6
+# Each value of such a column is a subgroup, however many there are, and even if they are numbers.
+_SITE_COLUMN = re.compile(
+    r"(?<![a-z])(site|cent(er|re)|hospital|institution|clinic|scanner)"
+    r"[ _-]?(id|code|number|name)?$",
+    re.IGNORECASE,
+)
 
 
 def read_case_columns(path: Path) -> pd.DataFrame:
@@ -51,14 +59,22 @@ def list_subgroups(columns: pd.DataFrame) -> dict[str, list[str]]:
 def divide(column: pd.Series, edges: Sequence[float] | None = None) -> pd.DataFrame | None:
     """Return each known value's `level` and `level_order`; None if there are none, or only names.
 
-    Numbers are divided at the edges, or else into thirds. Each text is a level.
+    Numbers are divided at the edges, or else into thirds. Each text is a level, and so is each
+    number of a site. A column of names gets a warning.
     """
     values = column.dropna()
     if values.empty:
         return None
+    if _SITE_COLUMN.search(str(column.name)):
+        return _text_levels(values.convert_dtypes())
     if is_number(values):
         return _number_levels(values, edges or _thirds(values))
-    return _text_levels(values) if values.astype(str).nunique() <= _MAX_TEXT_LEVELS else None
+    num_levels = values.astype(str).nunique()
+    if num_levels > max(_MAX_TEXT_LEVELS, len(values) / 2):
+        counts = f"{num_levels} values in {len(values)} cases"
+        LOG.warning("warning: %s has %s, so it isn't tested as subgroups", column.name, counts)
+        return None
+    return _text_levels(values)
 
 
 def is_number(column: pd.Series) -> bool:

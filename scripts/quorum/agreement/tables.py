@@ -13,7 +13,7 @@ from quorum.agreement import reliability
 from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, readers_only
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import chance_of_passing
-from quorum.agreement.fifth_reader.safeguards import for_structure
+from quorum.agreement.fifth_reader.safeguards import for_structure, invented_structures
 from quorum.agreement.measuring import PAIR_MEASURES
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
@@ -139,12 +139,14 @@ def summarize(
         check_name(name, ["auto", "all", "none", *structures], "structure", "correct --lesions")
 
     rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
-    for name in structures:
-        structure = _StructureTables(name, tables)
+    by_structure = [_StructureTables(name, tables) for name in structures]
+    votes = [case for structure in by_structure for case in structure.votes]
+    objections = {model: invented_structures(votes, model) for model in models}
+    for structure in by_structure:
         rows["structures"].append(structure.summary())
         rows["readers"] += map(structure.reader_summary, structure.names())
         rows["subgroups"] += structure.subgroup_summaries(subgroups)
-        for table, row in structure.fifth_reader_test(models, config, subgroups):
+        for table, row in structure.fifth_reader_test(objections, config, subgroups):
             rows[table].append(row | structure.key)
     if ratings is not None:
         patients = cases["patient_id"].to_dict()
@@ -262,21 +264,28 @@ class _StructureTables:
                 yield {**self.key, "subgroup": label, **_columns("dice", dice), **counts}
 
     def fifth_reader_test(
-        self, models: Sequence[str], config: ComparisonConfig, subgroups: Mapping[str, list[str]]
+        self,
+        objections: Mapping[str, str | None],
+        config: ComparisonConfig,
+        subgroups: Mapping[str, list[str]],
     ) -> Iterator[tuple[str, Row]]:
-        """Yield rows with their tables' names; none unless a case has two readers."""
+        """Yield rows with their tables' names; none unless a case has two readers.
+
+        `objections` has every model, with what prevents its pass on any structure, or None.
+        """
         if all(len(case.votes.readers) < 2 for case in self.votes):
             return
         margins = (config.margin_dice, config.margin_volume, config.margin_lesions)
-        criteria = Criteria(*margins, BOOTSTRAP)
+        criteria = Criteria(*margins, BOOTSTRAP, margin_boundary=config.margin_boundary)
         pilot = readers_only(self.votes)
         power = chance_of_passing(pilot, for_structure(criteria, pilot, config.lesions))
         yield from (("power", row) for row in power)
-        for model in models:
+        for model, objection in objections.items():
             cases = [case.select(case.votes.readers, [model]) for case in self.votes]
             if not any(case.votes.sizes.any() for case in cases):
                 continue  # such as a label that only another model uses
-            judgement = judge(cases, for_structure(criteria, cases, config.lesions), subgroups)
+            asked = for_structure(criteria, cases, config.lesions)
+            judgement = judge(cases, asked, subgroups, objection=objection)
             yield from (("fifth_reader", row | {"name": model}) for row in judgement.rows())
             yield from (("sensitivity", row | {"name": model}) for row in judgement.analysis_rows())
 

@@ -12,9 +12,10 @@ from typing import Self
 
 import numpy as np
 
+from quorum.agreement.boundaries import hausdorff_distances
 from quorum.agreement.consensus import majorities_of_others
-from quorum.agreement.lesions import match_lesions, measure_elongation
-from quorum.agreement.settings import Ties
+from quorum.agreement.lesions import count_specks, label_lesions, match_lesions, measure_elongation
+from quorum.agreement.settings import MIN_LESION_MM, Ties
 from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.overlap import dice_of_counts
@@ -35,6 +36,9 @@ class Votes:
         num_voxels: Each pattern's size: (patterns,).
         num_lesions: (masks,).
         num_missed: At [a, b] of (masks, masks), how many of b's lesions a misses.
+        num_specks: Each mask's components that are too small for lesions: (masks,).
+        hd95_mm: Of every two masks, (masks, masks); see `hausdorff_distances`.
+        hausdorff_mm: Likewise, the maximal distance.
         elongation: That of the readers' union; see `measure_elongation`.
         voxel_mm3: The volume of a voxel.
     """
@@ -45,6 +49,9 @@ class Votes:
     num_voxels: IntArray
     num_lesions: IntArray
     num_missed: IntArray
+    num_specks: IntArray
+    hd95_mm: FloatArray
+    hausdorff_mm: FloatArray
     elongation: float
     voxel_mm3: float
 
@@ -54,17 +61,21 @@ class Votes:
         readers: Mapping[str, BoolArray],
         models: Mapping[str, BoolArray],
         spacing_mm: FloatArray,
+        min_lesion_mm: float = MIN_LESION_MM,
     ) -> Self:
         """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's."""
         masks = [*readers.values(), *models.values()]
         is_drawn = np.logical_or.reduce(masks)
         patterns, numbers = find_patterns([mask[is_drawn] for mask in masks])
+        lesions = [label_lesions(mask, spacing_mm, min_lesion_mm) for mask in masks]
         return cls(
             tuple(readers),
             tuple(models),
             patterns,
             np.bincount(numbers),
-            *match_lesions(masks),
+            *match_lesions(masks, lesions),
+            np.array(list(map(count_specks, masks, lesions))),
+            *hausdorff_distances(masks, lesions, spacing_mm),
             elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
             voxel_mm3=float(spacing_mm.prod()),
         )
@@ -81,6 +92,9 @@ class Votes:
             num_voxels=np.array(row["num_voxels"], int),
             num_lesions=np.array(row["num_lesions"], int),
             num_missed=np.reshape(row["num_missed"], (num_masks, num_masks)),
+            num_specks=np.array(row["num_specks"], int),
+            hd95_mm=np.reshape(row["hd95_mm"], (num_masks, num_masks)),
+            hausdorff_mm=np.reshape(row["hausdorff_mm"], (num_masks, num_masks)),
             elongation=row["elongation"] or np.nan,
             voxel_mm3=row["voxel_mm3"],
         )
@@ -94,6 +108,9 @@ class Votes:
             "num_voxels": self.num_voxels.tolist(),
             "num_lesions": self.num_lesions.tolist(),
             "num_missed": self.num_missed.ravel().tolist(),
+            "num_specks": self.num_specks.tolist(),
+            "hd95_mm": self.hd95_mm.ravel().tolist(),
+            "hausdorff_mm": self.hausdorff_mm.ravel().tolist(),
             "elongation": self.elongation,
             "voxel_mm3": self.voxel_mm3,
         }
@@ -113,6 +130,9 @@ class Votes:
             self.num_voxels,
             self.num_lesions[columns],
             self.num_missed[columns][:, columns],
+            self.num_specks[columns],
+            self.hd95_mm[columns][:, columns],
+            self.hausdorff_mm[columns][:, columns],
             self.elongation,
             self.voxel_mm3,
         )

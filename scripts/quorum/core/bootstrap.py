@@ -36,6 +36,10 @@ MIN_PATIENTS = 10
 # Keeps a resample of equal values from dividing by 0.
 _MIN_VARIANCE = 1e-24
 
+# ASSUME: a studentised 95 % interval ends within the percentile interval that has tails this many
+# times rarer, that of 99 % (choice; tests/bench/bench_fifth_reader.py measures the coverage).
+_RARER_TAILS = 5
+
 
 @dataclass(frozen=True)
 class Estimate:
@@ -195,10 +199,11 @@ class Bootstrap:
         t_values = shifts * resampled_counts / np.sqrt(np.maximum(squares, _MIN_VARIANCE))
         t_values = _at_least_student(t_values, len(sums))
         standard_error = np.sqrt((residuals**2).sum(axis=0)) / counts.sum(axis=0)
-        # If most values are equal, t can be huge. No interval extends beyond the values seen.
+        deviations = np.clip(-t_values * standard_error, *_reach(shifts, len(sums)))
+        # No interval extends beyond the values seen.
         patient_means = sums / counts
         lowest, highest = patient_means.min(axis=0), patient_means.max(axis=0)
-        clipped: FloatArray = np.clip(mean - t_values * standard_error, lowest, highest)
+        clipped: FloatArray = np.clip(mean + deviations, lowest, highest)
         return clipped
 
     def mean_difference(self, differences: ArrayLike, patients: ArrayLike) -> Difference:
@@ -227,11 +232,13 @@ def sum_by_patient(terms: Array, patients: ArrayLike) -> FloatArray:
     return sums
 
 
+@functools.lru_cache(maxsize=64)
 def student_quantiles(degrees_of_freedom: float, num_values: int) -> FloatArray:
     """Return ascending quantiles of Student's t distribution, at evenly spaced probabilities."""
     from scipy.special import stdtrit
 
     quantiles: FloatArray = stdtrit(degrees_of_freedom, (np.arange(num_values) + 0.5) / num_values)
+    quantiles.setflags(write=False)
     return quantiles
 
 
@@ -335,9 +342,26 @@ def _at_least_student(t_values: FloatArray, num_patients: int) -> FloatArray:
     # rules by simulation on LIDC-IDRI's contours; tests/bench/bench_fifth_reader.py).
     student = student_quantiles((num_patients - 1) / 2, len(t_values))
     # These t values divide by a variance without Bessel's correction.
-    student *= math.sqrt(num_patients / (num_patients - 1))
+    student = student * math.sqrt(num_patients / (num_patients - 1))
     ordered = np.sort(t_values.T)
     return np.where(student < 0, np.minimum(ordered, student), np.maximum(ordered, student)).T
+
+
+def _reach(shifts: FloatArray, num_patients: int) -> tuple[FloatArray, FloatArray]:
+    """Return how far below and above the mean each of the ordered plausible means may be.
+
+    A resample that lacks a sample's few outliers has hardly any spread, so its t is huge, and says
+    nothing about the mean. `shifts` are the resampled means minus the observed: (resamples, ...).
+    """
+    from scipy.special import ndtri, stdtrit
+
+    # With few patients, resampled means scatter too little, by the factor of `_at_least_student`.
+    upper = INTERVAL[1] / 100
+    widening = stdtrit((num_patients - 1) / 2, upper) / ndtri(upper)
+    ordered = np.sort(shifts.T).T * widening * math.sqrt(num_patients / (num_patients - 1))
+    ranks = np.arange(len(shifts))
+    from_end = np.minimum(ranks, ranks[::-1]) // _RARER_TAILS
+    return ordered[from_end], ordered[-1 - from_end]
 
 
 # Cached, because all rows of a table use the same draw.

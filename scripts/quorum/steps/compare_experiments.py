@@ -51,9 +51,10 @@ def compare_experiments(
     structures, seeds, and samples; folds hold different samples and are pooled. Model and reader
     are compared with the same reference on the same nodules, so every difference is paired. The
     95 % confidence intervals are from a percentile bootstrap over patients, with the same seed for
-    every row. Truncated nodules are reported separately, and so are
-    samples in which a structure is absent. Tests flip the sign of each patient's
-    differences. Simulated and cut-out images get numbers, but no conclusions.
+    every row; differences to a reader have the interval of the fifth-reader test. Truncated
+    nodules are reported separately, and so are samples in which a structure is absent. Tests flip
+    the sign of each patient's differences. Simulated and cut-out images get numbers, but no
+    conclusions.
 
     Source: Efron and Tibshirani 1993, An Introduction to the Bootstrap, chapter 13; Holm 1979.
 
@@ -61,7 +62,8 @@ def compare_experiments(
         scores: Tables `scores` of cross-validation, one per run.
         distributions: The same runs' tables `distributions`.
         calibrations: The same runs' tables `calibration`.
-        analysis_plan: Has the significance level, and the correction for multiple tests.
+        analysis_plan: Has that interval, the significance level, and the correction for multiple
+            tests.
         out_summary: Table `summary` to write: every measure's mean.
         out_offsets: Table `offsets` to write: Dice by the click's distance from the centre.
         out_pairs: Table `pairs` to write: tests between experiments.
@@ -95,7 +97,11 @@ def compare_experiments(
         values_by_experiment[experiment] = sample_values(its_scores, its_distributions)
         experiment_columns = {"experiment": experiment, "data_kind": data_kind}
         means = summary_rows(
-            its_scores, its_distributions, values_by_experiment[experiment], bootstrap
+            its_scores,
+            its_distributions,
+            values_by_experiment[experiment],
+            bootstrap,
+            plan.bootstrap,
         )
         summary += _with_columns(means, experiment_columns)
         offsets += _with_columns(offset_rows(its_scores, bootstrap), experiment_columns)

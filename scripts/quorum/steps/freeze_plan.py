@@ -20,7 +20,8 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
 
     The digest covers the plan's content, not its comments. Once the test set has been used, only
     the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
-    it is stored instead of the given one, so that an upgrade changes no verdict.
+    or the given one before it had the question about the boundary, it is stored instead. So an
+    upgrade changes no study's endpoints.
 
     Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
     10.1001/jama.2012.87802).
@@ -35,12 +36,16 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
     """
     plan = AnalysisPlan.read(analysis_plan)
     accesses = read_test_set_accesses(access_log)
-    first_plan = AnalysisPlan.read(FIRST_PLAN)
-    if plan != first_plan and set(accesses["plan_sha256"]) == {first_plan.sha256}:
-        LOG.warning(
-            "warning: the test set was used under %s, which stays in force", FIRST_PLAN.name
-        )
-        plan = first_plan
+    earlier_plans = {
+        FIRST_PLAN.name: AnalysisPlan.read(FIRST_PLAN),
+        "a plan without the boundary": plan.replace(
+            margin_boundary=None, margin_boundary_reason=None
+        ),
+    }
+    for name, earlier in earlier_plans.items():
+        if earlier != plan and set(accesses["plan_sha256"]) == {earlier.sha256}:
+            LOG.warning("warning: the test set was used under %s, which stays in force", name)
+            plan = earlier
     under_other_plans = accesses[accesses["plan_sha256"] != plan.sha256]
     if len(under_other_plans):
         first = under_other_plans.iloc[0]

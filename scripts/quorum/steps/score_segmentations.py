@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
+from quorum.agreement.settings import MIN_LESION_MM
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
@@ -43,6 +44,7 @@ def score_segmentations(
     shards: list[Path],
     splits: Path,
     agreement: Path | None = None,
+    analysis_plan: Path | None = None,
     frozen_plan: Path | None = None,
     access_log: Path | None = None,
     out_scores: Path,
@@ -71,6 +73,7 @@ def score_segmentations(
         shards: HDF5 files of make_samples.
         splits: Table `splits`.
         agreement: Table `agreement`, for the surface Dice at the distance between readers.
+        analysis_plan: Has a lesion's least size. On the test set, the frozen plan's counts.
         frozen_plan: The file of freeze_plan. Predictions of the test set need it.
         access_log: The folder that logs each access to the test set. They need it too.
         out_scores: Table `scores` to write.
@@ -87,8 +90,12 @@ def score_segmentations(
     samples = open_shards(shards)
     split_table = read_table(splits, "splits")
     run = Predictions(predictions)
+    min_lesion_mm = (
+        AnalysisPlan.read(analysis_plan).min_lesion_mm if analysis_plan else MIN_LESION_MM
+    )
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
+        min_lesion_mm = frozen.plan.min_lesion_mm
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
         if not without_verdict and read_test_set_accesses(access_log).empty:
             _require_possible_verdict(run, samples, frozen.plan)
@@ -110,7 +117,7 @@ def score_segmentations(
             read_table(agreement, "agreement"), samples, patients
         )
 
-    scorer = _Scorer(run, samples, consensus, readers_distance_mm)
+    scorer = _Scorer(run, samples, consensus, readers_distance_mm, min_lesion_mm)
     scores: list[Row] = []
     distributions: list[Row] = []
     votes: list[Row] = []
@@ -156,6 +163,7 @@ class _Scorer:
     samples: SampleSet
     consensus: Consensus
     readers_distance_mm: float | None
+    min_lesion_mm: float
 
     def score_sample(self, index: int) -> Iterator[_StructureResult]:
         """Yield, for each structure that was drawn, the scores of its masks and probabilities."""
@@ -215,9 +223,8 @@ class _Scorer:
             sample_columns = self._describe(index) | {"structure": structure}
             votes = []
             if samples.num_readers.max() > 1:
-                votes = [
-                    count_votes(masks[central], references, coverage, samples) | sample_columns
-                ]
+                row = count_votes(masks[central], references, coverage, samples, self.min_lesion_mm)
+                votes = [row | sample_columns]
             scores = [row | sample_columns for row in scores]
             yield _StructureResult(scores, distribution | sample_columns, bins, votes)
 

@@ -157,6 +157,18 @@ def test_the_main_result_names_the_marks_in_images_without_a_lesion():
     assert "of 12 images with nothing to segment, it wrongly marks **25" in answer.result.answer
 
 
+def test_the_first_table_has_the_difference_and_interval_of_the_fifth_reader_test():
+    rows = [("dice", 0.83), ("reader_dice", 0.8), ("dice_difference", 0.03)]
+    summary = table("measure value", rows, reference="others", subset="whole", num_samples=12)
+    test = {"part": "cross_validation", "difference": 0.028, "low": -0.02, "high": 0.07}
+    tests = table(
+        "endpoint verdict", [("others", "none")], no_verdict_reason="folds", num_readers=3, **test
+    )
+    inputs = ReportInputs(tables={"summary": summary, "fifth_reader": tests})
+    (answer,) = MainResults(inputs).answers()
+    assert answer.result.rows[1].gain.as_row() == {"value": 0.028, "low": -0.02, "high": 0.07}
+
+
 def test_a_froc_curve_has_luna16s_rates_on_its_axis():
     (figure,) = MainResults(ReportInputs(tables=detectors())).build().figures
     positions = [figure.body.index(f">{rate}</text>") for rate in ("⅛", "¼", "½", 1, 2, 4, 8)]

@@ -34,6 +34,7 @@ rule score_segmentations:
         shards=SHARD_FILES,
         splits=rules.split_patients.output.splits,
         agreement=COHORT_TABLES.get("agreement", []),
+        analysis_plan=config_file("config/analysis_plan.yaml"),
         frozen_plan=RUNS.frozen_plan,
     output:
         scores="<results>/score_segmentations/{experiment}/{run}.csv",
@@ -63,6 +64,7 @@ rule score_segmentations:
         " --predictions {input.predictions:q}"
         " --shards {input.shards:q}"
         " --splits {input.splits:q}"
+        " --analysis-plan {input.analysis_plan:q}"
         " {params.optional}"
         " --out-scores {output.scores:q}"
         " --out-distributions {output.distributions:q}"

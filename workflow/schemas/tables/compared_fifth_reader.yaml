@@ -5,12 +5,12 @@ columns:
   - structure
   - {name: name, dtype: string, meaning: "name of the model"}
   - {name: verdict, dtype: string, meaning: "on all endpoints together: not_inferior, inferior, inconclusive or none"}
-  - {name: question, dtype: string, meaning: "overlap, size or lesions"}
-  - {name: endpoint, dtype: string, meaning: "others: Dice with the other readers' majority; readers: Dice with single readers; volume: error of the size against that majority, over the mean of both sizes; missed, invented: lesions, as a share of those that a reader marked"}
+  - {name: question, dtype: string, meaning: "overlap, size, lesions or boundary"}
+  - {name: endpoint, dtype: string, meaning: "others: Dice with the other readers' majority; readers: Dice with single readers; volume: error of the size against that majority, over the mean of both sizes; missed, invented: lesions, as a share of those that a reader marked; hd95, hausdorff: the 95th percentile and the maximum of the distances to single readers, in mm or pixels"}
   - {name: answer, dtype: string, meaning: "on this endpoint alone, in the verdict's terms"}
-  - {name: model, dtype: number, nullable: true, meaning: "the model's mean"}
+  - {name: model, dtype: number, nullable: true, meaning: "the model's mean; for distances, the geometric mean"}
   - {name: reader, dtype: number, nullable: true, meaning: "the readers' mean on the same cases"}
-  - {name: difference, dtype: number, nullable: true, meaning: "the model's advantage: by how much its Dice is higher, or its error lower"}
+  - {name: difference, dtype: number, nullable: true, meaning: "the model's advantage: by how much its Dice is higher, or its error lower; for distances, by what share of a reader's they are shorter"}
   - {name: low, meaning: "lower end of its two-sided 95 % interval over patients, which is the one-sided 97.5 % bound"}
   - high
   - {name: margin, dtype: number, meaning: "how much worse the model may be"}

@@ -1,6 +1,6 @@
 table: compared_lesions
 made_by: write_comparison
-meaning: one row per connected component of the readers' union
+meaning: one row per connected component of the readers' union that contains a reader's lesion
 columns:
   - case
   - structure

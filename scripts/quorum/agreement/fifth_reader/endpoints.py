@@ -1,10 +1,13 @@
-"""The endpoints of the three questions, and their intervals.
+"""The endpoints of the questions, and their intervals.
 
 - Overlap. `others`: the Dice with the majority of the other readers, beside that of the reader left
   out. `readers`: the Dice with single readers, beside the Dice between two readers (Hu 2025).
 - Size. `volume`: the relative error of the size against that majority, beside the reader's.
 - Lesions. `missed`: the share of a reader's lesions that the model misses, beside the share that
   another reader misses. `invented`: likewise, the lesions that it marks and that reader doesn't.
+- Boundary. `hd95` and `hausdorff`: the 95th percentile and the maximum of the distances to single
+  readers, beside those between two readers. Their logarithms are averaged, and the advantage is the
+  share by which the model's geometric mean is shorter.
 """
 
 from collections.abc import Iterable, Sequence
@@ -13,10 +16,11 @@ from typing import Literal, TypeAlias
 
 import numpy as np
 import pandas as pd
+from scipy import special
 
 from quorum.agreement.settings import EndpointName, Ties
 from quorum.agreement.votes import BOTH_TIES, Votes
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import (
     INTERVAL,
     MIN_PATIENTS,
@@ -35,12 +39,17 @@ QUESTIONS: dict[EndpointName, str] = {
     "volume": "size",
     "missed": "lesions",
     "invented": "lesions",
+    "hd95": "boundary",
+    "hausdorff": "boundary",
 }
 """The question of each endpoint."""
 
+ENDPOINTS = tuple(QUESTIONS)
+"""The order of the endpoints in all arrays."""
+
 ONE_SIDED_ALPHA = INTERVAL[0] / 100
 
-_ERRORS = ("volume", "missed", "invented")
+_SIGNS = np.array([1 if question == "overlap" else -1 for question in QUESTIONS.values()])
 # ASSUME: the variance of a count is that with two more events on each side, as in Agresti and Coull
 # 1998 (doi 10.1080/00031305.1998.10480550). So no events give an interval too.
 _ADDED_EVENTS = 4
@@ -75,6 +84,8 @@ class Criteria:
         ties: The rules for ties among the other readers. With both, no size is favoured.
         min_patients: With fewer, there is no verdict.
         needs_robustness: Whether a sensitivity analysis can prevent a pass, or only warns.
+        margin_boundary: By what share its distances may be longer than a reader's. None if that
+            question doesn't apply.
     """
 
     margin_dice: float
@@ -84,6 +95,7 @@ class Criteria:
     ties: tuple[Ties, ...] = BOTH_TIES
     min_patients: int = MIN_PATIENTS
     needs_robustness: bool = True
+    margin_boundary: float | None = None
 
     @property
     def margins(self) -> dict[EndpointName, float]:
@@ -95,6 +107,8 @@ class Criteria:
         }
         if self.margin_lesions is not None:
             margins["missed"] = margins["invented"] = self.margin_lesions
+        if self.margin_boundary is not None:
+            margins["hd95"] = margins["hausdorff"] = self.margin_boundary
         return margins
 
 
@@ -109,7 +123,6 @@ class EndpointResult:
     """By how much the model is better than a reader."""
     margin: float
     p_non_inferior: float
-    p_inferior: float
     num_lesions: float | None
     """For shares of lesions, their denominator: the number that a reader marked, on average."""
 
@@ -119,7 +132,7 @@ class EndpointResult:
         advantage = self.advantage
         if np.isnan(advantage.low):
             return "none"
-        if passes(self.endpoint, np.array(advantage.value), np.array(advantage.low), self.margin):
+        if advantage.low > -self.margin:
             return "not_inferior"
         return "inferior" if advantage.high < -self.margin else "inconclusive"
 
@@ -175,6 +188,8 @@ def case_terms(votes: Votes, ties: Sequence[Ties]) -> FloatArray:
     # Between readers, each lesion that one misses is a lesion that the other invents.
     pair_missed = votes.num_missed[:-1, :-1].sum() / num_pairs
     num_lesions = votes.num_lesions[:-1].mean()
+    is_pair = ~np.eye(num_readers, dtype=bool)
+    hd95, hausdorff = np.log(votes.hd95_mm), np.log(votes.hausdorff_mm)
     return np.array(
         [
             (dice[-1].mean(), dice.diagonal().mean(), 1),
@@ -182,14 +197,15 @@ def case_terms(votes: Votes, ties: Sequence[Ties]) -> FloatArray:
             (size_error[-1].mean(), size_error.diagonal().mean(), 1),
             (votes.num_missed[-1, :-1].mean(), pair_missed, num_lesions),
             (votes.num_missed[:-1, -1].mean(), pair_missed, num_lesions),
+            (hd95[-1, :-1].mean(), hd95[:-1, :-1][is_pair].mean(), 1),
+            (hausdorff[-1, :-1].mean(), hausdorff[:-1, :-1][is_pair].mean(), 1),
         ]
     )
 
 
 def advantage_of(terms: FloatArray) -> FloatArray:
     """Return by how much the model is better, from `case_terms`: (..., endpoints)."""
-    signs = np.where(np.isin(list(QUESTIONS), _ERRORS), -1, 1)
-    advantages: FloatArray = signs * (terms[..., 0] - terms[..., 1])
+    advantages: FloatArray = _SIGNS * (terms[..., 0] - terms[..., 1])
     return advantages
 
 
@@ -219,39 +235,67 @@ class ScoredCases:
         return ScoredCases(self.names[is_kept], self.patients[is_kept], self.terms[is_kept])
 
     def mean_advantages(self) -> FloatArray:
-        """Return each endpoint's advantage, in the order of `QUESTIONS`; nan without cases."""
+        """Return the advantage by each of the `ENDPOINTS`; nan without cases."""
         totals = self.terms.sum(axis=0)
-        return advantage_of(totals) / np.where(totals[:, 2] > 0, totals[:, 2], np.nan)
+        means = advantage_of(totals) / np.where(totals[:, 2] > 0, totals[:, 2], np.nan)
+        return np.array(list(map(_as_reported, ENDPOINTS, means)))
 
     def estimate(self, criteria: Criteria) -> list[EndpointResult]:
         """Return each endpoint that applies. Without cases, all values are nan."""
         sums = sum_by_patient(self.terms, self.patients)
         advantages = advantage_of(sums)
+        values = self.mean_advantages()
         results = []
-        for index, (endpoint, margin) in enumerate(criteria.margins.items()):
-            model, reader, total = sums[:, index].sum(axis=0)
-            total = total or np.nan
+        for endpoint, margin in criteria.margins.items():
+            index = ENDPOINTS.index(endpoint)
+            total = sums[:, index, 2].sum() or np.nan
+            means = sums[:, index, :2].sum(axis=0) / total
+            model, reader = np.exp(means) if QUESTIONS[endpoint] == "boundary" else means
             draws = np.array([np.nan])
             if len(sums) >= MIN_PATIENTS and total > 0:
                 counts = sums[:, index, 2]
                 draws = plausible_advantages(endpoint, advantages[:, index], counts, criteria)
             low, high = np.percentile(draws, INTERVAL)
-            value = self.mean_advantages()[index]
             # The fraction at or beyond the margin, with one more so that p is never 0.
             num_beyond = np.heaviside(-margin - draws, 1).sum()
             results.append(
                 EndpointResult(
                     endpoint=endpoint,
-                    model=model / total,
-                    reader=reader / total,
-                    advantage=CohortEstimate(value, low, high, len(self.names), len(sums)),
+                    model=model,
+                    reader=reader,
+                    advantage=CohortEstimate(values[index], low, high, len(self.names), len(sums)),
                     margin=margin,
                     p_non_inferior=(1 + num_beyond) / (len(draws) + 1),
-                    p_inferior=1 - num_beyond / len(draws),
                     num_lesions=total if QUESTIONS[endpoint] == "lesions" else None,
                 )
             )
         return results
+
+    def p_inferior(self, endpoint: EndpointName, margin: float, study: "ScoredCases") -> float:
+        """Return the p value of a one-sided t test that these cases are beyond the margin.
+
+        They are a subgroup of the `study`, whose scatter between patients lets even a single
+        patient be tested. A subgroup that is large enough for an interval may use its own instead.
+        """
+        _, variance, _ = study._moments(endpoint)
+        degrees_of_freedom = study.patients.nunique() - 1
+        mean, own_variance, total = self._moments(endpoint)
+        num_patients = self.patients.nunique()
+        if num_patients >= MIN_PATIENTS and own_variance < variance:
+            variance, degrees_of_freedom = own_variance, num_patients - 1
+        added = _ADDED_EVENTS if QUESTIONS[endpoint] == "lesions" else _ROUNDING
+        standard_error = np.sqrt(num_patients * variance + added) / total
+        limit = -np.log1p(margin) if QUESTIONS[endpoint] == "boundary" else -margin
+        return float(special.stdtr(degrees_of_freedom, (mean - limit) / standard_error))
+
+    def _moments(self, endpoint: EndpointName) -> tuple[float, float, float]:
+        """Return the mean of `advantage_of`, the patients' variance, and the denominator."""
+        index = ENDPOINTS.index(endpoint)
+        terms = sum_by_patient(self.terms, self.patients)
+        sums, counts = advantage_of(terms)[:, index], terms[:, index, 2]
+        total = max(counts.sum(), _ROUNDING)
+        mean = sums.sum() / total
+        return mean, ((sums - mean * counts) ** 2).sum() / max(len(sums) - 1, 1), total
 
 
 def plausible_advantages(
@@ -263,7 +307,7 @@ def plausible_advantages(
     a standard error that treats each patient as a cluster.
     """
     if QUESTIONS[endpoint] != "lesions":
-        return criteria.bootstrap.plausible_means(sums, counts)
+        return _as_reported(endpoint, criteria.bootstrap.plausible_means(sums, counts))
     num_patients = len(sums)
     total = np.maximum(counts.sum(axis=0), _ROUNDING)
     share = sums.sum(axis=0) / total
@@ -274,17 +318,13 @@ def plausible_advantages(
     return draws
 
 
-def passes(endpoint: EndpointName, value: FloatArray, low: FloatArray, margin: float) -> BoolArray:
-    """Return whether advantages pass, given the lower ends of their intervals.
-
-    A model that errs on no more lesions than the readers isn't failed for a lack of events.
-    """
-    has_no_more_errors = (QUESTIONS[endpoint] == "lesions") & (value > -_ROUNDING)
-    return (low > -margin) | has_no_more_errors
-
-
 def combine(answers: Iterable[Verdict]) -> Verdict:
     """Return the answer to several questions together: one inferior decides, and all must pass."""
     given = set(answers)
     order: tuple[Verdict, ...] = ("inferior", "none", "inconclusive", "not_inferior")
     return next((verdict for verdict in order if verdict in given), "none")
+
+
+def _as_reported(endpoint: EndpointName, means: FloatArray) -> FloatArray:
+    """Return means of `advantage_of` as advantages: logarithms of ratios become shares."""
+    return -np.expm1(-means) if QUESTIONS[endpoint] == "boundary" else means

@@ -20,11 +20,11 @@ from quorum.agreement.fifth_reader.safeguards import (
     Copies,
     Failures,
     Panel,
+    ignored_specks,
     is_concordant,
     repeated_cases,
 )
 from quorum.agreement.fifth_reader.wording import ANSWERS, NOTE_SEPARATOR
-from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.tables import Row
 
 _THIRDS = ("smallest third", "middle third", "largest third")
@@ -51,23 +51,60 @@ class Analysis:
         """What its intervals say."""
         return combine(result.answer for result in self.results)
 
-    def objection(self, num_subgroups: int) -> str | None:
-        """Return why it prevents a pass; None if it doesn't."""
-        if self.kind == "required":
-            if self.verdict == "not_inferior":
-                return None
+    @property
+    def is_beyond_margin(self) -> bool:
+        """Whether any estimate is worse than its margin allows."""
+        return any(result.is_beyond_margin for result in self.results)
+
+    def objection(self) -> str | None:
+        """Return why a sensitivity analysis prevents a pass; None if it doesn't."""
+        if self.kind == "required" and self.verdict != "not_inferior":
             outcome = "can't be tested" if self.verdict == "none" else f"is {ANSWERS[self.verdict]}"
             return f"{self.label}, it {outcome}"
-        if self.verdict == "none":
-            return None
-        if self.kind == "subgroup":
-            # Bonferroni's correction: among many subgroups, one looks bad by chance.
-            alpha = ONE_SIDED_ALPHA / (num_subgroups * len(self.results))
-            is_inferior = any(result.p_inferior < alpha for result in self.results)
-            return f"it is inferior in the subgroup {self.label}" if is_inferior else None
-        if any(result.is_beyond_margin for result in self.results):
+        if self.is_beyond_margin:
             return f"{self.label}, it is worse than the margin allows"
         return None
+
+
+@dataclass(frozen=True)
+class _Subgroups:
+    """The test in each subgroup, however small.
+
+    Attributes:
+        analyses: One per subgroup.
+        objection: It names those in which the model is clearly inferior; None if there are none.
+        notes: They name the others that are beyond a margin, or have nothing to test.
+    """
+
+    analyses: list[Analysis]
+    objection: str | None
+    notes: list[str]
+
+    @staticmethod
+    def test(
+        subgroups: Mapping[str, Collection[str]], scored: ScoredCases, criteria: Criteria
+    ) -> "_Subgroups":
+        """Test each subgroup, given by the names of its cases."""
+        # Bonferroni's correction: among many subgroups, one looks bad by chance.
+        alpha = ONE_SIDED_ALPHA / (len(subgroups) * len(criteria.margins))
+        analyses = []
+        inferior, doubtful, untested = [], [], []
+        for label, names in subgroups.items():
+            part = scored.only(names)
+            analyses.append(Analysis(label, "subgroup", part.estimate(criteria)))
+            if part.names.empty:
+                untested.append(label)
+            elif any(part.p_inferior(*each, scored) < alpha for each in criteria.margins.items()):
+                inferior.append(label)
+            elif analyses[-1].is_beyond_margin:
+                doubtful.append(label)
+        notes = []
+        if doubtful:
+            notes.append(f"it is beyond a margin, perhaps by chance, in {_subgroups(doubtful)}")
+        if untested:
+            notes.append(f"no case could be tested in {_subgroups(untested)}")
+        objection = f"it is inferior in {_subgroups(inferior)}" if inferior else None
+        return _Subgroups(analyses, objection, notes)
 
 
 @dataclass(frozen=True)
@@ -104,6 +141,7 @@ def judge(
     criteria: Criteria,
     subgroups: Mapping[str, Collection[str]] | None = None,
     obstacle: str | None = None,
+    objection: str | None = None,
 ) -> Judgement:
     """Test a model as one more reader.
 
@@ -112,6 +150,7 @@ def judge(
         criteria: The margins and intervals.
         subgroups: By a subgroup's label, the names of its cases. Thirds by size are added.
         obstacle: A reason outside the masks why there can be no verdict.
+        objection: A reason outside this structure why the model can't pass.
     """
     testable = [case for case in cases if is_testable(case.votes)]
     scored = ScoredCases.of(testable, criteria.ties)
@@ -120,9 +159,7 @@ def judge(
     copies = Copies.find(testable)
     failures = Failures.count(cases)
     analyses = list(_sensitivity_analyses(testable, scored, panel, copies, criteria))
-    all_subgroups = {**_size_thirds(testable), **(subgroups or {})}
-    for label, names in all_subgroups.items():
-        analyses.append(Analysis(label, "subgroup", scored.only(names).estimate(criteria)))
+    by_subgroup = _Subgroups.test({**_size_thirds(testable), **(subgroups or {})}, scored, criteria)
 
     by_intervals = combine(result.answer for result in results)
     num_annotated = len({case.name for case in cases})
@@ -146,19 +183,24 @@ def judge(
     if num_missing and by_intervals == "inferior":
         notes.append(missing)
     notes += panel.notes
+    ignores_specks = criteria.margin_lesions or criteria.margin_boundary
+    if ignores_specks and (specks := ignored_specks(testable)):
+        notes.append(specks)
 
     no_pass_reason = None
-    if verdict == "not_inferior":
+    if verdict in ("not_inferior", "inconclusive"):
         objections = [
+            objection,
             _failure_objection(failures, criteria),
             _single_reader_objection(cases, results[1]),
-            *(analysis.objection(len(all_subgroups)) for analysis in analyses),
+            *(analysis.objection() for analysis in analyses if verdict == "not_inferior"),
+            by_subgroup.objection,
         ]
-        raised = [objection for objection in objections if objection]
-        if raised and criteria.needs_robustness:
+        raised = [each for each in objections if each]
+        if raised and verdict == "not_inferior" and criteria.needs_robustness:
             verdict = "inconclusive"
             no_pass_reason = raised.pop(0)
-        notes += raised
+        notes += raised + by_subgroup.notes
     if verdict != "none" or panel.outliers:
         notes += _deciding_readers(analyses, by_intervals)
 
@@ -172,7 +214,7 @@ def judge(
         "num_missing_cases": num_missing,
         **failures.as_row(),
     }
-    return Judgement(results, analyses, shared)
+    return Judgement(results, analyses + by_subgroup.analyses, shared)
 
 
 def _sensitivity_analyses(
@@ -214,10 +256,12 @@ def _sensitivity_analyses(
 def _size_thirds(cases: Sequence[CaseVotes]) -> dict[str, list[str]]:
     """Divide cases by the mean size of all masks. The readers' alone would bias the comparison."""
     sizes = {case.name: case.votes.sizes.mean() * case.votes.voxel_mm3 for case in cases}
-    if len(sizes) < len(_THIRDS) * MIN_PATIENTS:
-        return {}
     thirds = np.array_split(sorted(sizes, key=sizes.__getitem__), len(_THIRDS))
     return {f"size: {name}": third.tolist() for name, third in zip(_THIRDS, thirds, strict=True)}
+
+
+def _subgroups(labels: Sequence[str]) -> str:
+    return f"the subgroup{'s' if len(labels) > 1 else ''} {'; '.join(labels)}"
 
 
 def _failure_objection(failures: Failures, criteria: Criteria) -> str | None:

@@ -11,10 +11,9 @@ from dataclasses import replace
 import numpy as np
 
 from quorum.agreement.fifth_reader.endpoints import (
-    QUESTIONS,
+    ENDPOINTS,
     CaseVotes,
     Criteria,
-    passes,
     plausible_advantages,
     readers_only,
 )
@@ -33,8 +32,9 @@ _NUM_ASSIGNMENTS = 24
 # readers' errors are normal; 0.26 for sizes in LIDC-IDRI).
 _SHARED_READER = 0.25
 # ASSUME: a third of the variance of a pair's Dice lies between cases, and cancels in a paired test.
-# Two readers alone can't show that share (measured on LIDC-IDRI; for sizes it is about 0).
-_WITHIN_CASES = np.array([2 / 3, 2 / 3, 1])
+# Two readers alone can't show that share (measured on LIDC-IDRI; for sizes it is about 0, and for
+# distances about a half).
+_WITHIN_CASES = {"others": 2 / 3, "readers": 2 / 3, "volume": 1, "hd95": 0.6, "hausdorff": 0.4}
 
 
 def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Row]:
@@ -50,7 +50,7 @@ def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Ro
     generator = np.random.default_rng(criteria.bootstrap.seed)
     # In each assignment, a random reader of each case plays the model.
     terms = [generator.choice(_stand_ins(case.votes, criteria), _NUM_ASSIGNMENTS) for case in pilot]
-    sums, counts = sum_by_patient(np.array(terms), patients).reshape(-1, len(QUESTIONS), 2).T
+    sums, counts = sum_by_patient(np.array(terms), patients).reshape(-1, len(ENDPOINTS), 2).T
     # Such a model has no advantage on average.
     sums -= counts * (sums.sum(axis=1) / np.maximum(counts.sum(axis=1), 1))[:, None]
 
@@ -70,10 +70,10 @@ def passing_studies(sums: FloatArray, counts: FloatArray, criteria: Criteria) ->
     `sums` are advantages and `counts` their denominators, both (endpoints, patients, studies).
     """
     has_passed = np.ones(sums.shape[-1], bool)
-    for index, (endpoint, margin) in enumerate(criteria.margins.items()):
+    for endpoint, margin in criteria.margins.items():
+        index = ENDPOINTS.index(endpoint)
         draws = plausible_advantages(endpoint, sums[index], counts[index], criteria)
-        low = np.percentile(draws, INTERVAL[0], axis=0)
-        has_passed &= passes(endpoint, sums[index].sum(axis=0), low, margin)
+        has_passed &= np.percentile(draws, INTERVAL[0], axis=0) > -margin
     return has_passed
 
 
@@ -85,11 +85,17 @@ def _stand_ins(votes: Votes, criteria: Criteria) -> FloatArray:
     """
     num_readers = len(votes.readers)
     dice, size_error = votes.against_others(criteria.ties)
-    pair_dice = (votes.pair_dice.sum(axis=1) - 1) / (num_readers - 1)
-    scores = np.column_stack([dice.diagonal(), pair_dice, -size_error.diagonal()])
+    is_pair = ~np.eye(num_readers, dtype=bool)
+    pair_dice, hd95, hausdorff = (
+        values.mean(axis=1, where=is_pair)
+        for values in (votes.pair_dice, np.log(votes.hd95_mm), np.log(votes.hausdorff_mm))
+    )
+    scores = np.column_stack(
+        [dice.diagonal(), pair_dice, -size_error.diagonal(), -hd95, -hausdorff]
+    )
     if num_readers == 2:
         # Both have the same scores, so their scatter between cases has to serve.
-        scores *= np.sqrt(_advantage_variance(2) * _WITHIN_CASES)
+        scores *= np.sqrt(_advantage_variance(2) * np.array(list(_WITHIN_CASES.values())))
     else:
         # Each pair's score counts for both of its readers, which shrinks the differences.
         scores = (scores - scores.mean(axis=0)) * num_readers / (num_readers - 2)
@@ -99,9 +105,12 @@ def _stand_ins(votes: Votes, criteria: Criteria) -> FloatArray:
     errors = np.column_stack([votes.num_missed.sum(axis=1), votes.num_missed.sum(axis=0)])
     errors = (errors - errors.mean(axis=0)) / (num_readers - 1)
     errors *= math.sqrt((num_readers + 1) / (num_readers - 1))
-    advantages = np.hstack([scores, -errors])
+    is_of_lesions = ~np.isin(ENDPOINTS, list(_WITHIN_CASES))
+    advantages = np.empty((num_readers, len(ENDPOINTS)))
+    advantages[:, ~is_of_lesions] = scores
+    advantages[:, is_of_lesions] = -errors
     counts = np.ones_like(advantages)
-    counts[:, scores.shape[1] :] = votes.num_lesions.mean()
+    counts[:, is_of_lesions] = votes.num_lesions.mean()
     return np.stack([advantages, counts], axis=-1)
 
 

@@ -1,9 +1,8 @@
 """What would make the endpoints mislead: a poor panel, a copy, repeated cases, rare failures."""
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import combinations
 
 import numpy as np
 from scipy import special
@@ -19,6 +18,7 @@ from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
 from quorum.folders.names import natural_order
+from quorum.pages.formatting import format_count
 
 # ASSUME: readers who share less than half of their masks, or of their lesions, are no yardstick.
 # Neither are just two readers, if one draws twice the size of the other (choice).
@@ -29,16 +29,19 @@ _MAX_SIZE_RATIO = 2.0
 _GOOD_DICE = 0.7
 # ASSUME: two masks disagree wholly below an IoU of 0.1 (a hit in nnDetection, arXiv 2106.00817).
 _MIN_HIT_DICE = 2 * 0.1 / (1 + 0.1)
-# ASSUME: a mask is a copy if it differs from its source by less than this share of what two readers
-# differ by (choice; a perfect model differs from the majority of five by about 0.5). That is the
-# lower quartile of all pairs, so that a poor reader doesn't raise it.
-_COPY_DISTANCE = 0.2
+# ASSUME: two masks are nearly identical from this Dice on (choice: between the 0.990 of a simulated
+# accurate model with a steady reader, and the 0.994 of a reader who retouched another's masks).
+_NEARLY_IDENTICAL_DICE = 0.992
+# Masks aren't independent if they are nearly identical in most cases, or identical in this share.
+_MAX_IDENTICAL_SHARE = 0.25
 # What happens in more than this share of the cases is named.
 _NOTABLE_SHARE = 0.1
-# Nobody is accused of copies or of blank files unless chance is this unlikely to explain them.
+# Nobody is accused of blank files unless chance is this unlikely to explain them.
 _STRICT_ALPHA = 0.001
 # ASSUME: a structure that is ten times longer than thick is a vessel, not a lesion (choice).
 _MAX_LESION_ELONGATION = 10
+# An organ has one piece, or two if it is paired.
+_MAX_ORGAN_PIECES = 2
 
 _OUTLIER_NOTES = {
     "readers": "{} has a Dice of {:.2f} with the other readers, who have {:.2f} with each other",
@@ -98,7 +101,7 @@ class Panel:
         dice = float(np.mean([_readers_dice(case.votes) for case in cases]))
         if MIN_READERS_DICE <= dice < _GOOD_DICE:
             notes.append(f"the readers agree poorly, with a mean Dice of {dice:.2f}")
-        problem = next(_panel_problems(cases, dice, rest, criteria), None)
+        problem = next(_panel_problems(cases, dice, readers, rest, criteria), None)
         return Panel(tuple(readers), tuple(outliers), problem, tuple(notes))
 
 
@@ -162,48 +165,91 @@ class Failures:
 
 @dataclass(frozen=True)
 class Copies:
-    """The cases in which a model's mask is a reader's or their consensus, or very nearly.
+    """The cases in which a mask is nearly identical to a reader's, or to the readers' consensus.
 
     Attributes:
         names: Those cases.
-        problem: If they are too many for chance, a sentence that names the source.
+        problem: If the masks aren't independent, a sentence that names their source.
     """
 
     names: frozenset[str]
     problem: str | None
 
     @staticmethod
-    def find(cases: Sequence[CaseVotes]) -> "Copies":
-        """Find them among testable cases."""
-        drawn = [case for case in cases if case.votes.sizes[-1]]
-        panels = [case.votes for case in readers_only(drawn)]
-        if not panels:
-            return Copies(frozenset(), None)
-        distances = np.concatenate([1 - _of_pairs(votes) for votes in panels])
-        limit = _COPY_DISTANCE * float(np.quantile(distances, 0.25))
-        sources = {case.name: _source_of(case.votes, limit) for case in drawn}
-        counts = Counter(filter(None, sources.values()))
+    def find(cases: Sequence[CaseVotes], owner: str = "its") -> "Copies":
+        """Find them for the model of each case, which may be a reader in that role.
 
-        # Readers come that close to each other by chance, and a model has more masks to resemble.
-        num_readers = np.mean([len(votes.readers) for votes in panels])
-        chance = float(np.clip(2 * num_readers * (distances <= limit).mean(), _NOTABLE_SHARE, 0.5))
+        `owner` is how the sentence says whose masks they are.
+        """
+        drawn = [
+            case
+            for case in cases
+            if case.votes.readers and case.votes.models and case.votes.sizes[-1]
+        ]
+        closest = {case.name: _closest_source(case.votes) for case in drawn}
+        copied = {
+            name: source
+            for name, (source, dice) in closest.items()
+            if dice >= _NEARLY_IDENTICAL_DICE
+        }
+        num_identical = sum(dice == 1 for _, dice in closest.values())
+        is_habit = len(copied) > len(closest) / 2 or num_identical > _MAX_IDENTICAL_SHARE * len(
+            closest
+        )
         problem = None
-        if _tail(counts.total(), len(sources), chance) < _STRICT_ALPHA:
-            origins = " or ".join(source for source, _ in counts.most_common())
+        if is_habit and len(copied) > _NOTABLE_SHARE * len({case.name for case in cases}):
+            sources = " or ".join(source for source, _ in Counter(copied.values()).most_common())
             problem = (
-                f"in {counts.total()} of {len(sources)} cases, its mask is a copy of {origins}"
+                f"in {len(copied)} of {len(closest)} cases, {owner} mask is nearly identical to "
+                f"{sources}, so they aren't independent"
             )
-        return Copies(frozenset(name for name, source in sources.items() if source), problem)
+        return Copies(frozenset(copied), problem)
 
 
 def for_structure(
     criteria: Criteria, cases: Sequence[CaseVotes], lesions: Sequence[str]
 ) -> Criteria:
-    """Return criteria without the question of lesions, unless the setting `lesions` asks it."""
-    is_named = "all" in lesions or any(case.structure in lesions for case in cases)
-    if is_named or ("auto" in lesions and _has_lesions(cases)):
-        return criteria
-    return replace(criteria, margin_lesions=None)
+    """Return criteria that ask about lesions or about the boundary, by the setting `lesions`.
+
+    With `auto`, both are asked if the readers' masks could be those of an organ or of lesions.
+    """
+    if "all" in lesions or any(case.structure in lesions for case in cases):
+        return replace(criteria, margin_boundary=None)
+    if "auto" not in lesions or not _may_be_lesions(cases):
+        return replace(criteria, margin_lesions=None)
+    return criteria if _may_be_an_organ(cases) else replace(criteria, margin_boundary=None)
+
+
+def invented_structures(cases: Sequence[CaseVotes], model: str) -> str | None:
+    """Return why a model can't pass if it draws structures that no reader draws; else None.
+
+    `cases` are those of all structures. Specks don't count.
+    """
+    in_use = {case.structure for case in cases if case.select(case.votes.readers).votes.sizes.any()}
+    counts = Counter(
+        case.structure
+        for case in cases
+        if case.structure not in in_use and case.select((), [model]).votes.num_lesions.any()
+    )
+    if not counts:
+        return None
+    drawn = " and ".join(
+        f"{structure} in {format_count(count, 'case')}" for structure, count in counts.items()
+    )
+    return f"it draws what no reader draws: {drawn}"
+
+
+def ignored_specks(cases: Sequence[CaseVotes]) -> str | None:
+    """Return a note if many components of testable cases are too small for lesions; else None."""
+    of_model = sum(case.votes.num_specks[-1] for case in cases)
+    of_reader = sum(case.votes.num_specks[:-1].mean() for case in cases)
+    num_lesions = sum(case.votes.num_lesions[:-1].mean() for case in cases)
+    if max(of_model, of_reader) <= _NOTABLE_SHARE * num_lesions:
+        return None
+    return (
+        f"components below a lesion's least size (min_lesion_mm) don't count as lesions: "
+        f"{of_model:.0f} of the model's, and {of_reader:.0f} of a reader's"
+    )
 
 
 def is_concordant(votes: Votes) -> bool:
@@ -223,7 +269,7 @@ def repeated_cases(cases: Sequence[CaseVotes]) -> set[str]:
     return repeated if len(repeated) > _NOTABLE_SHARE * len(panels) else set()
 
 
-def _has_lesions(cases: Sequence[CaseVotes]) -> bool:
+def _may_be_lesions(cases: Sequence[CaseVotes]) -> bool:
     """Return whether a structure is neither thin like vessels, nor in one piece in every mask."""
     if all(case.votes.num_lesions.max() <= 1 for case in cases):
         return False
@@ -232,8 +278,18 @@ def _has_lesions(cases: Sequence[CaseVotes]) -> bool:
     return len(known) > 0 and bool(np.median(known) <= _MAX_LESION_ELONGATION)
 
 
+def _may_be_an_organ(cases: Sequence[CaseVotes]) -> bool:
+    """Return whether the readers rarely draw more pieces than an organ has."""
+    pieces = np.concatenate([case.votes.num_lesions[: len(case.votes.readers)] for case in cases])
+    return bool((pieces > _MAX_ORGAN_PIECES).sum() <= _NOTABLE_SHARE * np.count_nonzero(pieces))
+
+
 def _panel_problems(
-    cases: Sequence[CaseVotes], dice: float, trusted: Sequence[str], criteria: Criteria
+    cases: Sequence[CaseVotes],
+    dice: float,
+    readers: Sequence[str],
+    trusted: Sequence[str],
+    criteria: Criteria,
 ) -> Iterator[str]:
     """Yield why readers with this mean Dice are no yardstick. `trusted` are the non-outliers."""
     if dice < MIN_READERS_DICE:
@@ -241,22 +297,16 @@ def _panel_problems(
     if len(trusted) < 2:
         yield "without the reader who left masks empty, there are no two readers to compare"
 
-    by_pair = defaultdict(list)
-    for votes in (case.votes for case in cases):
-        for (a, first), (b, second) in combinations(enumerate(votes.readers), 2):
-            if votes.sizes[[a, b]].all():
-                by_pair[first, second].append(
-                    (votes.pair_dice[a, b], votes.sizes[a] / votes.sizes[b])
-                )
-    for (first, second), values in by_pair.items():
-        dices, ratios = np.transpose(values)
-        num_equal = int((dices == 1).sum())
-        if num_equal > len(cases) * _NOTABLE_SHARE and num_equal > len(dices) / 2:
-            counts = f"{num_equal} of {len(dices)} cases"
-            yield f"{first} and {second} have identical masks in {counts}, so they are one reader"
-        ratio = np.exp(abs(np.median(np.log(ratios))))
-        if len(by_pair) == 1 and ratio > _MAX_SIZE_RATIO:
-            yield f"the sizes of {first} and {second} differ by a factor of {ratio:.1f}"
+    for name in readers:
+        if problem := Copies.find(_as_model(cases, name, readers), f"{name}'s").problem:
+            yield problem
+
+    both_drawn = [case for case in cases if case.votes.sizes.all()]
+    if len(readers) == 2 and both_drawn:
+        sizes = [case.select(readers).votes.sizes for case in both_drawn]
+        ratio = np.exp(abs(np.median(np.diff(np.log(sizes)))))
+        if ratio > _MAX_SIZE_RATIO:
+            yield f"the sizes of {' and '.join(readers)} differ by a factor of {ratio:.1f}"
 
     if criteria.margin_lesions is not None:
         num_lesions = sum(case.votes.num_lesions.mean() for case in cases)
@@ -271,8 +321,7 @@ def _find_outlier(
     """Return the reader who is most clearly inferior to the others, with a sentence; or None."""
     findings = []
     for name in readers:
-        others = [reader for reader in readers if reader != name]
-        scored = ScoredCases.of((case.select(others, [name]) for case in cases), criteria.ties)
+        scored = ScoredCases.of(_as_model(cases, name, readers), criteria.ties)
         for result in scored.estimate(criteria):
             if result.answer == "inferior" and result.endpoint in _OUTLIER_NOTES:
                 note = _OUTLIER_NOTES[result.endpoint].format(name, result.model, result.reader)
@@ -280,18 +329,24 @@ def _find_outlier(
     return min(findings)[1:] if findings else None
 
 
-def _source_of(votes: Votes, limit: float) -> str | None:
-    """Return what the model's mask is a copy of, to within 1 - Dice of `limit`; or None."""
-    drawn = votes.patterns[:, :-1]
-    distances = 1 - votes.pair_dice[-1, :-1]
-    if distances.min() <= limit:
-        return f"{votes.readers[distances.argmin()]}'s"
+def _as_model(cases: Sequence[CaseVotes], name: str, readers: Sequence[str]) -> list[CaseVotes]:
+    """Return the cases with one of the readers in the role of the model."""
+    others = [reader for reader in readers if reader != name]
+    return [case.select(others, [name]) for case in cases]
+
+
+def _closest_source(votes: Votes) -> tuple[str, float]:
+    """Return the reader's mask or consensus that the model's resembles most, and their Dice."""
+    with_readers = votes.pair_dice[-1, :-1]
+    if with_readers.max() >= _NEARLY_IDENTICAL_DICE:
+        return f"{votes.readers[with_readers.argmax()]}'s", with_readers.max()
+    drawn, is_inside = votes.patterns[:, :-1], votes.patterns[:, -1]
+    # Any consensus, such as STAPLE, decides each voxel by its readers' votes alone.
+    inside = set(map(bytes, drawn[is_inside]))
+    outside = {bytes(len(votes.readers)), *map(bytes, drawn[~is_inside])}
     levels = drawn.sum(axis=1, keepdims=True) > np.arange(len(votes.readers))
-    # Any other consensus, such as STAPLE, decides each voxel by its readers' votes alone.
-    follows_votes = drawn.any(axis=1).all() and len(np.unique(drawn, axis=0)) == len(drawn)
-    if follows_votes or 1 - votes.dice_with(levels)[-1].max() <= limit:
-        return "the readers' consensus"
-    return None
+    dice = 1.0 if inside.isdisjoint(outside) else votes.dice_with(levels)[-1].max()
+    return "the readers' consensus", dice
 
 
 def _blank_readers(votes: Votes) -> list[str]:

@@ -1,13 +1,13 @@
 """A verdict in sentences, for the console, the page, the report and the draft of a paper."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from typing import NamedTuple
 
 from markupsafe import Markup
 
-from quorum.agreement.fifth_reader.endpoints import combine
+from quorum.agreement.fifth_reader.endpoints import QUESTIONS, combine
 from quorum.pages.formatting import (
     NO_BREAK_SPACE,
     Record,
@@ -30,17 +30,20 @@ ENDPOINT_LABELS = {
     "volume": "Error of the size",
     "missed": "Lesions missed",
     "invented": "Lesions invented",
+    "hd95": "HD95",
+    "hausdorff": "Hausdorff distance",
 }
 
 NOTE_SEPARATOR = " | "
 """What stands between two sentences in the column `notes`."""
 
+_DISTANCES = [endpoint for endpoint, question in QUESTIONS.items() if question == "boundary"]
 _USUAL_POWER = 0.8
 _NUMBER_WORDS = dict(enumerate(("two", "three", "four", "five", "six", "seven", "eight"), start=2))
 
 
 class Answer(NamedTuple):
-    """One of the three questions, with the code of its answer and a sentence per endpoint."""
+    """A question, with the code of its answer and a sentence per endpoint."""
 
     question: str
     verdict: str
@@ -84,9 +87,7 @@ class Statement:
         notes = first["notes"].split(NOTE_SEPARATOR) if first["notes"] else []
         remarks = [*_counts(rows), *(f"Note: {note}." for note in notes)]
         lacks_patients = first["verdict"] == "inconclusive" and not first["no_pass_reason"]
-        return Statement(
-            first["verdict"], _headline(model, first), answers, remarks, lacks_patients
-        )
+        return Statement(first["verdict"], _headline(model, rows), answers, remarks, lacks_patients)
 
     @staticmethod
     def by_structure(model: str, rows: Sequence[Record]) -> dict[str, "Statement"]:
@@ -115,7 +116,7 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
     """Return a sentence on a model, from its rows of `fifth_reader` for all structures."""
     verdicts = {row.get("structure", ""): row["verdict"] for row in rows}
     if len(verdicts) <= 1:
-        return _headline(model, rows[0])
+        return _headline(model, rows)
     names = {code: [name for name, own in verdicts.items() if own == code] for code in ANSWERS}
     num_passed = len(names.pop("not_inferior"))
     if num_passed == len(verdicts):
@@ -126,7 +127,9 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
 
 
 def format_value(endpoint: str, value: float | None, *, has_sign: bool = False) -> str:
-    """Return a Dice as it is, and an error or a share of lesions in percent."""
+    """Return a Dice or a distance as it is, and all else in percent. Advantages have a sign."""
+    if endpoint in _DISTANCES and not has_sign:
+        return format_number(value, 2)
     is_dice = endpoint in ("others", "readers")
     text = format_number(value if is_dice or value is None else 100 * value, 3 if is_dice else 1)
     sign = "+" if has_sign and value is not None and text[0] != "−" else ""
@@ -134,12 +137,12 @@ def format_value(endpoint: str, value: float | None, *, has_sign: bool = False) 
 
 
 def format_advantage(row: Record) -> str:
-    """Return an endpoint's advantage with its interval, in Dice or in percentage points."""
+    """Return an endpoint's advantage with its interval, in Dice, percent or percentage points."""
     value, low, high = (
         format_value(row["endpoint"], row[column], has_sign=True)
         for column in ("difference", "low", "high")
     )
-    unit = "" if row["question"] == "overlap" else " points"
+    unit = {"overlap": "", "boundary": f"{NO_BREAK_SPACE}%"}.get(row["question"], " points")
     return f"{value}{unit}" if row["low"] is None else f"{value}{unit} ({low} to {high})"
 
 
@@ -154,7 +157,8 @@ def sample_size_advice(power: Sequence[Record]) -> str:
     )
 
 
-def _headline(model: str, row: Record) -> str:
+def _headline(model: str, rows: Sequence[Record]) -> str:
+    row = rows[0]
     readers = f"these {_NUMBER_WORDS.get(row['num_readers'], row['num_readers'])} readers"
     if row["verdict"] == "none":
         return f"No verdict on {model}: {row['no_verdict_reason']}."
@@ -163,8 +167,21 @@ def _headline(model: str, row: Record) -> str:
             f"Inconclusive: {model} is within the margins on average, but {row['no_pass_reason']}."
         )
     if row["verdict"] == "inconclusive":
-        return f"Inconclusive: {model} may or may not be inferior to {readers}."
+        still_open = _questions(each for each in rows if each["answer"] != "not_inferior")
+        shown = [question for question in _questions(rows) if question not in still_open]
+        claim = f"may or may not be inferior to {readers}"
+        if shown:
+            claim = f"is shown to be within the margins of {readers} in {_listed(shown)}"
+        return f"Inconclusive: {model} {claim}. Still open: {_listed(still_open)}."
     return f"{model} is {ANSWERS[row['verdict']]} to {readers}."
+
+
+def _questions(rows: Iterable[Record]) -> list[str]:
+    return list(dict.fromkeys(row["question"] for row in rows))
+
+
+def _listed(words: Sequence[str]) -> str:
+    return " and ".join(filter(None, [", ".join(words[:-1]), *words[-1:]]))
 
 
 def _evidence(row: Record) -> str:
@@ -178,13 +195,10 @@ def _evidence(row: Record) -> str:
         )
         label += f", of {total}" if endpoint == "missed" else ""
     margin = format_value(endpoint, -row["margin"], has_sign=True)
-    sentence = (
+    return (
         f"{label}: {model} for the model, {reader} for a reader. "
         f"Advantage {format_advantage(row)}, margin {margin}."
     )
-    if row["answer"] == "not_inferior" and row["low"] <= -row["margin"]:
-        sentence += " It passes by erring no more often than a reader; the interval can't decide."
-    return sentence
 
 
 def _counts(rows: Sequence[Record]) -> list[str]:
@@ -196,8 +210,9 @@ def _counts(rows: Sequence[Record]) -> list[str]:
     tested = f"Tested on {num_tested:,} of {annotated}, from {patients}."
     if num_tested + first["num_missing_cases"] < first["num_annotated_cases"]:
         tested += " A case with a single reader, or with only empty masks, can't be tested."
-    if all(row["question"] != "lesions" for row in rows):
-        tested += " The question of lesions doesn't apply."
+    asked = _questions(rows)
+    if unasked := [each for each in dict.fromkeys(QUESTIONS.values()) if each not in asked]:
+        tested += f" Not asked of this structure: {_listed(unasked)}."
     if not first["num_scored_cases"]:
         return [tested]
     failures = (

@@ -138,7 +138,9 @@ def advantages(name: str, model: str, rows: Sequence[Record]) -> Figure:
     with open_canvas(name, height=62 + _ROW_PX * len(rows)) as canvas:
         axes = canvas.add_axes(left=12 + _LETTER_PX * max(map(len, labels)))
         axes.set_yticks(range(len(rows)), labels, color=INK)
-        axes.set(ylim=(len(rows) - 0.5, -0.5), xlabel="percentage points (Dice × 100)")
+        axes.set(
+            ylim=(len(rows) - 0.5, -0.5), xlabel="percentage points (Dice × 100; distances in %)"
+        )
         axes.locator_params(axis="x", nbins=5)
         axes.axvline(0, color=INK, linewidth=1, linestyle="dashed")
         for y, row in enumerate(rows):

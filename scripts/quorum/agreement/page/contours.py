@@ -77,7 +77,7 @@ def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
     disputed = union & ~np.logical_and.reduce(masks)
     if not disputed.any():
         disputed = union
-    lesions = label_lesions(union)
+    lesions = label_lesions(union, drawn.spacing_mm)
     missed = largest_missed(lesions, masks[: len(drawn.readers)], masks[len(drawn.readers) :])
     if missed is not None:
         disputed = missed

@@ -78,6 +78,7 @@ def write_page(
         "readers_per_case": sorted(set(comparison.cases["num_readers"])),
         "has_test": len(comparison.fifth_reader) > 0,
         "has_lesion_test": "lesions" in set(comparison.fifth_reader["question"]),
+        "has_boundary_test": "boundary" in set(comparison.fifth_reader["question"]),
         "has_repeats": len(comparison.repeats) > 0,
         "overall_verdicts": overall_verdicts(comparison),
         "scales": rating_scales(comparison),

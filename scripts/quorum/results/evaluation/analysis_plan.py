@@ -13,9 +13,10 @@ from typing import Annotated, Literal, TypeAlias
 
 import numpy as np
 import pandas as pd
-from pydantic import AfterValidator, Field, NonNegativeInt
+from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.agreement.fifth_reader.endpoints import Criteria
+from quorum.agreement.settings import MIN_LESION_MM
 from quorum.agreement.votes import BOTH_TIES
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.code_digest import code_digest
@@ -101,6 +102,12 @@ class AnalysisPlan(Settings):
     """Non-inferiority margin for the shares of missed and invented lesions; without it, no test."""
     margin_lesions_reason: _Explanation | None = None
     """Reason for that margin."""
+    min_lesion_mm: NonNegativeFloat = MIN_LESION_MM
+    """A lesion's least diameter, as for `quorum compare` [mm]."""
+    margin_boundary: float | None = Field(default=None, gt=0, le=1)
+    """Non-inferiority margin for the ratio of Hausdorff distances; without it, no test."""
+    margin_boundary_reason: _Explanation | None = None
+    """Reason for that margin."""
     averaging: _Explanation
     """What a network gains by averaging readers alone."""
     one_sided_alpha: float = Field(ge=0.025, le=0.025)
@@ -145,6 +152,7 @@ class AnalysisPlan(Settings):
             ties=BOTH_TIES if self.version > 1 else ("inside",),
             min_patients=self.min_patients,
             needs_robustness=self.version > 1,
+            margin_boundary=self.margin_boundary,
         )
 
     def require_possible_verdict(

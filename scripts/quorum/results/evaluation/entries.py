@@ -13,6 +13,7 @@ import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.settings import MIN_LESION_MM
 from quorum.core.arrays import BoolArray
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.files import atomic_folder
@@ -138,5 +139,5 @@ def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> tuple[list
         "is_truncated": samples.columns["is_truncated"][index],
         "diameter_mm": samples.columns["diameter_mm"][index],
     }
-    votes = count_votes(mask, references, coverage, samples)
+    votes = count_votes(mask, references, coverage, samples, MIN_LESION_MM)
     return [row | description for row in rows], votes | description

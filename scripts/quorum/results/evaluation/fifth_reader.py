@@ -4,13 +4,19 @@ The test itself is `quorum.agreement.fifth_reader`.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import compress
 
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases, readers_only
+from quorum.agreement.fifth_reader.endpoints import (
+    ENDPOINTS,
+    CaseVotes,
+    Criteria,
+    ScoredCases,
+    readers_only,
+)
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import chance_of_passing
 from quorum.agreement.fifth_reader.safeguards import for_structure
@@ -79,8 +85,12 @@ class StructureTest:
         # An ensemble's rows have `ENSEMBLE` in place of a training seed.
         seeds = self.votes["seed"].to_numpy()
         by_seed = pd.DataFrame(
-            ScoredCases.of(compress(cases, seeds == seed), criteria.ties).mean_advantages()
-            for seed in set(seeds) - {ENSEMBLE}
+            [
+                ScoredCases.of(compress(cases, seeds == seed), criteria.ties).mean_advantages()
+                for seed in set(seeds) - {ENSEMBLE}
+            ],
+            columns=list(ENDPOINTS),
+            dtype=float,
         )
         key: Row = {"structure": self.structure}
         rows = [
@@ -89,10 +99,10 @@ class StructureTest:
             | self.left_out
             | {
                 "num_samples": row["num_cases"],
-                "seed_smallest": by_seed.min().get(index),
-                "seed_largest": by_seed.max().get(index),
+                "seed_smallest": by_seed[row["endpoint"]].min(),
+                "seed_largest": by_seed[row["endpoint"]].max(),
             }
-            for index, row in enumerate(judgement.rows())
+            for row in judgement.rows()
         ]
         return rows, [row | key for row in judgement.analysis_rows()]
 
@@ -103,8 +113,10 @@ class StructureTest:
         return [row | {"structure": self.structure} for row in rows]
 
     def _criteria(self, cases: list[CaseVotes]) -> Criteria:
-        lesions = () if self.votes["is_located"].all() else self.plan.lesions
-        return for_structure(self.plan.criteria, cases, lesions)
+        if self.votes["is_located"].all():
+            # These are lesions, but the model didn't have to find them.
+            return replace(self.plan.criteria, margin_lesions=None, margin_boundary=None)
+        return for_structure(self.plan.criteria, cases, self.plan.lesions)
 
 
 @dataclass(frozen=True)
@@ -175,7 +187,11 @@ class AveragingGain:
 
 
 def count_votes(
-    mask: BoolArray, references: Mapping[str, BoolArray], coverage: BoolArray, samples: SampleSet
+    mask: BoolArray,
+    references: Mapping[str, BoolArray],
+    coverage: BoolArray,
+    samples: SampleSet,
+    min_lesion_mm: float,
 ) -> Row:
     """Return a structure's row of the table `votes`, without the names of the run and the sample.
 
@@ -184,6 +200,7 @@ def count_votes(
         references: From `reference_masks`. Of a reader with several readings, the first counts.
         coverage: The voxels that count, (z, y, x).
         samples: For the spacing, and the readers' names.
+        min_lesion_mm: A lesion's least diameter.
     """
     legend = samples.legend
     readers: dict[str, BoolArray] = {}
@@ -194,7 +211,7 @@ def count_votes(
             reader = legend.repeats[name][0] if name in legend.repeats else name
             readers.setdefault(reader, drawn[box] & coverage[box])
     model = {MODEL: mask[box] & coverage[box]}
-    votes = Votes.count(readers, model, np.array(samples.spacing_zyx_mm))
+    votes = Votes.count(readers, model, np.array(samples.spacing_zyx_mm), min_lesion_mm)
     return votes.as_row() | {"is_located": not samples.is_whole}
 
 

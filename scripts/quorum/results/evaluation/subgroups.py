@@ -52,7 +52,7 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
     - Numbers, if the plan names any of the covariates: at the plan's edges. Columns that it
       doesn't name are skipped.
     - Numbers, if it names none: into thirds.
-    - Texts and booleans: a level per value. With too many, it is skipped.
+    - Texts and booleans: a level per value. If most values are unique, it is skipped.
 
     Args:
         samples: The table `samples`.

@@ -33,7 +33,11 @@ _TRUNCATED = "truncated"
 
 
 def summary_rows(
-    scores: pd.DataFrame, distributions: pd.DataFrame, values: SampleValues, bootstrap: Bootstrap
+    scores: pd.DataFrame,
+    distributions: pd.DataFrame,
+    values: SampleValues,
+    bootstrap: Bootstrap,
+    planned: Bootstrap,
 ) -> list[Row]:
     """Return one experiment's rows of the table `summary`.
 
@@ -45,15 +49,18 @@ def summary_rows(
         distributions: Its table `distributions`.
         values: Their `sample_values`.
         bootstrap: For the confidence intervals.
+        planned: For those of differences to a reader, which the fifth-reader test also estimates.
     """
-    rows = _subset_rows(scores, values, ["whole", _TRUNCATED], bootstrap)
+    rows = _subset_rows(scores, values, ["whole", _TRUNCATED], bootstrap, planned)
     structures = scores["structure"].unique()
     if len(structures) > 1:
         for structure in structures:
             structure_scores = scores[scores["structure"] == structure]
             structure_distributions = distributions[distributions["structure"] == structure]
             structure_values = sample_values(structure_scores, structure_distributions)
-            rows += _subset_rows(structure_scores, structure_values, [structure], bootstrap)
+            rows += _subset_rows(
+                structure_scores, structure_values, [structure], bootstrap, planned
+            )
     return rows
 
 
@@ -147,7 +154,11 @@ def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
 
 
 def _subset_rows(
-    scores: pd.DataFrame, values: SampleValues, subsets: list[str], bootstrap: Bootstrap
+    scores: pd.DataFrame,
+    values: SampleValues,
+    subsets: list[str],
+    bootstrap: Bootstrap,
+    planned: Bootstrap,
 ) -> list[Row]:
     """Return one row of the table `summary` per subset and measure that has samples.
 
@@ -166,13 +177,14 @@ def _subset_rows(
             if samples.empty:
                 continue
             side, measure = split_measure(key.measure)
+            resampling = planned if side == "difference" else bootstrap
             num_penalized = None
             if measure in MEASURES and MEASURES[measure].is_distance:
                 num_penalized = len(penalized[side, key.reference].intersection(samples.index))
             rows.append(
                 {
                     **key._asdict(),
-                    **bootstrap.mean(samples["value"], samples["patient_id"]).as_row(),
+                    **resampling.mean(samples["value"], samples["patient_id"]).as_row(),
                     "subset": subset,
                     "num_runs": num_runs,
                     "num_penalized": num_penalized,

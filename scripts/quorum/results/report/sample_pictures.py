@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import NamedTuple
 
+import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
@@ -126,7 +127,8 @@ def _choose_view(inputs: ReportInputs, index: int, drawn: BoolArray, consensus: 
     if run is None:
         return choose_view(drawn, consensus)
     predicted = run.label_map(sample_id).values > 0
-    wrong = largest_missed(label_lesions(consensus | predicted), [consensus], [predicted])
+    lesions = label_lesions(consensus | predicted, np.array(samples.spacing_zyx_mm))
+    wrong = largest_missed(lesions, [consensus], [predicted])
     return choose_view(drawn | predicted, consensus if wrong is None else wrong)
 
 

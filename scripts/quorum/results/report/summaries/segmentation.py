@@ -5,6 +5,7 @@ from dataclasses import replace
 import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
+from quorum.core.bootstrap import Estimate
 from quorum.data.splits.split import TEST_PART
 from quorum.pages import charts
 from quorum.pages.figures import Figure
@@ -89,7 +90,7 @@ class SegmentationSummary(Summary):
             measure="Dice with the other readers",
             rows=[
                 ResultRow(experiment, estimate_in(model)),
-                ResultRow(f"a {reader}", human, estimate_in(by_measure.loc["dice_difference"])),
+                ResultRow(f"a {reader}", human, self._advantage(experiment, by_measure)),
                 *other_experiments(dice, experiment),
             ],
             note=f"One {reader} at a time is left out. That {reader} and the model are both "
@@ -97,6 +98,18 @@ class SegmentationSummary(Summary):
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
         )
+
+    def _advantage(self, experiment: str, by_measure: pd.DataFrame) -> Estimate:
+        """Return the model's lead over a reader: that of the fifth-reader test, if it has one."""
+        tests = [
+            row
+            for row in python_rows(self.inputs.tables.get("fifth_reader", pd.DataFrame()))
+            if row["experiment"] == experiment and row["endpoint"] == "others"
+            if row["part"] != TEST_PART
+        ]
+        if len(tests) == 1 and len(self.inputs.structure_labels) <= 1:
+            return estimate_in(tests[0], ("difference", "low", "high"))
+        return estimate_in(by_measure.loc["dice_difference"])
 
     def _alone(self, dice: pd.DataFrame) -> MainResult:
         """Return the main model's Dice with the consensus, where no reader can be left out."""
