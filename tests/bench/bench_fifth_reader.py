@@ -45,8 +45,9 @@ from quorum.results.evaluation.reader_overlap import DrawnNodule
 READERS = ("a", "b", "c", "d")
 DEFAULTS = ComparisonConfig()
 CRITERIA = Criteria(DEFAULTS.margin_dice, DEFAULTS.margin_volume)
-WITH_BOUNDARY = replace(CRITERIA, margin_boundary=DEFAULTS.margin_boundary)
-WITH_LESIONS = replace(CRITERIA, margin_lesions=DEFAULTS.margin_lesions)
+QUICK = replace(CRITERIA, bootstrap=replace(CRITERIA.bootstrap, resamples=500))
+WITH_BOUNDARY = replace(QUICK, margin_boundary=DEFAULTS.margin_boundary)
+WITH_LESIONS = replace(QUICK, margin_lesions=DEFAULTS.margin_lesions)
 SIZES = STUDY_SIZES[:-1]
 PILOT_PATIENTS = 50
 NUM_SITES = 13
