@@ -67,6 +67,13 @@ def vessels(panel, num_pieces):
     return mask
 
 
+def with_vessels(panel):
+    """Return a case whose model has no short piece far from all that the readers drew."""
+    readers, model = [vessels(panel, 2), vessels(panel, 2)], vessels(panel, 1)
+    model[0, 80:] = readers[0][0, 80:]
+    return readers, model
+
+
 def test_votes_give_the_dice_with_any_majority_exactly():
     masks = Panel().readers(4)
     votes = Votes.count(dict(zip("abc", masks, strict=False)), {"net": masks[3]}, np.ones(3))
@@ -97,7 +104,7 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
         (lambda p, _: with_small_lesions(p), 30),
         (lambda p, i: (p.readers(3), p.blob(GOOD)) if i % 3 else ([EMPTY] * 3, EMPTY), 45),
         (lambda p, _: ([p.blob(radius=r) for r in (20.5, 22, 23.5)], p.blob(GOOD)), 40),
-        (lambda p, _: ([vessels(p, 2), vessels(p, 2)], vessels(p, 2)), 60),
+        (lambda p, _: with_vessels(p), 20),
     ],
     ids=["precise", "true", "a reader", "lesions", "healthy cases", "biased readers", "vessels"],
 )

@@ -44,6 +44,11 @@ class Panel:
         return [self.blob(**options) for _ in range(number)]
 
 
+def as_volume(mask: np.ndarray) -> np.ndarray:
+    """Return a mask (1, y, x) as the middle one of three slices."""
+    return np.pad(mask, ((1, 1), (0, 0), (0, 0)))
+
+
 def as_votes(cases: Sequence[Case]) -> list[CaseVotes]:
     """Return the cases' votes. Each case is a patient."""
     return [
@@ -70,7 +75,7 @@ def write_folders(
         for name, mask in (readers | models).items():
             path = folder / ("readers" if name in readers else "") / name / f"p{number:03}.nii.gz"
             path.parent.mkdir(parents=True, exist_ok=True)
-            volume = np.pad(mask, ((1, 1), (0, 0), (0, 0))).astype(np.uint8)
+            volume = as_volume(mask).astype(np.uint8)
             image = sitk.GetImageFromArray(volume)
             image.SetSpacing(spacing_xyz_mm)
             sitk.WriteImage(image, path)

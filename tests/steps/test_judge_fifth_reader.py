@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from image_tables import fill_rows
-from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, votes_table, write_folders
+from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, as_volume, votes_table, write_folders
 from plain_dice import dice
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
@@ -174,7 +174,8 @@ def test_the_pipeline_and_quorum_compare_give_the_same_test(fault, tmp_path):
             model |= panel.dots(ELSEWHERE)
         elif number % 2:
             readers[0] = EMPTY
-    (test,) = StructureTest.all_of(votes_table(cases, seed=-1), PLAN.replace(seed=0))
+    volumes = [(list(map(as_volume, readers)), as_volume(model)) for readers, model in cases]
+    (test,) = StructureTest.all_of(votes_table(volumes, seed=-1), PLAN.replace(seed=0))
     ours = pd.DataFrame(test.judge(obstacle=None)[0])
     readers, models = write_folders(tmp_path, cases)
     theirs = quorum.compare(readers, models=models).fifth_reader
