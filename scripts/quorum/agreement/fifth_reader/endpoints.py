@@ -16,7 +16,7 @@ from typing import Literal, TypeAlias
 
 import numpy as np
 import pandas as pd
-from scipy import special
+import scipy  # loads its parts on first use
 
 from quorum.agreement.settings import EndpointName, Ties
 from quorum.agreement.votes import BOTH_TIES, Votes
@@ -286,7 +286,7 @@ class ScoredCases:
         added = _ADDED_EVENTS if QUESTIONS[endpoint] == "lesions" else _ROUNDING
         standard_error = np.sqrt(num_patients * variance + added) / total
         limit = -np.log1p(margin) if QUESTIONS[endpoint] == "boundary" else -margin
-        return float(special.stdtr(degrees_of_freedom, (mean - limit) / standard_error))
+        return float(scipy.special.stdtr(degrees_of_freedom, (mean - limit) / standard_error))
 
     def _moments(self, endpoint: EndpointName) -> tuple[float, float, float]:
         """Return the mean of `advantage_of`, the patients' variance, and the denominator."""
