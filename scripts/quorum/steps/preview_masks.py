@@ -12,7 +12,7 @@ from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.inference.predictor import Outputs
 from quorum.learning.planning.fingerprint import spread_out
-from quorum.results.prediction.many_images import load_for_many_images
+from quorum.results.new_images.many_images import load_for_many_images
 
 _NUM_IMAGES = 4
 
