@@ -39,7 +39,7 @@ _NNUNET_DEGRADATIONS = {
 _MIN_PATIENTS_FOR_MILD_AUGMENTATION = 16
 # ASSUME: a shorter trial ends before it overfits (choice).
 _MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
-# ASSUME: these strengths were tried on three and seven patients of ACDC, and on its scribbles.
+# ASSUME: these strengths follow a trial on three and seven patients of ACDC, and its scribbles.
 _STRONG_ANGLE_DEG = 30.0
 _STRONG_AUGMENTATION = {
     "scaling.field_of_view": (0.74, 1.35),
