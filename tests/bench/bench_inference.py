@@ -214,8 +214,8 @@ def main() -> None:
             predictor = quorum.load_predictor(exported, threads=1)
             rows = []
             if "speed" in options.parts:
-                # The first start compiles Python's files.
-                command_s(ROOT, files[0], [exported], work)
+                # The first start of each clone compiles its files.
+                measure_speed(ensemble, exported, files[:1], before, work)
                 for some in (files[:1], files):
                     rows.append(("speed", measure_speed(ensemble, exported, some, before, work)))
             if "torch" in options.parts:

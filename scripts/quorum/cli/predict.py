@@ -10,7 +10,7 @@ import tyro
 from quorum.core.errors import DropReason, InputError
 from quorum.core.files import check_replaceable
 from quorum.core.logs import LOG
-from quorum.core.provenance import step
+from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.inference.batch import count_reasons
 from quorum.inference.clinical import with_clinical_data
@@ -25,7 +25,7 @@ _NUM_CPUS = os.cpu_count() or 1
 _MAX_PRINTED_CASES = 5
 
 
-@step
+@command
 def predict(
     *,
     images: Path,

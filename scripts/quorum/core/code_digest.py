@@ -67,6 +67,12 @@ def code_digest(*modules: str) -> str:
     return sha256_text("\n".join(sorted(descriptions.values())))[:16]
 
 
+@functools.cache
+def package_digest() -> str:
+    """Return 16 hexadecimal digits that change with any edit of Quorum. It parses no file."""
+    return sha256_text(" ".join(map(sha256_file, sorted(PACKAGE.rglob("*.py")))))[:16]
+
+
 def script_digest(path: Path) -> str:
     """Return 8 hexadecimal digits that change with a script's own statements and imports.
 

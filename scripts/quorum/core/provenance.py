@@ -18,7 +18,7 @@ from pydantic import JsonValue
 from pydantic_core import to_jsonable_python
 
 from quorum import __version__
-from quorum.core.code_digest import code_digest
+from quorum.core.code_digest import code_digest, package_digest
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.settings import Settings
 
@@ -49,7 +49,7 @@ class Provenance(TypedDict, total=False):
     script: str
     """The step's name."""
     code_digest: str
-    """Digest of the step's module and of all that it uses of Quorum."""
+    """Digest of the step's module and of all that it uses of Quorum; for a `command`, of all."""
     config_digest: str
     """Digest of `flags`."""
     flags: dict[str, JsonValue]
@@ -65,18 +65,15 @@ def step(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Res
 
     A step's inputs are arguments of type `Path`, and its outputs are named `out_*`.
     """
+    return _recording(function, is_command=False)
 
-    @functools.wraps(function)
-    def recorded(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
-        bound = inspect.signature(function).bind(*args, **kwargs)
-        bound.apply_defaults()
-        token = _running_step.set(_Call(function.__name__, function.__module__, bound.arguments))
-        try:
-            return function(*args, **kwargs)
-        finally:
-            _running_step.reset(token)
 
-    return recorded
+def command(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+    """Mark a function like a `step`, if no rule runs it, and users wait for its start.
+
+    Its outputs record the digest of the whole package. Finding what it uses would take seconds.
+    """
+    return _recording(function, is_command=True)
 
 
 def current_provenance() -> Provenance:
@@ -122,6 +119,23 @@ def installed_versions() -> dict[str, str | None]:
     return versions
 
 
+def _recording(
+    function: Callable[_Parameters, _Result], *, is_command: bool
+) -> Callable[_Parameters, _Result]:
+    @functools.wraps(function)
+    def recorded(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
+        bound = inspect.signature(function).bind(*args, **kwargs)
+        bound.apply_defaults()
+        call = _Call(function.__name__, function.__module__, bound.arguments, is_command)
+        token = _running_step.set(call)
+        try:
+            return function(*args, **kwargs)
+        finally:
+            _running_step.reset(token)
+
+    return recorded
+
+
 @dataclass
 class _Call:
     """A running step: its function's name and module, and its arguments by name."""
@@ -129,6 +143,7 @@ class _Call:
     name: str
     module: str
     arguments: Mapping[str, object]
+    is_command: bool
     plugins: tuple[str, ...] = ()
 
     @functools.cached_property
@@ -146,9 +161,10 @@ class _Call:
                 flags |= value.to_dict()
             else:
                 flags[name] = to_jsonable_python(value, fallback=str)
+        digest = package_digest() if self.is_command else code_digest(self.module, *self.plugins)
         return Provenance(
             script=self.name,
-            code_digest=code_digest(self.module, *self.plugins),
+            code_digest=digest,
             config_digest=sha256_text(json.dumps(flags, sort_keys=True))[:16],
             flags=flags,
             input_sha256=input_sha256,

@@ -3,7 +3,7 @@
 cube = Wz . image . Wy^T . Wx^T, with one small matrix per axis over only the voxels needed.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -108,14 +108,26 @@ def resample_all(array: ArrayLike, geometry: Geometry, grid: Geometry) -> NDArra
 
 def interpolate(array: ArrayLike, weights: Sequence[FloatArray]) -> NDArray[np.float32]:
     """Return an array (.., z, y, x) on another grid, given its `grid_weights` or parts of them."""
-    resampled: NDArray[np.float32] = np.asarray(array, np.float32)
-    for axis, matrix in enumerate(weights, start=-3):
-        if np.array_equal(matrix, np.eye(len(matrix))):
-            continue
-        lines = np.moveaxis(resampled, axis, 0)
-        new_lines = _as_sparse(matrix.astype(np.float32)) @ lines.reshape(len(lines), -1)
-        resampled = np.moveaxis(new_lines.reshape(-1, *lines.shape[1:]), 0, axis)
-    return resampled
+    return interpolator(weights)(array)
+
+
+def interpolator(weights: Sequence[FloatArray]) -> Callable[[ArrayLike], NDArray[np.float32]]:
+    """Return `interpolate` with these weights, which are prepared only once."""
+    matrices = {
+        axis: _as_sparse(matrix.astype(np.float32))
+        for axis, matrix in enumerate(weights, start=-3)
+        if not _is_identity(matrix)
+    }
+
+    def apply(array: ArrayLike) -> NDArray[np.float32]:
+        resampled: NDArray[np.float32] = np.asarray(array, np.float32)
+        for axis, matrix in matrices.items():
+            lines = np.moveaxis(resampled, axis, 0)
+            new_lines = matrix @ lines.reshape(len(lines), -1)
+            resampled = np.moveaxis(new_lines.reshape(-1, *lines.shape[1:]), 0, axis)
+        return resampled
+
+    return apply
 
 
 def resample_labels(labels: IntArray, geometry: Geometry, grid: Geometry) -> IntArray:
@@ -243,6 +255,11 @@ def _span(is_needed: ArrayLike) -> slice:
     """Return the range from the first to the last true entry; if there is none, the first entry."""
     indices = np.flatnonzero(is_needed).tolist() or [0]
     return slice(indices[0], indices[-1] + 1)
+
+
+def _is_identity(matrix: FloatArray) -> bool:
+    num_rows, num_columns = matrix.shape
+    return num_rows == num_columns and np.array_equal(matrix, np.eye(num_rows))
 
 
 def _as_sparse(weights: FloatArray) -> "scipy.sparse.csr_array":

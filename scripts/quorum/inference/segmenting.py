@@ -12,7 +12,7 @@ from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
-from quorum.images.resampling import interpolate
+from quorum.images.resampling import interpolator
 from quorum.images.sliding_windows import Window, overlap_for, stitch
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
@@ -141,10 +141,11 @@ class MaskRule(NamedTuple):
         candidates = np.flatnonzero(highest >= limits).tolist()
         if not candidates:
             return
+        to_target = interpolator(weights)
         if self.thresholds is None:
-            to_beat = interpolate(backend.to_numpy(background), weights)
+            to_beat = to_target(backend.to_numpy(background))
 
-        values = (interpolate(backend.to_numpy(probabilities[k]), weights) for k in candidates)
+        values = (to_target(backend.to_numpy(probabilities[k])) for k in candidates)
         pairs = zip(candidates, values, strict=True)
         if not self.is_exclusive:
             yield from ((number, own >= limits[number]) for number, own in pairs)

@@ -33,7 +33,7 @@ class LoadedModels(NamedTuple):
     def predict(
         self, cases: Sequence[Case], root: Path, out_folder: Path, max_pictured: int
     ) -> tuple[list[CaseResult], dict[str, DropReason]]:
-        """Write the files, tables and page of some cases. Call it within a `step`.
+        """Write the files, tables and page of some cases. Call it within a step or a command.
 
         Args:
             cases: Those of `list_images`, with their clinical data if the models need any.
