@@ -108,3 +108,17 @@ def test_jobs_of_an_earlier_run_are_refused_by_their_ids(squeue, monkeypatch, tm
     # A run in another folder is not refused.
     monkeypatch.chdir(tmp_path)
     slurm.check_slurm()
+
+
+def test_programs_that_came_with_the_folder_are_not_put_on_the_path(tmp_path, monkeypatch):
+    foreign = tmp_path / ".snakemake/slurm_bin/squeue"
+    foreign.parent.mkdir(parents=True)
+    foreign.touch(0o755)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("quorum.jobs.slurm._SLURM_CONF", "slurm.conf")
+    monkeypatch.setenv("SLURM_CONF", "slurm.conf")
+    monkeypatch.setenv("PATH", "/usr/bin")
+    slurm.keep_slurm_conf()
+    added, *others = os.get_exec_path()
+    assert [path.name for path in Path(added).iterdir()] == ["srun"]
+    assert others == ["/usr/bin"]

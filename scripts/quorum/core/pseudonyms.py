@@ -7,7 +7,7 @@ import secrets
 from pathlib import Path
 
 from quorum.core.errors import InputError
-from quorum.core.files import atomic_file
+from quorum.core.files import atomic_file, sha256_text
 
 _KEY_BYTES = 32
 _KEY_ID_CHARACTERS = 5
@@ -62,3 +62,9 @@ def key_id(patient_id: str) -> str:
     """Return the part of a pseudonym that identifies its key; "" for any other ID."""
     match = _PSEUDONYM.fullmatch(patient_id)
     return match[1] if match else ""
+
+
+def patient_digest(patient_id: str) -> str:
+    """Return how a model lists a patient: the ID's SHA-256, after the key's ID of a pseudonym."""
+    digest = sha256_text(patient_id)
+    return f"{key}:{digest}" if (key := key_id(patient_id)) else digest

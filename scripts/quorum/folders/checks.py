@@ -23,7 +23,7 @@ from quorum.folders.reading import read_masks
 from quorum.folders.settings import open_question
 from quorum.folders.survey import CaseSurvey
 from quorum.images.mask import Mask
-from quorum.images.sparse_masks import skipped_slices
+from quorum.images.sparse_masks import skipped_in_structures
 
 # ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
 _MIN_READERS_DICE = 0.3
@@ -45,7 +45,8 @@ _MAX_SHARE_OUT_OF_VIEW = 0.1
 # ASSUME: skipping slices is a habit if a quarter of the cases show it. A single case may have two
 # flat lesions, one above the other (choice).
 _MIN_SKIPPING_SHARE = 0.25
-_CASES_FOR_SKIPPING = 8
+_DICOM_CASES_FOR_SKIPPING = 8
+_MAX_NAMED_CASES = 20
 _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 
 _Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
@@ -83,17 +84,27 @@ def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str
     return warnings
 
 
-def refuse_skipped_slices(
+def check_skipped_slices(
     cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
-) -> None:
-    """Check on a few volumes that the empty slices of their masks may be taken as background.
+) -> list[str]:
+    """Return a sentence if a few masks skip slices, which are then taken as background.
+
+    All files that the survey has read are tested, and DICOM's masks in a few cases.
 
     Raises:
-        InputError: If masks are on every few slices only, and the others are simply empty.
+        InputError: If many masks are on every few slices only, and the others are simply empty.
     """
-    volumes = [case for case in cases if case.masks and min(surveys[case.name].shape_vox) > 1]
-    examined = _spread(volumes, _CASES_FOR_SKIPPING)
-    skipping = [case for case in examined if _skips_slices(case, root)]
+    volumes = _volumes(cases, surveys)
+    surveyed = [case for case in volumes if surveys[case.name].masks]
+    in_dicom = [case for case in volumes if not surveys[case.name].masks]
+    sampled = _spread(in_dicom, _DICOM_CASES_FOR_SKIPPING)
+    examined = [*surveyed, *sampled]
+    suspects = [
+        case
+        for case in surveyed
+        if any(file.skips_slices for file in surveys[case.name].masks.values())
+    ]
+    skipping = [case for case in (*suspects, *sampled) if _skips_slices(case, root)]
     if skipping and len(skipping) >= _MIN_SKIPPING_SHARE * len(examined):
         raise open_question(
             f"the masks have empty slices between drawn ones in {len(skipping)} of "
@@ -102,6 +113,25 @@ def refuse_skipped_slices(
             "empty_slices: not_drawn",
             "empty_slices: background",
         )
+    if not skipping:
+        return []
+    return [
+        "empty slices between drawn ones count as background, unless you set `empty_slices: "
+        f"not_drawn`, in {_count_and_name(skipping)}"
+    ]
+
+
+def check_single_slices(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
+) -> list[str]:
+    """Return a sentence if `empty_slices: not_drawn` can't apply, for want of a second slice."""
+    single = [case for case in _volumes(cases, surveys) if _has_single_slice(case, root)]
+    if not single:
+        return []
+    return [
+        "a structure is drawn on one slice only, so the other slices count as background unless "
+        f"they have the ignored label, in {_count_and_name(single)}"
+    ]
 
 
 def has_sparse_masks(case: Case, root: Path) -> bool:
@@ -154,6 +184,26 @@ def _read_drawn(case: Case, root: Path) -> _Drawn:
     return drawn
 
 
+def _volumes(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> list[Case]:
+    return [case for case in cases if case.masks and min(surveys[case.name].shape_vox) > 1]
+
+
+def _count_and_name(cases: Sequence[Case]) -> str:
+    names = ", ".join(case.name for case in cases[:_MAX_NAMED_CASES])
+    return f"{len(cases)} of the cases, such as {names}"
+
+
+def _has_single_slice(case: Case, root: Path) -> bool:
+    """Return whether a structure is on one slice, in a case that counts as fully drawn."""
+    try:
+        masks = read_masks(case, root)
+    except Dropped:
+        return False
+    everything = (mask for drawn in masks.drawn.values() for mask in drawn.values())
+    is_flat = any(mask.num_voxels and min(mask.inside.shape) == 1 for mask in everything)
+    return is_flat and not masks.is_sparse
+
+
 def _skips_slices(case: Case, root: Path) -> bool:
     """Return whether a reader skipped slices of a case, without marking them as ignored."""
     try:
@@ -161,7 +211,7 @@ def _skips_slices(case: Case, root: Path) -> bool:
     except Dropped:
         return False
     for reader in case.legend.readers:
-        skipped = skipped_slices(masks.of_reader(reader))
+        skipped = skipped_in_structures(masks.structures_of(reader))
         if skipped and (masks.ignored is None or not masks.ignored[skipped.to_array()].any()):
             return True
     return False

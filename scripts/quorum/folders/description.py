@@ -207,7 +207,9 @@ def _describe(query: FolderQuery, threads: int) -> FolderDescription:
         guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
         raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
     if draft.needs_images and not query.settings.empty_slices:
-        checks.refuse_skipped_slices(draft.described_cases(), draft.surveys, query.root)
+        warnings += checks.check_skipped_slices(draft.described_cases(), draft.surveys, query.root)
+    elif draft.needs_images and draft.legend.has_skipped_slices:
+        warnings += checks.check_single_slices(draft.described_cases(), draft.surveys, query.root)
     return draft.finish([*warnings, *checks.shared_patients(table)])
 
 

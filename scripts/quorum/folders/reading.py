@@ -30,7 +30,7 @@ from quorum.images.legend import COLOURS, HU, Legend, format_label
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
-from quorum.images.sparse_masks import is_sparse, skipped_slices
+from quorum.images.sparse_masks import is_sparse, skipped_in_structures
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
 from quorum.images.whole_series import even_geometry, read_series
 
@@ -79,10 +79,9 @@ class CaseMasks:
         is_segmented = Mask.merge(self.geometry.shape, everything).to_array()
         return is_sparse(is_segmented & ~self.ignored, self.ignored)
 
-    def of_reader(self, reader: str) -> Mask:
-        """Return the voxels that a reader put into any structure."""
-        own = (masks[reader] for masks in self.drawn.values() if reader in masks)
-        return Mask.merge(self.geometry.shape, own)
+    def structures_of(self, reader: str) -> list[Mask]:
+        """Return a reader's mask of each structure that they drew."""
+        return [masks[reader] for masks in self.drawn.values() if reader in masks]
 
     def why_missing(self, reader: str, structure: str) -> DropReason:
         """Return why `drawn` lacks a reader's or model's mask of a structure."""
@@ -265,7 +264,7 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
 def _with_skipped_slices_ignored(masks: CaseMasks, case: Case) -> CaseMasks:
     ignored = masks.ignored
     for reader in {source.reader for source in case.masks if not source.is_model}:
-        if skipped := skipped_slices(masks.of_reader(reader)):
+        if skipped := skipped_in_structures(masks.structures_of(reader)):
             ignored = skipped.to_array() if ignored is None else ignored | skipped.to_array()
     return replace(masks, ignored=ignored)
 
@@ -307,7 +306,7 @@ def _read_label_file(
     own_labels = {label for source in sources for label in source.values or ()}
     file = read_labels(first, known_labels(legend) | own_labels)
     layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
-    by_label = [_split_labels(layer, set(legend.background) - own_labels) for layer in layers]
+    by_label = [split_labels(layer, set(legend.background) - own_labels) for layer in layers]
     ignored = () if first.is_model else (*legend.ignored, *file.ignored)
     has_listed_labels = all(source.values is not None for source in sources)
     if has_listed_labels and not (file.segments or first.is_model):
@@ -324,7 +323,7 @@ def _read_label_file(
     return masks, merge(0, ignored)
 
 
-def _split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
+def split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
     """Return the mask of each label in a map (z, y, x), without an array of its size for each."""
     values = [value for value in distinct_values(labels).tolist() if value not in background]
     boxes = []

@@ -25,13 +25,14 @@ from quorum.folders.grids import (
 )
 from quorum.folders.label_files import LabelFile, NeedsCut, channel_segment, read_labels
 from quorum.folders.outlines import NamedLabel
-from quorum.folders.reading import open_scans, read_grid, read_mask_headers
+from quorum.folders.reading import open_scans, read_grid, read_mask_headers, split_labels
 from quorum.folders.settings import open_question
 from quorum.images.geometry import Geometry
 from quorum.images.legend import FIRST_COLOUR, Plane
 from quorum.images.mask import Mask
 from quorum.images.orientation import find_orientation, upright_orientation
 from quorum.images.scans import Scan
+from quorum.images.sparse_masks import skipped_in_structures
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
 
@@ -106,9 +107,13 @@ class MaskValues:
     placement: Placement
     num_frames: int
     """The number of its layers if they show one structure as it moves; otherwise 0."""
+    skips_slices: bool
+    """Whether a label is on every few slices only."""
 
     @classmethod
-    def of(cls, file: LabelFile, path: str, placed: Array, placement: Placement) -> Self:
+    def of(
+        cls, file: LabelFile, path: str, placed: Array, placement: Placement, background: int
+    ) -> Self:
         """Summarise a file, whose layers are `placed` on its case's grid."""
         labels = distinct_values(file.layers).tolist()
         corners = set(placed[0][np.ix_([0, -1], [0, -1], [0, -1])].ravel().tolist())
@@ -119,6 +124,7 @@ class MaskValues:
             palette=file.palette,
             placement=placement,
             num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,
+            skips_slices=any(_skips_slices(layer, background) for layer in placed),
         )
 
 
@@ -255,7 +261,7 @@ class MaskSurveyor:
                 if isinstance(fault, NeedsCut):
                     graded[path] = fault.shades
                 continue
-            files[path] = MaskValues.of(file, path, layers, placement)
+            files[path] = MaskValues.of(file, path, layers, placement, self.background)
         return SurveyedMasks(case, files, graded)
 
 
@@ -408,6 +414,12 @@ def _lacks_intercept(values: Array) -> bool:
         return False
     # Padding has one value, unlike the air around dense bone.
     return not np.ptp(values[values < _AIR_HU])
+
+
+def _skips_slices(labels: Array, background: int) -> bool:
+    if min(labels.shape) == 1:
+        return False
+    return skipped_in_structures(list(split_labels(labels, {background}).values())) is not None
 
 
 def _are_frames(layers: Array, path: str) -> bool:

@@ -4,6 +4,7 @@ All arrays are (z, y, x). `is_undrawn` marks the voxels of which nothing is know
 """
 
 import itertools
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -96,6 +97,17 @@ def skipped_slices(mask: Mask) -> Mask | None:
         along_axis[drawn] = False
         return Mask.of(is_skipped)
     return None
+
+
+def skipped_in_structures(structures: Sequence[Mask]) -> Mask | None:
+    """Return the `skipped_slices` of a reader's structures together or, if none, of any of them."""
+    if not structures:
+        return None
+    shape = structures[0].shape
+    if together := skipped_slices(Mask.merge(shape, structures)):
+        return together
+    skipped = [found for found in map(skipped_slices, structures) if found]
+    return Mask.merge(shape, skipped) if skipped else None
 
 
 def with_touched_components(drawn: Mask, predicted: Mask) -> Mask:

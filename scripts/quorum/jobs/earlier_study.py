@@ -9,6 +9,7 @@ from quorum.config.experiment import Experiment
 from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.types import expand_path
 from quorum.core.errors import InputError, reading
+from quorum.core.pseudonyms import patient_digest
 from quorum.core.yaml_files import Block, merge
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import SourceConfig
@@ -65,13 +66,29 @@ class EarlierStudy:
         return path if path.is_file() else None
 
     def study_defaults(self, source: SourceConfig) -> Block:
-        """Return the settings that make a data set's samples like this study's."""
+        """Return the settings that make a data set's samples like this study's.
+
+        If a folder has too few patients who are new to this study, no fold is held out.
+        """
         run = next(iter(self.runs.values()))
         defaults: Block = {"make_samples": {"spacing_mm": list(run.spacing_zyx_mm)}}
         if isinstance(source, FolderSource):
             channels = [dataclasses.asdict(channel) for channel in run.legend.channels]
             defaults["source"] = {"inherited_channels": channels}
+            if source.has_too_few_new_patients(self._known_patients()):
+                defaults["run_folds"] = []
         return defaults
+
+    def _known_patients(self) -> frozenset[str]:
+        """Return the `patient_digest` of each patient whom it has learned from, or locked."""
+        # These load pandas, which would slow every start of Snakemake.
+        from quorum.data.splits.assignments import Assignments
+        from quorum.data.splits.split import TEST_PART
+
+        learned = [digest for path in self.records for digest in load_record(path).patients]
+        parts = Assignments.read(self.assignments).parts if self.assignments else {}
+        locked = [patient_digest(patient) for patient, part in parts.items() if part == TEST_PART]
+        return frozenset(learned + locked)
 
     def hand_down(self, experiment: Experiment, given: Block) -> Experiment:
         """Return an experiment with the weights, network and window of the same task's model.

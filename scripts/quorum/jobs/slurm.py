@@ -6,6 +6,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import NamedTuple
@@ -99,13 +100,25 @@ def keep_slurm_conf() -> None:
     """Let jobs find a cluster whose configuration is named by SLURM_CONF, as a module may do.
 
     Snakemake's job step removes that variable before it calls srun. It keeps PATH, so a script
-    named srun, which restores the variable, is put first there.
+    named srun, which restores the variable, is put first there. Its folder is always a new one,
+    because a `.snakemake` that came with a download could hold other programs.
+
+    Raises:
+        InputError: If the working directory can't be written as one entry of PATH.
     """
     if not _SLURM_CONF:
         return
     os.environ["SLURM_CONF"] = _SLURM_CONF
-    folder = Path(".snakemake", "slurm_bin").absolute()
-    others = [entry for entry in os.get_exec_path() if entry != str(folder)]
+    parent = Path(".snakemake").absolute()
+    if os.pathsep in str(parent):
+        raise InputError(
+            f"the path {parent.parent} has a colon, so jobs can't be given SLURM_CONF",
+            "a working directory without one",
+            "rename it",
+        )
+    parent.mkdir(exist_ok=True)
+    folder = Path(tempfile.mkdtemp(prefix="slurm_bin_", dir=parent))
+    others = os.get_exec_path()
     script = _SRUN_SCRIPT.format(
         conf=shlex.quote(_SLURM_CONF), search_path=shlex.quote(os.pathsep.join(others))
     )

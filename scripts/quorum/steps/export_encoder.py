@@ -9,8 +9,8 @@ from quorum.core.bootstrap import Difference, significant_signs
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
+from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, read_tables
-from quorum.data.splits.seen_patients import patient_digest
 from quorum.data.splits.split import TRAINING_PART, run_parts
 from quorum.learning.tasks.features import GAIN, LEARNED
 from quorum.learning.training.model_files import TrainedModel, load_model

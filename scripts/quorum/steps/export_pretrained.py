@@ -13,11 +13,11 @@ from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder, sha256_file
 from quorum.core.paths import PRETRAINED
 from quorum.core.provenance import step
+from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.cubes_and_lungs import LUNA16_FILES
 from quorum.data.datasets.luna16.tables import read_reference
 from quorum.data.samples.shards import open_shards
-from quorum.data.splits.seen_patients import patient_digest
 from quorum.data.splits.split import fold_name
 from quorum.learning.tasks.detection.calibration import (
     LISTING_RATE,

@@ -133,16 +133,19 @@ def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) ->
 def _with_files_digests(
     listed: Sequence[ListedSample], source: SourceConfig, threads: int
 ) -> list[ListedSample]:
-    """Return the samples, each with its `files_digest` if it has editable files."""
+    """Return the samples, each with its `files_digest` and `image_digest`, if it has files."""
     # Samples can share files.
     digest_of = functools.cache(_content_digest)
 
+    def joint_digest(paths: Sequence[Path]) -> str | None:
+        return sha256_text(" ".join(map(digest_of, paths))) if paths else None
+
     def with_digest(sample: ListedSample) -> ListedSample:
-        paths = source.editable_files(sample)
-        if not paths:
-            return sample
-        digests = " ".join(digest_of(path) for path in paths)
-        return replace(sample, files_digest=sha256_text(digests))
+        return replace(
+            sample,
+            files_digest=joint_digest(source.editable_files(sample)),
+            image_digest=joint_digest(source.image_files(sample)),
+        )
 
     with ThreadPoolExecutor(threads) as pool:
         return list(progress(pool.map(with_digest, listed), "digests", len(listed)))

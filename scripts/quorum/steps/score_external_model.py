@@ -11,9 +11,10 @@ from quorum.core.arrays import BoolArray, paste
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
+from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.splits.seen_patients import find_seen, patient_digest
+from quorum.data.splits.seen_patients import find_seen
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.entries import Entry, score_masks

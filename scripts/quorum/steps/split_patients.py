@@ -10,11 +10,11 @@ from quorum.config.types import expand_path
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import record_inputs, step
+from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
-from quorum.data.splits.seen_patients import patient_digest
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 from quorum.data.splits.stratification import (
     count_strata,
@@ -49,7 +49,8 @@ def split_patients(
     Patients with only sparse masks can't score a model, so they are never held out.
 
     Patients keep the parts that earlier runs gave them, and only new patients join the test set.
-    If a patient has to move all the same, a warning says so.
+    If a patient has to move all the same, a warning says so. The test set of a study that is
+    fine-tuned stays locked.
 
     Source: Sechidis et al. 2011, doi 10.1007/978-3-642-23808-6_10 (iterative stratification).
 
@@ -58,7 +59,7 @@ def split_patients(
         earlier_records: The `record.json` of each model that is fine-tuned. Their patients get the
             part `train`, and so are never scored.
         earlier_assignments: The `assignments.json` of those models' study, by which renamed
-            patients are recognised.
+            patients and its test set are recognised.
         out_splits: Table `splits` to write, one row per patient.
         out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
             then updated.
@@ -67,25 +68,36 @@ def split_patients(
 
     Raises:
         InputError: If there are fewer patients than folds, a patient is in several parts of the
-            published split, the test set could only be had with patients who were trained on, or
-            a fold would have only sparse masks.
+            published split, the test set could only be had with patients who were trained on, an
+            earlier model has learned from patients who must be held out, or a fold would have only
+            sparse masks.
     """
     listed = read_listing(samples)
     recorded = Assignments(config=config)
     if out_assignments and out_assignments.is_file():
         recorded = Assignments.read(out_assignments)
     binding = recorded.binding_under(config)
-    earlier_parts = binding.parts_of(listed) | _handed_parts(listed, config)
+    earlier = Assignments(config=config)
+    if earlier_assignments:
+        earlier = Assignments.read(earlier_assignments)
+    learned = {digest for path in earlier_records for digest in load_record(path).patients}
+    seen = _seen_patients(listed, learned, earlier)
+    earlier_parts = (
+        _inherited_test_set(listed, learned, earlier)
+        | binding.parts_of(listed)
+        | _handed_parts(listed, config)
+    )
 
     sample_table = read_table(samples, "listed_samples")
     counts = count_strata(sample_table)
-    renames = Assignments.read(earlier_assignments) if earlier_assignments else None
-    seen = _seen_patients(listed, earlier_records, renames or Assignments(config=config))
     part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
+    _refuse_held_out(part_of, seen, learned, needs_folds=needs_folds)
+    _refuse_trained_in_test_set(part_of, recorded.parts_of(listed))
     if needs_folds:
         _require_full_masks(listed, part_of, config.num_folds)
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
     _warn_of_moves(part_of, recorded.parts_of(listed))
+    _report_earlier_test_set(part_of, earlier.parts_of(listed))
 
     splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
     splits["part"] = splits["patient_id"].map(part_of)
@@ -123,16 +135,13 @@ def _handed_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[s
 
 
 def _seen_patients(
-    listed: Sequence[ListedSample], records: Sequence[Path], earlier: Assignments
+    listed: Sequence[ListedSample], learned: set[str], earlier: Assignments
 ) -> set[str]:
-    """Return the patients whom the models of these records have learned from, under any ID."""
-    digests = {digest for path in records for digest in load_record(path).patients}
-    if not digests:
-        return set()
+    """Return the patients whose `patient_digest`, now or in the earlier study, is in `learned`."""
     seen = {
         patient_id
         for patient_id, ids in earlier.earlier_ids(listed).items()
-        if not digests.isdisjoint(map(patient_digest, ids))
+        if not learned.isdisjoint(map(patient_digest, {patient_id, *ids}))
     }
     if seen:
         LOG.warning(
@@ -142,6 +151,68 @@ def _seen_patients(
             min(seen),
         )
     return seen
+
+
+def _inherited_test_set(
+    listed: Sequence[ListedSample], learned: set[str], earlier: Assignments
+) -> dict[str, set[str]]:
+    """Return the part of the patients whom the earlier study locked, and didn't learn from."""
+    ids_of = earlier.earlier_ids(listed)
+    return {
+        patient_id: {TEST_PART}
+        for patient_id, parts in earlier.binding_under(earlier.config).parts_of(listed).items()
+        if parts == {TEST_PART} and learned.isdisjoint(map(patient_digest, ids_of[patient_id]))
+    }
+
+
+def _report_earlier_test_set(
+    part_of: Mapping[str, str], earlier_parts: Mapping[str, set[str]]
+) -> None:
+    """Say what becomes of the test patients of the study that is fine-tuned."""
+    locked = [patient_id for patient_id, parts in earlier_parts.items() if TEST_PART in parts]
+    if not locked:
+        return
+    num_kept = sum(part_of[patient_id] == TEST_PART for patient_id in locked)
+    LOG.warning(
+        "warning: %d patients were in the earlier study's test set, such as %s: %d stay locked, "
+        "and %d are used for training. If they only share their names, rename them",
+        *(len(locked), min(locked), num_kept, len(locked) - num_kept),
+    )
+
+
+def _refuse_held_out(
+    part_of: Mapping[str, str], seen: set[str], learned: set[str], *, needs_folds: bool
+) -> None:
+    """Raise an `InputError` if the data set's own split would score `seen` patients as new."""
+    for patient_id in sorted(seen):
+        part = part_of[patient_id]
+        # A training checks its own fold, which may be free of them, but it only knows the IDs.
+        is_hidden = needs_folds and patient_digest(patient_id) not in learned
+        if part == TEST_PART or (part != TRAINING_PART and is_hidden):
+            raise InputError(
+                f"the earlier model has learned from {patient_id}, whom the data set's own split "
+                f"puts into {part}",
+                "only new patients to score on",
+                "move such cases to the training cases, or rename those that only share a name",
+            )
+
+
+def _refuse_trained_in_test_set(
+    part_of: Mapping[str, str], recorded_parts: Mapping[str, set[str]]
+) -> None:
+    """Raise an `InputError` if patients whom earlier runs trained on would enter the test set."""
+    entering = [
+        patient_id
+        for patient_id, parts in recorded_parts.items()
+        if part_of[patient_id] == TEST_PART and parts != {TEST_PART}
+    ]
+    if entering:
+        raise InputError(
+            f"{len(entering)} patients who were used for training would enter the test set, such "
+            f"as {min(entering)}",
+            "test patients who were never trained on",
+            f"undo the change to the test cases or to split_patients.from_file, or {_NEW_SPLIT}",
+        )
 
 
 def _divide(
@@ -178,6 +249,7 @@ def _divide(
             for first, members in groups.items()
             if not seen.isdisjoint(members) or sparse.issuperset(members)
         ]
+        _refuse_unlocking([one for first in trained for one in groups[first]], earlier_parts)
         joined = joined.drop(index=trained)
         earlier_part_of = {
             first: part
@@ -193,6 +265,17 @@ def _divide(
         assigned |= dict.fromkeys(trained, TRAINING_PART)
         part_of |= {patient_id: assigned[first_of[patient_id]] for patient_id in unassigned.index}
     return {listed_id_of[patient_id]: part for patient_id, part in part_of.items()}
+
+
+def _refuse_unlocking(trained: Sequence[str], earlier_parts: Mapping[str, set[str]]) -> None:
+    """Raise an `InputError` if patients who can't be held out are in the locked test set."""
+    if locked := [one for one in trained if TEST_PART in earlier_parts.get(one, ())]:
+        raise InputError(
+            f"the earlier model has learned from {len(locked)} patients of the locked test set, "
+            f"such as {min(locked)}",
+            "test patients who were never trained on",
+            f"rename them if they only share their names, or {_NEW_SPLIT}",
+        )
 
 
 def _sparse_patients(
@@ -261,18 +344,17 @@ def _warn_of_moves(part_of: Mapping[str, str], earlier_parts: Mapping[str, set[s
         (patient_id, earlier, part_of[patient_id])
         for patient_id, parts in sorted(earlier_parts.items())
         for earlier in sorted(parts - {part_of[patient_id]})
-        if earlier != TRAINING_PART or part_of[patient_id] == TEST_PART
+        if earlier != TRAINING_PART
     ]
     if not moves:
         return
     LOG.warning(
         "warning: changed settings, names, copies or removed cases move %d patients to another "
-        "part of the split, such as %s from %s to %s; %d leave the test set, and %d enter it. "
+        "part of the split, such as %s from %s to %s; %d leave the test set. "
         "Scores can't be compared with those of earlier runs",
         len({patient_id for patient_id, _, _ in moves}),
         *moves[0],
         sum(earlier == TEST_PART for _, earlier, _ in moves),
-        sum(part == TEST_PART for _, _, part in moves),
     )
 
 

@@ -7,6 +7,8 @@ from sample_steps import make_data_set, split
 
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
+from quorum.folders.description import describe_folder
+from quorum.folders.settings import FolderSettings
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import is_sparse, skipped_slices, with_touched_components
 from quorum.learning.planning.fingerprint import extract_fingerprint
@@ -88,6 +90,23 @@ def test_empty_slices_between_drawn_ones_stop_the_run_until_they_are_explained(t
     known_slices = np.flatnonzero(samples.coverage(0).any(axis=(1, 2)))
     assert known_slices.tolist() == [0, 1, 5, 9, 13, 17, 21, 22, 23]
     assert samples.coverage(1).all()
+
+
+def test_a_single_case_that_skips_slices_is_named(tmp_path):
+    save_pairs(tmp_path, [BALL.astype(np.uint8)] * 9 + [every_fourth_slice(0)], noisy_ball)
+    (warning,) = describe_folder(tmp_path).warnings
+    assert warning.endswith("in 1 of the cases, such as c9")
+
+
+def test_one_sparse_structure_is_enough_and_a_single_slice_is_named(tmp_path):
+    mixed = np.where(X < 5, 2, every_fourth_slice(0)).astype(np.uint8)
+    single = np.where(X < 5, 2, BALL & (Z == 12)).astype(np.uint8)
+    save_pairs(tmp_path, [mixed, single], noisy_ball)
+    description = describe_folder(tmp_path, FolderSettings(empty_slices="not_drawn"))
+    assert description.sparse_cases == {"c0"}
+    (warning,) = description.warnings
+    assert "one slice only" in warning
+    assert warning.endswith("such as c1")
 
 
 def test_only_fully_drawn_patients_are_held_out(tmp_path):

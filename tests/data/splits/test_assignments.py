@@ -2,12 +2,13 @@
 
 from collections import Counter
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from quorum.config.cohort import SplitConfig
 from quorum.core.errors import InputError
-from quorum.core.pseudonyms import Pseudonyms
+from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.pseudonyms import pseudonymize
@@ -16,14 +17,16 @@ from quorum.steps.split_patients import split_patients
 
 
 def cases(numbers) -> list[ListedSample]:
-    return [ListedSample(f"case{k}", f"p{k}", {}, files_digest=f"digest{k}") for k in numbers]
+    return [ListedSample(f"case{k}", f"p{k}", {}, image_digest=f"digest{k}") for k in numbers]
 
 
-def split(results, samples, needs_folds=True, **settings) -> dict[str, str]:
+def split(results, samples, needs_folds=True, earlier=None, **settings) -> dict[str, str]:
     """Split the samples once more in a results folder, and return each patient's part."""
     write_listing(samples, results / "samples.parquet")
     split_patients(
         samples=results / "samples.parquet",
+        earlier_records=[earlier / "record.json"] if earlier else [],
+        earlier_assignments=earlier and earlier / "assignments.json",
         out_splits=results / "splits.csv",
         out_assignments=results / "assignments.json",
         needs_folds=needs_folds,
@@ -140,3 +143,63 @@ def test_a_colleague_with_other_pseudonyms_gets_the_same_split_from_the_file(tmp
     assert '"p1"' not in file.read_text()
     assert parts_in(tmp_path / "theirs", range(30), from_file=str(file)) == mine
     assert parts_in(tmp_path / "without", range(30)) != mine
+
+
+def renumbered(images) -> list[ListedSample]:
+    """Return cases that are numbered from 0, and have the images of these earlier numbers."""
+    pairs = zip(cases(range(len(images))), images, strict=True)
+    return [replace(sample, image_digest=f"digest{image}") for sample, image in pairs]
+
+
+def test_renumbered_images_keep_their_parts_even_after_an_absence(tmp_path):
+    first = split(tmp_path, cases(range(20)))
+    for images in ([99, *range(20)], range(8, 20), range(20)):
+        parts = split(tmp_path, renumbered(images))
+        by_image = {f"p{image}": parts[f"p{k}"] for k, image in enumerate(images) if image < 20}
+        assert by_image.items() <= first.items()
+
+
+def test_trained_patients_never_enter_the_test_set(tmp_path):
+    mine = tmp_path / "mine"
+    first = split(mine, cases(range(20)))
+    (moved,) = cases([number_in(first, "fold0")])
+    others = [sample for sample in cases(range(20)) if sample != moved]
+    with pytest.raises(InputError, match="would enter the test set"):
+        split(mine, [*others, replace(moved, published_part="test")])
+    split(tmp_path / "theirs", cases(range(20)), seed=1)
+    with pytest.raises(InputError, match="remove the folder split_patients"):
+        split(mine, cases(range(20)), from_file=str(tmp_path / "theirs/assignments.json"))
+    assert split(mine, cases(range(20))) == first
+
+
+@pytest.fixture
+def earlier(tmp_path, monkeypatch):
+    """The folder and the parts of a study whose model has learned from all its folds."""
+    parts = split(tmp_path / "earlier", cases(range(20)))
+    record = SimpleNamespace(patients=list(map(patient_digest, parts.keys() - locked(parts))))
+    monkeypatch.setattr("quorum.steps.split_patients.load_record", lambda path: record)
+    (tmp_path / "earlier/record.json").touch()
+    return tmp_path / "earlier", parts
+
+
+def test_fine_tuning_keeps_the_earlier_test_set_locked(tmp_path, earlier):
+    folder, parts = earlier
+    tuned = split(tmp_path, cases(range(20)), needs_folds=False, earlier=folder, test_fraction=0)
+    assert locked(tuned) == locked(parts)
+
+
+@pytest.mark.parametrize("part", ["test", "fold0"])
+def test_a_renamed_patient_of_the_earlier_model_is_not_scored(tmp_path, earlier, part):
+    folder, parts = earlier
+    digest = f"digest{number_in(parts, 'fold0')}"
+    renamed = ListedSample("new", "new", {}, image_digest=digest, published_part=part)
+    with pytest.raises(InputError, match="has learned from new"):
+        split(tmp_path, [renamed, *cases(range(30, 40))], earlier=folder, num_folds=1)
+
+
+def test_names_that_the_earlier_model_knows_do_not_unlock_the_test_set(tmp_path, earlier):
+    samples = renumbered(range(100, 120))
+    first = split(tmp_path, samples, seed=1)
+    with pytest.raises(InputError, match="of the locked test set"):
+        split(tmp_path, samples, needs_folds=False, earlier=earlier[0], seed=1)
+    assert split(tmp_path, samples, seed=1) == first

@@ -1,7 +1,7 @@
 """A check for seen patients finds them, or says that it can't know."""
 
-from quorum.core.pseudonyms import Pseudonyms
-from quorum.data.splits.seen_patients import find_seen, patient_digest
+from quorum.core.pseudonyms import Pseudonyms, patient_digest
+from quorum.data.splits.seen_patients import find_seen
 
 
 def test_seen_patients_are_found_by_their_ids_and_by_pseudonyms_of_one_key(tmp_path):

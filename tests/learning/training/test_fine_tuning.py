@@ -39,6 +39,7 @@ def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(fi
     data = shutil.copytree(first / "data", tmp_path / "data")
     for folder in ("images", "masks"):
         (data / folder / "c1.nii.gz").rename(data / folder / "renamed.nii.gz")
+    save(data / "masks/renamed.nii.gz", LABELS[:, ::-1].copy())
     for number in range(2, 7):
         save(data / f"images/c{number}.nii.gz", ct(number))
         save(data / f"masks/c{number}.nii.gz", LABELS)
@@ -50,6 +51,12 @@ def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(fi
     splits = read_table(tmp_path / "results/split_patients/splits.csv", "splits")
     assert set(splits.query("part == 'train'")["patient_id"]) == {"c0", "renamed"}
     assert len(model.patients) == 8, "the seven patients here, and c1 under its earlier name"
+
+
+def test_only_new_patients_count_towards_a_scored_run(first, monkeypatch):
+    monkeypatch.setattr("quorum.data.datasets.folder.study._MIN_PATIENTS_TO_HOLD_OUT", 2)
+    assert study_of(first / "data").config.run_folds == (0,)
+    assert study_of(first / "data", train_model=tuning(first)).config.run_folds == ()
 
 
 def test_what_the_user_sets_is_not_inherited(first):

@@ -71,6 +71,7 @@ def _to_row(sample: ListedSample) -> Row:
         "is_listed_later": sample.is_listed_later,
         "copy_group": sample.copy_group,
         "files_digest": sample.files_digest,
+        "image_digest": sample.image_digest,
     }
     return {
         "sample_id": sample.sample_id,
@@ -106,6 +107,7 @@ def _from_row(row: Mapping[Any, Any]) -> ListedSample:
         is_listed_later=details["is_listed_later"],
         copy_group=details["copy_group"],
         files_digest=details["files_digest"],
+        image_digest=details["image_digest"],
     )
 
 

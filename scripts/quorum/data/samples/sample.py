@@ -102,6 +102,8 @@ class ListedSample:
     """A number that the samples of the same image share. They stay in one part of the split."""
     files_digest: str | None = None
     """A digest of the content of its `editable_files`, which the rule list_samples adds."""
+    image_digest: str | None = None
+    """The same for its `image_files`, by which it is recognised under another name."""
 
     @property
     def is_fully_drawn(self) -> bool:

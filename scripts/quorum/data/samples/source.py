@@ -222,6 +222,14 @@ class SourceConfig(Settings):
         """
         return []
 
+    def image_files(self, listed: "ListedSample") -> list[Path]:
+        """Return those `editable_files` that hold the sample's image.
+
+        By their content, a renamed sample keeps its part of the split. Without any, only its
+        name counts.
+        """
+        return []
+
     def measure(self, listed: "ListedSample") -> "ImageSize":
         """Return an image's size and spacing, from its header if possible.
 

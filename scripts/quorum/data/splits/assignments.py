@@ -20,7 +20,7 @@ class RecordedCase(NamedTuple):
     """A sample from the user's own files, by which its patient is known under another name."""
 
     patient_id: str
-    files_digest: str
+    image_digest: str
 
 
 class Assignments(BaseModel):
@@ -56,18 +56,29 @@ class Assignments(BaseModel):
     def earlier_ids(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
         """Return the IDs that each of the samples' patients may have in this record.
 
-        A patient is known by their ID, by a case's name, or by the content of a renamed case's
-        files. They have several IDs if they were several patients before.
+        A patient is known by their images' content. Failing that, they are known by their ID or a
+        case's name, unless its image now has another name, as after renumbering. They have several
+        IDs if they were several patients before.
         """
         owners_by_digest = defaultdict(set)
         for case in self.cases.values():
-            owners_by_digest[case.files_digest].add(case.patient_id)
-        ids_of = {sample.patient_id: {sample.patient_id} for sample in samples}
+            owners_by_digest[case.image_digest].add(case.patient_id)
+        present = {sample.image_digest for sample in samples}
+        ids_of: dict[str, set[str]] = {sample.patient_id: set() for sample in samples}
+        recognised = set()
         for sample in samples:
-            if sample.sample_id in self.cases:
-                ids_of[sample.patient_id].add(self.cases[sample.sample_id].patient_id)
-            elif sample.files_digest:
-                ids_of[sample.patient_id] |= owners_by_digest[sample.files_digest]
+            namesake = self.cases.get(sample.sample_id)
+            if namesake and namesake.image_digest == sample.image_digest:
+                ids_of[sample.patient_id].add(namesake.patient_id)
+                recognised.add(sample.patient_id)
+            elif sample.image_digest and sample.image_digest in owners_by_digest:
+                ids_of[sample.patient_id] |= owners_by_digest[sample.image_digest]
+                recognised.add(sample.patient_id)
+            elif namesake and namesake.image_digest not in present:
+                ids_of[sample.patient_id].add(namesake.patient_id)
+        taken = {case.patient_id for case in self.cases.values() if case.image_digest in present}
+        for patient_id in ids_of.keys() - recognised - taken:
+            ids_of[patient_id].add(patient_id)
         return ids_of
 
     def parts_of(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
@@ -98,15 +109,24 @@ class Assignments(BaseModel):
     ) -> "Assignments":
         """Return the record with the samples' patients in these parts."""
         cases = {
-            sample.sample_id: RecordedCase(sample.patient_id, sample.files_digest)
+            sample.sample_id: RecordedCase(sample.patient_id, sample.image_digest)
             for sample in samples
-            if sample.files_digest
+            if sample.image_digest
         }
+        parts = {**self.parts, **part_of}
+        present = {case.image_digest for case in cases.values()}
+        for name, case in self.cases.items():
+            if name in cases and case.image_digest not in present:
+                # The image may return, so it keeps its part under a name of its own.
+                alias = f"removed-{case.image_digest}"
+                if (part := self.parts.get(case.patient_id)) is not None:
+                    cases[alias] = RecordedCase(alias, case.image_digest)
+                    parts[alias] = part
         published = {sample.patient_id for sample in samples if sample.published_part == TEST_PART}
         return Assignments(
             # The file is handed on, so it names no path.
             config=self.config.replace(from_file=None),
-            parts=dict(sorted({**self.parts, **part_of}.items())),
+            parts=dict(sorted(parts.items())),
             published_test=sorted(published),
             cases=dict(sorted((self.cases | cases).items())),
         )

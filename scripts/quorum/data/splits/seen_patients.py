@@ -3,8 +3,7 @@
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
-from quorum.core.files import sha256_text
-from quorum.core.pseudonyms import key_id
+from quorum.core.pseudonyms import key_id, patient_digest
 
 
 class SeenPatients(NamedTuple):
@@ -12,12 +11,6 @@ class SeenPatients(NamedTuple):
 
     patient_ids: set[str]
     doubt: str | None
-
-
-def patient_digest(patient_id: str) -> str:
-    """Return how a model lists a patient: the ID's SHA-256, after the key's ID of a pseudonym."""
-    digest = sha256_text(patient_id)
-    return f"{key}:{digest}" if (key := key_id(patient_id)) else digest
 
 
 def find_seen(patient_ids: Iterable[str], digests: Collection[str]) -> SeenPatients:

@@ -13,10 +13,10 @@ from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.paths import PROJECT
 from quorum.core.provenance import current_provenance
+from quorum.core.pseudonyms import patient_digest
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import SampleSet
-from quorum.data.splits.seen_patients import patient_digest
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
 from quorum.inference.domain import Intensities, TrainingDomain
 from quorum.learning.planning.fingerprint import spread_out

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import os
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -87,6 +88,12 @@ class FolderSource(FolderSettings, CaseSource):
 
         return study_defaults(self.require_root(), self, self._splits_file)
 
+    def has_too_few_new_patients(self, known: frozenset[str]) -> bool:
+        """Return whether no fold can be scored without the patients with these `patient_digest`."""
+        from quorum.data.datasets.folder.study import has_too_few_new_patients
+
+        return not self._splits_file and has_too_few_new_patients(self.require_root(), self, known)
+
     def watched_folders(self) -> list[Path]:
         """Return the folder, and any splits_final.json or table of files."""
         splits = [self._splits_file.path] if self._splits_file else []
@@ -115,6 +122,13 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.folders.cases import Case
 
         return listed.recipe_as(Case).files_on_disk(self.require_root())
+
+    def image_files(self, listed: ListedSample) -> list[Path]:
+        """Return the files of a sample's images."""
+        from quorum.folders.cases import Case
+
+        without_masks = replace(listed.recipe_as(Case), masks=(), field_of_view=None)
+        return without_masks.files_on_disk(self.require_root())
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing."""

@@ -1,7 +1,7 @@
 """The settings of a first study of a folder, chosen from its files."""
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from quorum.config.cohort import SplitConfig
@@ -9,8 +9,10 @@ from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.errors import InputError
 from quorum.core.files import list_files, listing_digest, sha256_text, write_text
 from quorum.core.paths import CONFIG
+from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder.splits_file import SplitsFile
+from quorum.data.samples.pseudonyms import PROJECT_KEY_FILE
 from quorum.folders import listing
 from quorum.folders.declarations import read_dataset_json, read_declaration
 from quorum.folders.description import describe_folder
@@ -37,11 +39,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
         InputError: If the roles of the folder's files are unclear.
     """
     query = FolderQuery(root, read_settings(root, folder_settings))
-    try:
-        table = listing.find_roles(query)
-    except UnclearRolesError:
-        # This raises the same error, with patterns to paste.
-        table = describe_folder(root, folder_settings).files
+    table = _find_roles(query)
     # Unlike `resolve`, this keeps the name of a link.
     folder_name = plain_name(os.path.basename(os.path.abspath(query.root)))
     settings: Block = {
@@ -62,46 +60,78 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
 
+def has_too_few_new_patients(
+    root: Path, folder_settings: FolderSettings, known: frozenset[str]
+) -> bool:
+    """Return whether too few patients to hold out a fold remain without the `known` ones.
+
+    These are given by their `patient_digest`. Folds that the folder itself has are always kept.
+    """
+    query = FolderQuery(root, read_settings(root, folder_settings))
+    table = _find_roles(query)
+    if _has_folds(table):
+        return False
+    return _has_too_few_to_score(query, table, known, is_split_given=False)
+
+
+def _find_roles(query: FolderQuery) -> FileTable:
+    try:
+        return listing.find_roles(query)
+    except UnclearRolesError:
+        # This raises the same error, with patterns to paste.
+        return describe_folder(query.root, query.settings).files
+
+
 def _has_folds(table: FileTable) -> bool:
     """Return whether the folder's own paths or table put its cases into folds."""
     return any(row.part == "fold0" for row in table.rows)
 
 
-def _has_too_few_to_score(query: FolderQuery, table: FileTable, *, is_split_given: bool) -> bool:
-    """Return whether there are too few patients to hold out a fold."""
+def _has_too_few_to_score(
+    query: FolderQuery,
+    table: FileTable,
+    known: frozenset[str] = frozenset(),
+    *,
+    is_split_given: bool,
+) -> bool:
+    """Return whether there are too few patients to hold out a fold, besides the `known` ones."""
     settings = query.settings
     ignored = settings.ignore or read_declaration(query.root).ignored
     if ignored or settings.empty_slices == "not_drawn":
         num_needed = 1 if is_split_given else _MIN_PATIENTS_TO_HOLD_OUT
-        return _remembered(_count_patients_without_sparse, query) < num_needed
+        return _remembered(_count_patients_without_sparse, query, known) < num_needed
     if is_split_given:
         return False
-    count = _remembered(_count_patients, query) if table.has_dicom else _count_patients(query)
-    return count < _MIN_PATIENTS_TO_HOLD_OUT
+    if table.has_dicom:
+        return _remembered(_count_patients, query, known) < _MIN_PATIENTS_TO_HOLD_OUT
+    return _count_patients(query, known) < _MIN_PATIENTS_TO_HOLD_OUT
 
 
-def _remembered(count: Callable[[FolderQuery], int], query: FolderQuery) -> int:
+def _remembered(
+    count: Callable[[FolderQuery, frozenset[str]], int], query: FolderQuery, known: frozenset[str]
+) -> int:
     """Return a count that is kept until a file or a setting changes.
 
     It is needed whenever Snakemake starts, but takes all of DICOM's headers, or all masks.
     """
     state = count.__name__ + listing_digest(query.root) + query.settings.model_dump_json()
-    cache = _COUNTS_FOLDER / sha256_text(state)
+    cache = _COUNTS_FOLDER / sha256_text(" ".join([state, *sorted(known)]))
     if not cache.is_file():
-        write_text(cache, str(count(query)))
+        write_text(cache, str(count(query, known)))
     return int(cache.read_text(encoding="utf-8"))
 
 
-def _count_patients_without_sparse(query: FolderQuery) -> int:
+def _count_patients_without_sparse(query: FolderQuery, known: frozenset[str]) -> int:
     """Return `_count_patients`, but without those who have only sparse masks."""
     description = describe_folder(query.root, query.settings)
     cases = [case for case in description.cases if case.masks or case.category]
     training = [case for case in cases if case.published_part != "test"] or cases
-    return len({case.patient for case in training if case.name not in description.sparse_cases})
+    patients = (case.patient for case in training if case.name not in description.sparse_cases)
+    return _count_new(patients, known, is_private=description.is_private)
 
 
-def _count_patients(query: FolderQuery) -> int:
-    """Return how many patients outside the folder's own test set have a mask or another label."""
+def _count_patients(query: FolderQuery, known: frozenset[str]) -> int:
+    """Return how many new patients outside the folder's own test set have a mask or a class."""
     try:
         table = listing.list_files(query)
     except InputError:
@@ -109,7 +139,15 @@ def _count_patients(query: FolderQuery) -> int:
         table = describe_folder(query.root, query.settings).files
     labelled = [row for row in table.rows if row.role != "unused" and not row.reason]
     training = [row for row in labelled if published_part(row.part) != "test"]
-    return len({row.patient for row in training or labelled})
+    patients = (row.patient for row in training or labelled)
+    return _count_new(patients, known, is_private=table.has_dicom)
+
+
+def _count_new(patients: Iterable[str], known: frozenset[str], *, is_private: bool) -> int:
+    """Return how many different patients have a `patient_digest` that isn't `known`."""
+    if known and is_private and PROJECT_KEY_FILE.is_file():
+        patients = map(Pseudonyms(PROJECT_KEY_FILE).of, patients)
+    return len(set(map(patient_digest, patients)) - known)
 
 
 def _choose_experiments(table: FileTable) -> list[str]:
