@@ -3,14 +3,17 @@
 import numpy as np
 import pytest
 from dicom_factory import write_series
+from image_folders import write as write_image
 from PIL import Image
 
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
+from quorum.folders.reading import read_channels
 from quorum.folders.settings import FolderSettings
 from quorum.images.legend import Channel, Legend
 from quorum.inference.description import ModelDescription
 from quorum.inference.listing import channel_sources, list_images
+from quorum.inference.preparation import with_channels
 
 
 def write(root, *paths):
@@ -143,3 +146,75 @@ def test_dicom_series_are_found_by_a_pattern(tmp_path):
     model = model_of("T2", "T1")
     (case,) = list_images(tmp_path, model, ["{case}/*-{channel}/*"])
     assert (case.name, case.images, case.channel_names) == ("p1", ("1.2.1", "1.2.0"), ("MR", "MR"))
+
+
+def model_trained_on(root, **patterns):
+    return model_of(legend=describe_folder(root, FolderSettings.with_patterns(**patterns)).legend)
+
+
+def test_a_remembered_pattern_keeps_its_restriction_or_warns(tmp_path, caplog):
+    for case in ("p1", "p2"):
+        write(tmp_path, f"{case}_T1.png", f"{case}_T2.png", f"seg/{case}_T2.png")
+    model = model_trained_on(tmp_path, images="{case,[^/]*_T2}.png", masks="seg/{case}.png")
+    assert list(files_by_case(tmp_path, model)) == ["p1_T2", "p2_T2"]
+    assert "regular expression" not in caplog.text
+    model = model_trained_on(tmp_path, images="{case,(p1|p2)_T2}.png", masks="seg/{case}.png")
+    assert "p1" not in str(model.legend)
+    list_images(tmp_path, model)
+    assert "a regular expression chose the training images" in caplog.text
+
+
+def test_masks_that_the_pattern_of_the_images_matches_too_are_not_predicted(tmp_path):
+    for case in ("p1", "p2"):
+        write(tmp_path, f"{case}.png", f"{case}_seg.png")
+        (tmp_path / f"{case}_seg.png").rename(tmp_path / f"{case}_1stHO.png")
+    model = model_trained_on(tmp_path, images="{case}.png", masks="{case}_1stHO.png")
+    write(tmp_path, "p1_later.png")
+    assert set(files_by_case(tmp_path, model)) == {"p1", "p1_later", "p2"}
+
+
+def test_a_series_that_the_pattern_of_training_misses_is_listed_as_excluded(tmp_path):
+    for number, folder in enumerate(["p1/t2", "p2/T2_tse"]):
+        write_series(tmp_path / folder, range(3), Modality="MR", SeriesInstanceUID=f"1.2.{number}")
+    legend = Legend((Channel("MR", "relative"),), image_patterns={"{case}/t2/*": ""})
+    found, missed = list_images(tmp_path, model_of(legend=legend))
+    assert (found.name, found.dropped) == ("p1", None)
+    assert missed.name.startswith("p2/T2_tse/")
+    assert "--pattern" in missed.dropped.detail
+
+
+def test_a_replaced_series_is_read_anew(tmp_path):
+    for uid in ("1.2.1", "1.2.2"):
+        write_series(tmp_path, range(3), Modality="MR", SeriesInstanceUID=uid)
+        assert [case.images for case in list_images(tmp_path, model_of("MR"))] == [(uid,)]
+
+
+def test_a_declared_order_never_overrides_a_name(tmp_path):
+    write(tmp_path, "p1/T1post.png", "p1/T2.png")
+    (tmp_path / "quorum.yaml").write_text("channels: {T2: relative, T1: relative}")
+    (case,) = list_images(tmp_path, model_of("T2", "T1"), ["{case}/{channel}.png"])
+    assert "it has T1post, T2, but the model needs T2, T1" in case.dropped.detail
+
+
+def test_one_file_with_another_order_of_channels_is_excluded_in_any_letter_case(tmp_path):
+    write(tmp_path, "p1.png")
+    (tmp_path / "quorum.yaml").write_text("channels: {t1: relative, t2: relative}")
+    (case,) = list_images(tmp_path, model_of("T2", "T1"))
+    assert "its one file has t1, t2" in case.dropped.detail
+
+
+def test_a_new_image_gets_the_grid_of_the_channel_that_was_drawn_on(tmp_path):
+    rng = np.random.default_rng(0)
+    mask = np.pad(np.ones((2, 8, 8), np.uint8), [(1, 1), (6, 6), (6, 6)])
+    for case in ("old/p1", "old/p2", "new/p3"):
+        for name, size, step_mm in (("ADC", 8, 2), ("T2", 20, 0.8)):
+            values = rng.integers(0, 900, (4, size, size), np.int16)
+            write_image(tmp_path / case / f"{name}.nii.gz", values, (step_mm, step_mm, 3))
+        if case.startswith("old"):
+            write_image(tmp_path / case / "seg.nii.gz", mask, (0.8, 0.8, 3))
+    patterns = {"images": "{case}/{channel}.nii.gz", "masks": "{case}/seg.nii.gz"}
+    model = model_trained_on(tmp_path / "old", **patterns)
+    assert [channel.name for channel in model.legend.channels] == ["ADC", "T2"]
+    (case,) = list_images(tmp_path / "new", model)
+    image = read_channels(with_channels(case, model), tmp_path / "new")
+    assert image.values.shape == (2, *mask.shape)

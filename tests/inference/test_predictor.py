@@ -5,6 +5,7 @@ import subprocess
 import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import nibabel
 import numpy as np
@@ -21,9 +22,18 @@ import quorum
 from quorum.cli.predict import predict
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.folders.reading import open_scans, read_grid
+from quorum.folders.writing import NewMask
+from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, Structure
+from quorum.images.mask import Mask
 from quorum.inference import onnx_file
 from quorum.inference.crops import NetworkImage
+from quorum.inference.domain import Intensities, TrainingDomain
+from quorum.inference.in_memory import from_array
+from quorum.inference.listing import list_images
+from quorum.inference.masks import MaskFiles
+from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.batches import plain_draw
@@ -32,6 +42,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import MemoryStore
 from quorum.learning.training.task import create_task
 from quorum.results.export.ensembles import export_ensemble
+from quorum.results.prediction.describing import describe_runs
 from quorum.results.prediction.ensembles import load_ensembles
 
 SPACING_MM = (2.5, 0.8, 1.2)
@@ -322,3 +333,42 @@ def test_on_a_gpu_the_windows_are_stitched_there(results, monkeypatch):
     assert (on_gpu.labels == on_cpu.labels).mean() > 0.999
     # Two structures, the background and a few maxima. All windows would be several times as much.
     assert 0 < num_copied["values"] < 3.1 * HU.size
+
+
+def test_models_with_another_order_of_channels_are_not_applied_together():
+    def ensemble(*names):
+        legend = Legend(tuple(Channel(name, "relative") for name in names))
+        return SimpleNamespace(model=describe_runs([RUN.replace(legend=legend, num_channels=2)]))
+
+    Predictor(ensemble("T1", "T2"), ensemble("t1", "t2"), ())
+    with pytest.raises(InputError, match="takes T1, T2, but tiny takes T2, T1"):
+        Predictor(ensemble("T1", "T2"), ensemble("T2", "T1"), ())
+
+
+def test_an_array_with_one_channel_last_is_a_picture():
+    given = from_array(HU[0, :, :, None], None, num_channels=1)
+    assert given.axes.is_2d
+    assert np.array_equal(given.values, HU[None, :1])
+
+
+def test_an_ensemble_knows_the_images_of_all_its_runs():
+    def run_of(size, median):
+        grid = Geometry.regular((size,) * 3, (1, 1, 1))
+        domain = TrainingDomain.of([grid], [[Intensities(0, median, 1000)]], LEGEND)
+        return RUN.replace(domain=domain)
+
+    domain = describe_runs([run_of(10, 500), run_of(50, 200)]).domain
+    assert (domain.min_extent_mm, domain.max_extent_mm) == ((10, 10, 10), (50, 50, 50))
+    assert domain.channels[0].median == (200, 500)
+
+
+def test_without_highdicom_a_series_gets_nifti_and_the_remedy(tmp_path, monkeypatch, caplog):
+    write_series(tmp_path / "ct", range(len(HU)), HU)
+    (case,) = list_images(tmp_path / "ct", describe_runs([RUN]))
+    scans = open_scans(case, tmp_path / "ct")
+    grid = read_grid(case, scans).geometry
+    mask = NewMask.of(LEGEND.structures[0], Mask.of(HU > 0))
+    monkeypatch.setitem(sys.modules, "highdicom", None)
+    MaskFiles("ct", grid, ".nii.gz", scans[0], "seg").write(tmp_path, LEGEND, [mask])
+    assert np.array_equal(read(tmp_path / "masks/ct.nii.gz"), 3 * (HU > 0))
+    assert "pip install --no-deps highdicom" in caplog.text

@@ -15,6 +15,8 @@ from scipy.spatial.transform import Rotation
 
 from quorum.folders.description import describe_folder
 from quorum.folders.summary import summarize
+from quorum.images.intensities import to_network_scale
+from quorum.images.legend import Channel
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import Intensities, TrainingDomain
 from quorum.inference.networks import Networks
@@ -249,3 +251,12 @@ def test_left_and_right_come_from_the_patient(tmp_path, direction, is_pair):
             sitk.WriteImage(as_image(array, direction), path)
     samples, _ = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data")
     assert bool(extract_fingerprint(samples, range(2), (0, 1)).left_right_pair) == is_pair
+
+
+def test_a_border_on_one_side_is_found_at_either_end_of_its_axis():
+    image = np.random.default_rng(0).integers(300, 900, (1, 4, 20, 20), np.int16)
+    image[..., 15:] = 0
+    coverage = np.ones(image.shape[1:], bool)
+    channels = [Channel("MR", "relative")]
+    mirrored = to_network_scale(image[..., ::-1], coverage, channels)
+    assert np.array_equal(to_network_scale(image, coverage, channels), mirrored[..., ::-1])

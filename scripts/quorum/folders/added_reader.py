@@ -400,7 +400,7 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
     cases = description.cases
     found: dict[str, list[MaskSource]] = {case.name: [] for case in cases}
     if any(case.is_series for case in cases):
-        by_series = dicom.segments_by_series(dicom.index_folder(folder).masks, folder)
+        by_series = dicom.segments_by_series(dicom.index_folder(FolderQuery(folder)).masks, folder)
         for case in cases:
             rows = by_series.get(case.images[0], [])
             found[case.name] += [mask_source(row, folder) for row in rows]

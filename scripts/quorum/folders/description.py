@@ -24,6 +24,7 @@ from quorum.folders.mask_facts import Fact
 from quorum.folders.names import natural_order
 from quorum.folders.outlines import has_outlines
 from quorum.folders.patterns import reusable_patterns
+from quorum.folders.reading import grid_file
 from quorum.folders.settings import (
     FolderSettings,
     OpenQuestionError,
@@ -289,6 +290,7 @@ class _Draft:
         self.survey(threads)
         self.decide_channels()
         self.decide_masks()
+        self.decide_grid_channel(threads)
         self.decide_spacing()
         self.decide_planes()
 
@@ -341,6 +343,19 @@ class _Draft:
         names = {source.reader for case in self.cases for source in case.masks}
         in_order = tuple(sorted(names, key=natural_order))
         self.legend = replace(self.legend, readers=in_order, repeats=repeats)
+
+    def decide_grid_channel(self, threads: int) -> None:
+        names = [channel.name for channel in self.legend.channels]
+        drawn = [case for case in self.cases if case.masks and len(case.images) == len(names) > 1]
+        some = drawn[:: max(1, len(drawn) // _NUM_CANDIDATE_CASES)]
+        number = statistics.mode([case.images.index(grid_file(case)) for case in some] or [0])
+        if number == 0:
+            return
+        self.legend = replace(self.legend, grid_channel=names[number])
+        # Images with only a class were measured on the grid of their first channel.
+        if undrawn := [case for case in self.described_cases() if not case.masks]:
+            _, surveys = survey_cases(undrawn, self.query.root, MaskSurveyor((), 0, {}, threads))
+            self.surveys |= surveys
 
     def decide_spacing(self) -> None:
         unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]

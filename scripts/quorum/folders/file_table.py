@@ -5,7 +5,7 @@ import functools
 import os
 import re
 import unicodedata
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal, TypeAlias
@@ -23,7 +23,7 @@ from quorum.folders.outlines import file_of, has_outlines
 from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.settings import FolderSettings
 from quorum.images.image_files import SUFFIXES
-from quorum.images.local_files import walk_files
+from quorum.images.local_files import FileIndex, read_index, walk_files
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
@@ -54,6 +54,10 @@ class FolderQuery:
     """Whether all DICOM files may be one patient's, as in a shard of a public collection."""
     skipped_folders: tuple[Path, ...] = ()
     """Folders that are no part of it even if they are inside, such as a model's masks."""
+    read_index: Callable[[Path], FileIndex] = field(
+        default_factory=lambda: functools.cache(read_index), compare=False, repr=False
+    )
+    """Reads all headers, which takes minutes, once for this query and its `replace`d copies."""
 
     @functools.cached_property
     def paths(self) -> list[str]:

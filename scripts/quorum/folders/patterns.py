@@ -13,6 +13,9 @@ WILDCARDS = ("case", "patient", "reader", "repeat", "structure", "channel", "cla
 PatternEntry: TypeAlias = str | dict[str, str | bool]
 """A pattern as users write it: a text, or `{pattern: text}` with fixed values and `merge`."""
 
+WITHHELD_REGEX = "(?:[^/]+)"
+"""Stands for a regular expression that `reusable_patterns` has left out. It matches any name."""
+
 _MAX_LENGTH = 4000
 # A wildcard's regular expression may have braces of its own, as in {case,\d{3}}.
 _SYNTAX = re.compile(
@@ -25,6 +28,11 @@ _NOT_INSIDE_EXTENSION = r"(?!(?<=\.nii)\.gz$|(?<=\.seg)\.nrrd$)"
 _EXTENSION = re.compile(r"(?:\.nii\.gz|\.\w+|\.\*)$")
 # With more, a pattern in a stranger's model could take very long to match.
 _MAX_REUSED_WILDCARDS = 6
+# Characters and their classes, which may be repeated; no groups, and no alternatives.
+_PLAIN_REGEX = re.compile(r"(?:(?:[\w .-]|\\.|\[[^\[\]]+\])(?:[*+]\??|\?|\{[\d,]+\})?)+")
+_REPETITION = re.compile(r"[*+?{]")
+_ANY_CHARACTER = re.compile(r"\\[dwS]|\[|\.[*+{]")
+_NAMES = re.compile(r"[\w |-]+")
 
 
 @dataclass(frozen=True)
@@ -117,16 +125,33 @@ def parse_pattern(entry: PatternEntry) -> Pattern:
 def reusable_patterns(entries: Iterable[PatternEntry]) -> dict[str, str]:
     """Return patterns for finding other patients' files, each with its fixed channel or else empty.
 
-    A model carries them, so what may name a patient is left out: regular expressions, other fixed
-    values, and patterns without a wildcard for the case or the patient.
+    A model carries them, so what may name a patient is left out: other fixed values, patterns
+    without a wildcard for the case or the patient, and regular expressions that may list names.
+    Those that only give the form of a name, such as `.*_T2`, stay.
     """
     reusable = {}
     for pattern in map(parse_pattern, entries):
-        text = _SYNTAX.sub(lambda piece: piece["glob"] or f"{{{piece['name']}}}", pattern.text)
-        names_cases = "{case}" in text or "{patient}" in text
-        if names_cases and len(_SYNTAX.findall(text)) <= _MAX_REUSED_WILDCARDS:
+        text = _SYNTAX.sub(_without_names, pattern.text)
+        pieces = list(_SYNTAX.finditer(text))
+        names_cases = any(piece["name"] in ("case", "patient") for piece in pieces)
+        if names_cases and sum(map(_count_choices, pieces)) <= _MAX_REUSED_WILDCARDS:
             reusable[text] = pattern.fixed.get("channel", "")
     return reusable
+
+
+def _without_names(piece: re.Match[str]) -> str:
+    name, regex = piece["name"], piece["regex"]
+    if not regex:
+        return piece["glob"] or f"{{{name}}}"
+    is_form = _PLAIN_REGEX.fullmatch(regex) and _ANY_CHARACTER.search(regex)
+    lists_channels = name == "channel" and _NAMES.fullmatch(regex)
+    return f"{{{name},{regex if is_form or lists_channels else WITHHELD_REGEX}}}"
+
+
+def _count_choices(piece: re.Match[str]) -> int:
+    """Return at how many places a wildcard can match texts of several lengths."""
+    regex = (piece["regex"] or "").replace(WITHHELD_REGEX, "")
+    return max(1, len(_REPETITION.findall(regex)))
 
 
 def _compile(text: str, pieces: list[re.Match[str]]) -> re.Pattern[str]:

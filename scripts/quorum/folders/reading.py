@@ -143,12 +143,20 @@ def read_mask_headers(case: Case) -> dict[str, Geometry]:
 
 
 def grid_file(case: Case) -> str:
-    """Return the image file or series that defines a case's grid: the channel that was drawn on."""
-    if len(case.images) > 1 and not case.is_series:
-        for drawn in list(read_mask_headers(case).values())[:1]:
-            for path in case.images:
-                if sorted(read_usable_geometry(path).shape) == sorted(drawn.shape):
-                    return path
+    """Return the image file or series that defines a case's grid: the channel that was drawn on.
+
+    Without masks, it is the channel that the legend's masks were drawn on.
+    """
+    if len(case.images) == 1 or case.is_series:
+        return case.images[0]
+    if not case.masks:
+        for path, channel in zip(case.images, case.legend.channels, strict=False):
+            if channel.name == case.legend.grid_channel:
+                return path
+    for drawn in list(read_mask_headers(case).values())[:1]:
+        for path in case.images:
+            if sorted(read_usable_geometry(path).shape) == sorted(drawn.shape):
+                return path
     return case.images[0]
 
 

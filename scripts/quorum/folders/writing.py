@@ -1,5 +1,6 @@
 """Write new masks of a case on its grid, in the format of the masks that it has."""
 
+import importlib
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -74,6 +75,7 @@ class MaskWriter:
         self._headers = headers
         if scan and file_format in _DICOM_FORMATS:
             try:
+                _require_highdicom()
                 self._headers = scan_headers(scan)
             except InputError as error:
                 LOG.warning("warning: %s is written as NIfTI, because %s", name, error.what)
@@ -169,3 +171,13 @@ class MaskWriter:
         ]
         write = write_seg if is_soft or self._format == "SEG" else write_rtstruct
         write(path, named, self._headers, method)
+
+
+def _require_highdicom() -> None:
+    # On Python 3.14, pip doesn't install it: see envs/requirements-read.txt.
+    try:
+        importlib.import_module("highdicom")
+    except ModuleNotFoundError as error:
+        remedy = f"pip install --no-deps {error.name}"
+        what = f"DICOM needs the package {error.name} ({remedy})"
+        raise InputError(what, "an installation that has it", f"run: {remedy}") from error

@@ -64,7 +64,7 @@ def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float
         coverage: The voxels that count, (z, y, x); None for all.
     """
     is_covered = np.ones(values.shape, bool) if coverage is None else coverage
-    box = tight_box(is_covered & (values != values.flat[0]), margin=0)
+    box = tight_box(is_covered & ~np.isin(values, _border_values(values)), margin=0)
     inside = values[box][is_covered[box]]
     # In a drawing of a few flat shades, the border is one of them.
     if _count_levels(inside) < _MIN_LEVELS:
@@ -82,6 +82,14 @@ def loses_values(read: Array, stored: Array, is_segmented: BoolArray) -> bool:
         return True
     clipped = read[is_segmented & (stored == np.iinfo(stored.dtype).max)]
     return bool(clipped.size > _MAX_CLIPPED_SHARE * is_segmented.sum() and np.ptp(clipped) > 0)
+
+
+def _border_values(values: Array) -> Array:
+    """Return the values that may fill a side of a channel (z, y, x): those in half its corners."""
+    corners = values[np.ix_([0, -1], [0, -1], [0, -1])]
+    distinct, counts = np.unique(corners, return_counts=True)
+    border: Array = distinct[2 * counts >= corners.size]
+    return border
 
 
 def _count_levels(values: Array) -> int:

@@ -86,6 +86,8 @@ class Legend:
 
     New images are looked for with them. They come from `folders.patterns.reusable_patterns`.
     """
+    grid_channel: str = ""
+    """The channel on whose grid most masks were drawn; empty for the first."""
 
     @property
     def has_disjoint_labels(self) -> bool:

@@ -1,7 +1,7 @@
 """What a model's training images were like, and warnings for a new image that is far from them."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import NamedTuple, Self, TypeAlias
+from typing import NamedTuple, Self, SupportsFloat, TypeAlias
 
 import numpy as np
 from pydantic import NonNegativeFloat, PositiveFloat
@@ -60,9 +60,18 @@ class ChannelDomain(Settings):
         """Summarise one channel of several images."""
         darkest, median, brightest = np.array(images).T
         return cls(
-            darkest=_rounded([darkest.min(), darkest.max()]),
-            median=_rounded([median.min(), median.max()]),
-            width=_rounded([np.median(brightest - darkest)])[0],
+            darkest=_range(darkest),
+            median=_range(median),
+            width=_rounded(np.median(brightest - darkest)),
+        )
+
+    @classmethod
+    def union(cls, domains: Sequence[Self]) -> Self:
+        """Return the range that holds one channel of several runs."""
+        return cls(
+            darkest=_range([one.darkest for one in domains]),
+            median=_range([one.median for one in domains]),
+            width=max(one.width for one in domains),
         )
 
 
@@ -86,10 +95,21 @@ class TrainingDomain(Settings):
         measured = [(*_extent_mm(grid), _tilt_deg(grid, legend.planes)) for grid in grids]
         extents_mm, tilts_deg = np.hsplit(np.array(measured), [3])
         return cls(
-            min_extent_mm=_rounded(extents_mm.min(axis=0)),
-            max_extent_mm=_rounded(extents_mm.max(axis=0)),
+            min_extent_mm=_lengths(extents_mm.min(axis=0)),
+            max_extent_mm=_lengths(extents_mm.max(axis=0)),
             max_tilt_deg=round(float(tilts_deg.max()), 1),
-            channels=[ChannelDomain.of(channel) for channel in zip(*images, strict=True)],
+            channels=tuple(ChannelDomain.of(channel) for channel in zip(*images, strict=True)),
+        )
+
+    @classmethod
+    def union(cls, domains: Sequence[Self]) -> Self:
+        """Return the range that holds the training images of several runs of one experiment."""
+        by_channel = zip(*(one.channels for one in domains), strict=True)
+        return cls(
+            min_extent_mm=_lengths(np.min([one.min_extent_mm for one in domains], axis=0)),
+            max_extent_mm=_lengths(np.max([one.max_extent_mm for one in domains], axis=0)),
+            max_tilt_deg=max(one.max_tilt_deg for one in domains),
+            channels=tuple(ChannelDomain.union(channel) for channel in by_channel),
         )
 
 
@@ -176,5 +196,14 @@ def _format_range(low: float, high: float) -> str:
     return " to ".join(dict.fromkeys([f"{low:.0f}", f"{high:.0f}"]))
 
 
-def _rounded(values: Sequence[float] | Array) -> list[float]:
-    return [float(f"{value:.4g}") for value in values]
+def _range(values: Sequence[tuple[float, float]] | Array) -> tuple[float, float]:
+    return _rounded(np.min(values)), _rounded(np.max(values))
+
+
+def _lengths(extent_mm: Array) -> _Lengths:
+    z_mm, y_mm, x_mm = map(_rounded, extent_mm)
+    return z_mm, y_mm, x_mm
+
+
+def _rounded(value: SupportsFloat) -> float:
+    return float(f"{float(value):.4g}")

@@ -9,7 +9,6 @@ import SimpleITK as sitk
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError, reading
 from quorum.images.geometry import Geometry
-from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
 from quorum.images.volume_files import describe_itk
 
@@ -20,6 +19,8 @@ _RAS_TO_LPS = np.diag([-1.0, -1.0, 1.0])
 _MM_PER_UNIT = {"meter": 1000.0, "micron": 0.001}
 # Headers round their directions by far less.
 _MAX_SHEAR = 1e-3
+# A picture's last axis holds one grey, or colours, and perhaps its opacity.
+_MAX_COLOURS = 4
 _VOLUME_AXES = (
     "an array has no orientation, so its axes were taken as (z, y, x), running towards the head, "
     "the back and the patient's left; to be sure, pass a path, or a SimpleITK or nibabel image"
@@ -119,7 +120,7 @@ def from_array(array: Array, spacing_mm: Sequence[float] | None, num_channels: i
         steps_mm = spacing_zyx_mm(spacing_mm)
         num_axes = len(spacing_mm)
     else:
-        has_colours = array.ndim == 3 and array.shape[-1] == len(COLOURS)
+        has_colours = array.ndim == 3 and array.shape[-1] <= _MAX_COLOURS
         has_channel_axis = array.ndim > 3 or has_colours or (array.ndim == 3 and num_channels > 1)
         num_axes = array.ndim - has_channel_axis
     if num_axes not in (2, 3) or array.ndim - num_axes not in (0, 1) or not array.size:

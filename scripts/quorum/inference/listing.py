@@ -2,8 +2,9 @@
 
 import contextlib
 import os
+import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -24,8 +25,14 @@ from quorum.folders.formats import dicom, files_csv, unlabelled
 from quorum.folders.grouping import assign_cases, to_cases
 from quorum.folders.label_files import looks_like_mask
 from quorum.folders.listing import NO_ROLE, find_roles
-from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem, is_mask_name, natural_order
-from quorum.folders.patterns import PatternEntry, reusable_patterns
+from quorum.folders.names import (
+    SEPARATORS,
+    UNSUPPORTED_SUFFIXES,
+    image_stem,
+    is_mask_name,
+    natural_order,
+)
+from quorum.folders.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.image_files import SUFFIXES
@@ -105,6 +112,29 @@ def channel_sources(case: Case, root: Path, model: ModelDescription) -> str:
     return ", ".join(f"{name} = {file}" for name, file in zip(names, files, strict=True))
 
 
+def require_same_channels(first: ModelDescription, second: ModelDescription) -> None:
+    """Raise an `InputError` unless the images that are listed for one model suit another too."""
+    if not (first.legend.channels and second.legend.channels):
+        return
+    names, others = _channel_names(first), _channel_names(second)
+    is_unnamed = len(names) == len(others) == 1 and _UNNAMED in (*names, *others)
+    if not is_unnamed and _folded(names) != _folded(others):
+        difference = f"takes {', '.join(names)}, but {second.name} takes {', '.join(others)}"
+    elif first.legend.grid_channel.casefold() != second.legend.grid_channel.casefold():
+        difference = f"works on the grid of another channel than {second.name}"
+    else:
+        return
+    raise InputError(
+        f"the model {first.name} {difference}",
+        "models with the same channels, in the same order and on the same grid",
+        "apply one model at a time",
+    )
+
+
+def _folded(names: Sequence[str]) -> list[str]:
+    return [name.casefold() for name in names]
+
+
 def _channel_names(model: ModelDescription) -> list[str]:
     """Return the channels that may each be a file. A picture's colours never are."""
     names = [channel.name for channel in model.legend.channels]
@@ -154,9 +184,33 @@ def _users_table(query: FolderQuery) -> FileTable | None:
 def _table_by_training_patterns(query: FolderQuery, model: ModelDescription) -> FileTable | None:
     # The model may be a stranger's, so its patterns are limited once more.
     stored = FolderSettings.with_patterns(images=_entries(model.legend.image_patterns))
-    limited = _entries(reusable_patterns(stored.images or ()))
-    rows = match_patterns(query, FolderSettings.with_patterns(images=limited), strict=False)
-    return FileTable(_without_masks(rows, query.root), "the training's patterns") if rows else None
+    patterns = reusable_patterns(stored.images or ())
+    limited = FolderSettings.with_patterns(images=_entries(patterns))
+    rows = match_patterns(query, limited, strict=False)
+    if not rows:
+        return None
+    if any(WITHHELD_REGEX in text for text in patterns):
+        LOG.warning(
+            "warning: a regular expression chose the training images. It may name patients, so the "
+            "model lacks it. If this folder has other kinds of images too, choose with --pattern"
+        )
+    rows = _without_masks(rows, query.root, _named_after_others(rows))
+    return FileTable(rows, "the training's patterns")
+
+
+def _named_after_others(rows: Sequence[FileRow]) -> set[str]:
+    """Return the paths whose name adds words to another's, as `01_ann.png` does to `01.png`.
+
+    The patterns of the training's masks would tell, but they may name readers.
+    """
+    stem_of = {row.path: stem for row in rows if (stem := image_stem(Path(row.path)))}
+    stems = set(stem_of.values())
+    return {
+        path
+        for path, stem in stem_of.items()
+        for gap in re.finditer(f"[{SEPARATORS}]", stem)
+        if stem[: gap.start()] in stems or stem[gap.end() :] in stems
+    }
 
 
 def _entries(patterns: Mapping[str, str]) -> list[PatternEntry]:
@@ -172,10 +226,11 @@ def _table_with_masks(query: FolderQuery) -> FileTable | None:
     return table if explains_all and table.with_role("mask") else None
 
 
-def _without_masks(rows: list[FileRow], root: Path) -> list[FileRow]:
+def _without_masks(rows: list[FileRow], root: Path, suspects: Container[str] = ()) -> list[FileRow]:
+    """Set aside the files that have a mask's values, and either its name or a suspect's path."""
     for row in rows:
         is_named_so = not may_be_dicom(row.path) and is_mask_name(row.path)
-        if is_named_so and looks_like_mask(root / row.path):
+        if (is_named_so or row.path in suspects) and looks_like_mask(root / row.path):
             row.set_unused(_MASK)
     return rows
 
@@ -218,7 +273,7 @@ def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> 
         )
         for case in to_cases(table, replace(query, settings=in_order))
     ]
-    return [*cases, *_skipped_files(table, query)]
+    return [*cases, *_skipped_files(table, query), *_unmatched_dicom(table, query)]
 
 
 def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Sequence[str]) -> bool:
@@ -233,12 +288,14 @@ def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Seq
         return False
     found = sorted({row.channel for row in rows}, key=natural_order)
     if found == [""] or (len(found) == 1 and list(names) == [_UNNAMED]):
-        if list(declared) != list(names) and sorted(declared) == sorted(names):
+        stored, needed = _folded(declared), _folded(names)
+        if stored != needed and sorted(stored) == sorted(needed):
             _exclude(rows, f"its one file has {', '.join(declared)}; store {', '.join(names)}")
         return False
 
     name_of = _pair_by_name(found, found, names)
-    if len(name_of) < len(names) and len(declared) == len(found):
+    has_known_name = not set(_folded(found)).isdisjoint(_folded([*names, *declared]))
+    if not has_known_name and len(declared) == len(found):
         name_of = _pair_by_name(found, declared, names)
     is_by_position = not name_of and _are_numbers(found, len(names))
     if is_by_position:
@@ -262,7 +319,7 @@ def _pair_by_name(
 ) -> dict[str, str]:
     """Return the model's name for each found channel that is `called` so, in any letter case."""
     by_folded = {name.casefold(): name for name in names}
-    pairs = zip(found, map(str.casefold, called), strict=True)
+    pairs = zip(found, _folded(called), strict=True)
     return {channel: by_folded[folded] for channel, folded in pairs if folded in by_folded}
 
 
@@ -313,3 +370,19 @@ def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[Case]:
         else:
             continue
         yield Case(path, path, images=(str(query.root / path),), dropped=dropped)
+
+
+def _unmatched_dicom(table: FileTable, query: FolderQuery) -> Iterator[Case]:
+    """Yield an excluded case for each DICOM series or picture that a table doesn't list."""
+    listed = {row.path for row in table.rows if row.reason != NO_ROLE}
+    unmatched = set(filter(may_be_dicom, query.paths)) - listed
+    if not unmatched:
+        return
+    seen = {row.series for row in table.rows}
+    dropped = DropReason(NO_ROLE, _DETAIL_BY_REASON[NO_ROLE])
+    for header in dicom.index_folder(query).images.to_dict("records"):
+        path = header["path"]
+        image = header["series_uid"] if header["modality"] in STACK_MODALITIES else path
+        if path in unmatched and image not in seen:
+            seen.add(image)
+            yield Case(path, path, images=(str(query.root / path),), dropped=dropped)

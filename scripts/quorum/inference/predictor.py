@@ -32,7 +32,7 @@ from quorum.inference.in_memory import (
     from_nibabel,
     spacing_zyx_mm,
 )
-from quorum.inference.listing import channel_sources, list_images, root_of
+from quorum.inference.listing import channel_sources, list_images, require_same_channels, root_of
 from quorum.inference.masks import DicomFormat, SegmentedImage, structure_legend
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage, check_and_prepare, read_new_image, with_channels
@@ -185,6 +185,11 @@ class Predictor:
     segmenter: Segmenter | None
     classifier: Classifier | None
     cards: tuple[ModelCard, ...]
+
+    def __post_init__(self) -> None:
+        """Refuse ensembles that can't share the files of an image."""
+        if self.segmenter and self.classifier:
+            require_same_channels(self.segmenter.model, self.classifier.model)
 
     @property
     def models(self) -> list[ModelDescription]:

@@ -90,8 +90,9 @@ def read_new_image(case: Case, root: Path, model: ModelDescription) -> NewImage:
 
 
 def with_channels(case: Case, model: ModelDescription) -> Case:
-    """Return a case whose legend names the channels that a model expects."""
-    return replace(case, legend=Legend(model.legend.channels or _plain_channels(model, RELATIVE)))
+    """Return a case whose legend names the channels that a model expects, and their grid."""
+    channels = model.legend.channels or _plain_channels(model, RELATIVE)
+    return replace(case, legend=Legend(channels, grid_channel=model.legend.grid_channel))
 
 
 def check_and_prepare(

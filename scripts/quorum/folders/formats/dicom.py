@@ -1,6 +1,5 @@
 """DICOM files in any folders: series with their SEG or RTSTRUCT files, or a folder per class."""
 
-import functools
 import json
 import os
 from collections import Counter, defaultdict
@@ -26,7 +25,7 @@ from quorum.folders.settings import open_question
 from quorum.images.dicom.files import MASK_MODALITIES, STACK_MODALITIES, read_identity
 from quorum.images.dicom_masks.reading import Segment, list_segments
 from quorum.images.limits import BadFile
-from quorum.images.local_files import DAMAGE_REASONS, UnusedFile, read_index, walk_files
+from quorum.images.local_files import DAMAGE_REASONS, UnusedFile, walk_files
 
 # Unused files that nobody misses.
 _HARMLESS_REASONS = ("other modality", "same instance twice")
@@ -79,7 +78,7 @@ def read_headers(table: FileTable, query: FolderQuery) -> None:
     Raises:
         InputError: If patients can't be told apart.
     """
-    index = index_folder(query.root)
+    index = index_folder(query)
     is_own_format = not (table.patterns or any(row.case for row in table.rows))
     rows = [row for row in table.rows if row.role != "unused" and may_be_dicom(row.path)]
     images = _complete_images([row for row in rows if row.role == "image"], index, table, query)
@@ -101,7 +100,7 @@ def read_headers(table: FileTable, query: FolderQuery) -> None:
 
 def read_image_headers(table: FileTable, query: FolderQuery) -> None:
     """Complete the rows of DICOM images as `read_headers` does, but leave masks unused."""
-    index = index_folder(query.root)
+    index = index_folder(query)
     rows = [row for row in table.with_role("image") if may_be_dicom(row.path)]
     _complete_images(rows, index, table, query)
     _explain_others([row for row in rows if not row.modality], index, query.root)
@@ -136,11 +135,9 @@ def segments_by_series(masks: pd.DataFrame, root: Path) -> dict[str, list[FileRo
     return dict(rows)
 
 
-# Cached, because a folder takes minutes.
-@functools.cache
-def index_folder(root: Path) -> DicomIndex:
-    """Read the headers of all files below a folder."""
-    files, unused = read_index(root)
+def index_folder(query: FolderQuery) -> DicomIndex:
+    """Return the headers of all files below a folder, as they were when a query first asked."""
+    files, unused = query.read_index(query.root)
     return DicomIndex(files[files["kind"] == "dicom"], files[files["kind"] == "mask"], unused)
 
 

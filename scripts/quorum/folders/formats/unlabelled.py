@@ -45,7 +45,7 @@ def list_files(query: FolderQuery, rows: Sequence[FileRow], channels: Sequence[s
     usable = [row for row in table.with_role("image") if not row.reason]
     files = [row for row in usable if not row.series]
     images = _join_files(files, query.root, channels)
-    images += _join_series([row for row in usable if row.series], query.root, channels)
+    images += _join_series([row for row in usable if row.series], query, channels)
 
     names = [image.name or query.root.resolve().name for image in images]
     if len(set(names)) < len(names):
@@ -142,11 +142,13 @@ def _single_files(rows: Sequence[FileRow]) -> list[_Image]:
     return images
 
 
-def _join_series(rows: Sequence[FileRow], root: Path, channels: Sequence[str]) -> list[_Image]:
+def _join_series(
+    rows: Sequence[FileRow], query: FolderQuery, channels: Sequence[str]
+) -> list[_Image]:
     """Return an image per series or, if several channels are needed, per examination."""
     if not rows:
         return []
-    headers = dicom.index_folder(root).images.drop_duplicates("series_uid").set_index("series_uid")
+    headers = dicom.index_folder(query).images.drop_duplicates("series_uid").set_index("series_uid")
     description_of = headers["description"].to_dict()
     study_of = headers["study_uid"].to_dict()
     groups = defaultdict(list)

@@ -13,7 +13,7 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
 from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE
+from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, Plane
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
 from quorum.images.sparse_masks import SparseMasks
@@ -162,12 +162,17 @@ def extract_fingerprint(
         is_scaled_per_image=bool(channels) and all(one.unit == RELATIVE for one in channels),
         are_cubes=not samples.is_whole,
         mixes_planes=len(planes) > 1,
-        left_right_axes=sorted({"zyx"[np.abs(plane)[:, 0].argmax()] for plane in planes}),
+        left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
         left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
         has_exclusive_labels=samples.has_exclusive_labels,
         structures=measure_structures(masks, samples.structures),
     )
+
+
+def _left_right_axis(plane: Plane) -> Axis:
+    axes: tuple[Axis, ...] = ("z", "y", "x")
+    return axes[int(np.abs(plane)[:, 0].argmax())]
 
 
 def spread_out(cases: Sequence[_Case], limit: int = _MAX_MEASURED_CASES) -> list[_Case]:

@@ -8,6 +8,7 @@ from quorum.inference.description import (
     ModelDescription,
     SegmenterDescription,
 )
+from quorum.inference.domain import TrainingDomain
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.tasks.segmentation.calibration import (
@@ -21,6 +22,7 @@ from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
 def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
     """Return what some runs of one experiment expect of an image."""
     run = runs[0]
+    domains = [one.domain for one in runs if one.domain]
     return ModelDescription(
         name=run.experiment.name,
         num_runs=len(runs),
@@ -29,7 +31,7 @@ def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
         image_unit=run.image_unit,
         spacing_zyx_mm=run.spacing_zyx_mm,
         crop_vox=run.settings.crop_vox,
-        domain=run.domain,
+        domain=TrainingDomain.union(domains) if domains else None,
         clinical={name: _known_categories(runs, name) for name in run.clinical},
     )
 

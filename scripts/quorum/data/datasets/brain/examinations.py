@@ -12,6 +12,7 @@ import pandas as pd
 from quorum.core.errors import DropReason, InputError
 from quorum.data.datasets.brain.regions import REGIONS
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
+from quorum.folders.file_table import FolderQuery
 from quorum.folders.formats.dicom import DicomIndex, index_folder, segments_by_series
 from quorum.folders.grouping import mask_source
 from quorum.folders.names import plain_name
@@ -112,7 +113,7 @@ def _nifti_case(examination: _Examination, files_by_ending: Mapping[str, str]) -
 
 def _dicom_cases(root: Path) -> list[Case]:
     """Return a case for each examination among UPENN-GBM's DICOM series in a folder."""
-    index = index_folder(root)
+    index = index_folder(FolderQuery(root))
     files_by_series = index.images.groupby("series_uid")["path"].agg(tuple).to_dict()
     cases = []
     for examination, series_by_channel in _series_by_examination(index).items():
