@@ -70,7 +70,8 @@ def code_digest(*modules: str) -> str:
 @functools.cache
 def package_digest() -> str:
     """Return 16 hexadecimal digits that change with any edit of Quorum. It parses no file."""
-    return sha256_text(" ".join(map(sha256_file, sorted(PACKAGE.rglob("*.py")))))[:16]
+    sources = b"".join(map(Path.read_bytes, sorted(PACKAGE.rglob("*.py"))))
+    return hashlib.sha256(sources).hexdigest()[:16]
 
 
 def script_digest(path: Path) -> str:
