@@ -108,7 +108,7 @@ class _EnsembleGraph(nn.Module):
         if self._has_each_run:
             outputs += by_run
         if self._has_class_maps:
-            # The exporter merges the layers that these share with the probabilities.
+            # ONNX Runtime computes the layers that these share with the probabilities only once.
             classifiers = [one for one in self.members if isinstance(one, ClassifierGraph)]
             maps = [classifier.class_maps(image) for classifier in classifiers]
             outputs.append(_mean([one for one in maps if one is not None]))
