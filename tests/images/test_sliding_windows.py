@@ -10,7 +10,7 @@ from quorum.core.array_backend import ArrayBackend
 from quorum.images import sliding_windows
 from quorum.images.geometry import Geometry
 from quorum.images.resampling import grid_weights, interpolate
-from quorum.images.sliding_windows import overlap_for, stitch, stitch_volume
+from quorum.images.sliding_windows import even_starts, stitch, stitch_volume
 from quorum.inference.segmenting import MaskRule
 from quorum.results.prediction.networks import TorchBackend
 
@@ -40,9 +40,9 @@ def stitched(weights, window_vox, predict=network):
             yield predict(padded[:, *map(slice, start, start + window_vox)])
 
     result = np.full((3, *map(len, weights)), np.nan)
-    overlap = overlap_for(SHAPE, window_vox)
+    starts = even_starts(SHAPE, window_vox)
     for tile in stitch(
-        predict_windows, weights, window_vox, 3, overlap=overlap, backend=TorchBackend()
+        predict_windows, weights, window_vox, 3, starts=starts, backend=TorchBackend()
     ):
         assert np.isnan(result[:, *tile.box]).all()
         result[:, *tile.box] = interpolate(tile.probabilities, tile.weights)
@@ -59,11 +59,12 @@ def test_the_result_is_monais():
     )
     np.testing.assert_allclose(stitched(SAME_GRID, window_vox)[0], expected[0], atol=1e-6)
 
+    # The CT reader's windows are MONAI's even if they don't fit evenly.
     expected = sliding_window_inference(
-        IMAGE[None, :1], window_vox, 1, network, overlap=0.5, roi_weight_map=weights
+        IMAGE[None, :1], window_vox, 1, network, overlap=0.25, roi_weight_map=weights
     )
     in_numpy = stitch_volume(
-        lambda one: one[0] * one.mean() ** 4, IMAGE[0].numpy(), window_vox, 0.5
+        lambda one: one[0] * one.mean() ** 4, IMAGE[0].numpy(), window_vox, 0.25
     )
     np.testing.assert_allclose(in_numpy, expected[0, 0], atol=1e-6)
 

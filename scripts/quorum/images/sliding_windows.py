@@ -61,7 +61,7 @@ def stitch(
     window_vox: Sequence[int],
     num_channels: int,
     *,
-    overlap: float,
+    starts: Sequence[Sequence[int]],
     backend: ArrayBackend,
 ) -> Iterator[Tile]:
     """Yield tiles that cover a target grid. Windows count less towards their edges.
@@ -72,20 +72,32 @@ def stitch(
             z, y and x. With identity matrices, the target is the image's own grid.
         window_vox: The windows' size along z, y, x.
         num_channels: The number of values per voxel.
-        overlap: The least share of a window that its neighbour covers too, from 0 to below 1.
+        starts: The windows' first voxels along z, y and x, such as `even_starts`.
         backend: The operations on the values.
     """
-    axes = [_Axis(*pair, overlap) for pair in zip(weights, window_vox, strict=True)]
+    axes = [_Axis(*axis) for axis in zip(weights, window_vox, starts, strict=True)]
     along_z, along_y, along_x = axes
     row_bytes = along_z.num_waiting * along_x.length * num_channels * 4
     for band in _bands(along_y.spans, MAX_WAITING_BYTES / max(row_bytes, 1)):
         yield from _stitch_spans(predict, axes, [along_z.spans, band, along_x.spans], backend)
 
 
-def overlap_for(shape_vox: Sequence[int], window_vox: Sequence[int]) -> float:
-    """Return the overlap of the windows in a whole image. Both sizes are (z, y, x)."""
+def even_starts(shape_vox: Sequence[int], window_vox: Sequence[int]) -> list[list[int]]:
+    """Return the first voxels of a whole image's windows along z, y and x.
+
+    As in nnU-Net, they are spread evenly. A window that is larger than the image is centred on it.
+    """
     is_large = math.prod(shape_vox) > LARGE_IMAGE_NUM_CROPS * math.prod(window_vox)
-    return LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP
+    overlap = LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP
+    starts = []
+    for length, size in zip(shape_vox, window_vox, strict=True):
+        spare = length - size
+        if spare <= 0:
+            starts.append([spare // 2])
+            continue
+        num_steps = math.ceil(spare / _stride(size, overlap))
+        starts.append([int(k * spare / num_steps + 0.5) for k in range(num_steps + 1)])
+    return starts
 
 
 def stitch_volume(
@@ -93,11 +105,13 @@ def stitch_volume(
 ) -> FloatArray:
     """Return the result of `stitch` for one value per voxel, as one array (z, y, x).
 
+    As in MONAI, the windows have a fixed stride, and the last moves back to end with the volume.
+
     Args:
         predict: From a window (1, z, y, x) to one value for each of its voxels, (z, y, x).
         volume: (z, y, x), at least as large as a window.
         window_vox: As for `stitch`.
-        overlap: As for `stitch`.
+        overlap: The share of a window that its neighbour covers too, from 0 to below 1.
     """
 
     def predict_windows(windows: Sequence[Window]) -> Iterator[FloatArray]:
@@ -105,10 +119,12 @@ def stitch_volume(
             box = map(slice, window.start, np.add(window.start, window_vox))
             yield predict(volume[None, *box])[None]
 
+    starts = [
+        [*range(0, length - size, _stride(size, overlap)), length - size]
+        for length, size in zip(volume.shape, window_vox, strict=True)
+    ]
     same_grid = [np.eye(side) for side in volume.shape]
-    tiles = stitch(
-        predict_windows, same_grid, window_vox, 1, overlap=overlap, backend=ArrayBackend()
-    )
+    tiles = stitch(predict_windows, same_grid, window_vox, 1, starts=starts, backend=ArrayBackend())
     stitched = np.zeros(volume.shape, np.float32)
     for tile in tiles:
         stitched[tile.box] = tile.probabilities[0]
@@ -129,16 +145,11 @@ class _Span(NamedTuple):
 class _Axis:
     """The windows and the tiles along one axis. The arguments are one axis of `stitch`'s."""
 
-    def __init__(self, weights: FloatArray, size: int, overlap: float) -> None:
+    def __init__(self, weights: FloatArray, size: int, starts: Sequence[int]) -> None:
         self.weights = weights
         self.length = weights.shape[1]
         self.size = size
-        spare = self.length - size
-        self.starts = [spare // 2]
-        if spare > 0:
-            # As in nnU-Net, the windows are spread evenly.
-            num_steps = math.ceil(spare / max(int(size * (1 - overlap)), 1))
-            self.starts = [int(k * spare / num_steps + 0.5) for k in range(num_steps + 1)]
+        self.starts = starts
         self.shares = self._shares()
         self.spans = self._spans()
 
@@ -265,6 +276,10 @@ def _finished(total: DeviceArray, axes: Sequence[_Axis], tile: Sequence[_Span]) 
         for axis, span in zip(axes, tile, strict=True)
     ]
     return Tile(box, total, weights)
+
+
+def _stride(size: int, overlap: float) -> int:
+    return max(int(size * (1 - overlap)), 1)
 
 
 def _slice(voxels: range, origin: int = 0) -> slice:

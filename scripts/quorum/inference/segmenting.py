@@ -13,7 +13,7 @@ from quorum.core.overlap import dice_of_counts
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
 from quorum.images.resampling import interpolator
-from quorum.images.sliding_windows import Window, overlap_for, stitch
+from quorum.images.sliding_windows import Window, even_starts, stitch
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.networks import Networks
@@ -67,9 +67,9 @@ class Segmenter(NamedTuple):
         shape = tuple(len(matrix) for matrix in weights)
         num_structures = len(model.structures)
         runs = _RunsOnImage(self, image, constants)
-        overlap = overlap_for(image.shape_vox, model.crop_vox)
+        starts = even_starts(image.shape_vox, model.crop_vox)
         tiles = stitch(
-            runs.predict, weights, model.crop_vox, num_structures, overlap=overlap, backend=backend
+            runs.predict, weights, model.crop_vox, num_structures, starts=starts, backend=backend
         )
 
         rule = MaskRule.of(model)
