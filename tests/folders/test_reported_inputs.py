@@ -32,7 +32,9 @@ from labelled_folders import (
 from scipy import ndimage
 
 from quorum.core.errors import InputError
+from quorum.data.samples.grid import turn
 from quorum.folders.description import describe_folder
+from quorum.images.orientation import find_orientation
 
 NAMED = {"organ": ORGAN.sum(), "lesion": LESION.sum()}
 ROI = {"roi": ORGAN.sum()}
@@ -349,7 +351,9 @@ def test_kits_folders_with_slices_on_the_first_axis(root):
         for name, array in (("imaging", ct(number)), ("segmentation", np.uint8(ORGAN))):
             path = made(root / f"case_0000{number}/{name}.nii.gz")
             nibabel.save(nibabel.Nifti1Image(array, affine), path)
-    assert [sample.spacing_mm for sample in samples_in(root)] == [(3, 1, 1)] * 3
+    planes = describe(root).legend.planes
+    turned = [turn(one, find_orientation(one.grid, planes), ()) for one in samples_in(root)]
+    assert [sample.spacing_mm for sample in turned] == [(3, 1, 1)] * 3
 
 
 def test_a_dataset_json_that_lists_other_masks(root):

@@ -62,7 +62,7 @@ class _Lesions:
             is_lesion = label_lesions(reader.mask, drawn.spacing_mm, min_lesion_mm) > 0
             row[:] = np.bincount(drawn.lesions[is_lesion], minlength=len(row) + 1)[1:]
         # A component that has only specks is no lesion here, as in the fifth-reader test.
-        self.is_lesion = drawn_vox.any(axis=0)
+        self.is_lesion: BoolArray = drawn_vox.sum(axis=0) > 0
         smallest_vox = np.where(drawn_vox > 0, drawn_vox, self.sizes_vox).min(axis=0)
         self.is_marked_by: dict[str, BoolArray] = {
             name: covered >= MIN_COVERED_SHARE * smallest_vox

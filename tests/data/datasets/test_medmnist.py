@@ -23,7 +23,9 @@ IMAGES_PER_PART = 4
 def download_and_list(source: MedMnistSource, folder: Path) -> list[ListedSample]:
     """Get a set's file into a new folder, and return its samples."""
     files = PublishedFiles(downloads=[source.download])
-    download_files(files=files, copy=source.root_folder, out_folder=folder)
+    download_files(
+        files=files, copy=source.root_folder, copy_setting="source.root", out_folder=folder
+    )
     return source.list_samples({"files": folder})
 
 
