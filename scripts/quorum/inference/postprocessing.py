@@ -34,6 +34,8 @@ class SizeUnit:
         volume_ml = self.volume_ml(num_voxels)
         if volume_ml is None:
             return f"{num_voxels:,} {'voxels' if self.is_3d else 'pixels'}"
+        if volume_ml * _MM3_PER_ML < 1:
+            return f"{volume_ml * _MM3_PER_ML:.2g} mm³"
         return f"{volume_ml:,.0f} ml" if volume_ml >= 100 else f"{volume_ml:.3g} ml"
 
 

@@ -18,7 +18,9 @@ def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_foun
     drawn, predicted = (both, large) if fault == "missed" else (large, both)
     run = SimpleNamespace(label_map=lambda _: LabelMap.from_readers(predicted[None]))
     inputs = SimpleNamespace(
-        require_samples=lambda: SimpleNamespace(sample_id=["scan"], is_whole=True),
+        require_samples=lambda: SimpleNamespace(
+            sample_id=["scan"], is_whole=True, spacing_zyx_mm=(1, 1, 1)
+        ),
         predictions=[run],
         shown_experiment="unet",
         drawn_run=lambda *_: run,
