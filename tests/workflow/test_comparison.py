@@ -99,8 +99,8 @@ def test_training_on_ten_readers_has_staple_their_page_the_test_and_exported_mas
     results = page.parents[1]
     assert "ann and jon" in page.read_text(encoding="utf-8")
     assert "Up to 10 readers" in (results / "write_cards/methods.md").read_text(encoding="utf-8")
-    test = pd.read_csv(results / "judge_fifth_reader/fifth_reader.csv").tail(3)
-    assert test["endpoint"].tolist() == ["others", "readers", "volume"]
+    test = pd.read_csv(results / "judge_fifth_reader/fifth_reader.csv").tail(5)
+    assert test["endpoint"].tolist() == ["others", "readers", "volume", "hd95", "hausdorff"]
 
     flags = [
         "--experiment",

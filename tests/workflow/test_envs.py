@@ -14,6 +14,7 @@ from workflow_copy import ROOT, call, copy_project
 PIN = re.compile(r"^([A-Za-z0-9._-]+)==([A-Za-z0-9._!+-]+)$")
 # Modules whose package has another name.
 DISTRIBUTIONS = {
+    "google": "protobuf",
     "yaml": "pyyaml",
     "grpc": "grpcio",
     "pydantic_core": "pydantic",
