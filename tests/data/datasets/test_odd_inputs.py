@@ -276,8 +276,11 @@ def test_masks_next_to_their_images_are_found(tmp_path, image, mask):
 def test_masks_of_several_labels_are_several_structures(tmp_path):
     for number in range(3):
         write(tmp_path / f"volume-{number}.nii", VOLUME)
-        # Every other voxel of the mask has the label 2.
-        write(tmp_path / f"segmentation-{number}.nii", MASK + (MASK > 0) * (VOLUME % 2 > 0))
+        # The second of the mask's two slices has the label 2.
+        write(
+            tmp_path / f"segmentation-{number}.nii",
+            MASK * np.uint8([0, 0, 1, 2, 0, 0])[:, None, None],
+        )
     patterns = {"images": "volume-{case}.nii", "masks": "segmentation-{case}.nii"}
     for sample in read(tmp_path, **patterns).values():
         assert [mask.sum() for mask in sample.readers] == [MASK.sum() / 2] * 2

@@ -85,14 +85,14 @@ def write_samples(path, samples, spacing_mm=SPACING_MM, shape_vox=None):
     return path
 
 
-def assert_same_arrays(stored, index, sample):
+def assert_same_arrays(stored, index, sample, flips):
     """Check that a `SampleSet` has a sample's arrays at `index`: flipped, centred, and no more."""
     start = np.subtract(stored.size_vox[index], sample.shape_vox) // 2
     box = tuple(map(slice, start, start + sample.shape_vox))
 
     def as_given(array):
         """Undo the centring and the flips."""
-        return flip_array(array[..., *box], sample.geometry.canonical_flips())
+        return flip_array(array[..., *box], flips)
 
     coverage = np.ones(sample.shape_vox) if sample.coverage is None else sample.coverage
     assert np.array_equal(as_given(stored.coverage(index)), coverage)
@@ -106,12 +106,14 @@ def assert_same_arrays(stored, index, sample):
 
 def assert_boxes_keep_their_place_in_lps(stored, index, sample):
     """Check that a sample's stored boxes have the same place in LPS as those that it was given."""
-    assert np.array_equal(stored.direction[index].reshape(3, 3), np.eye(3))
+    direction = stored.direction[index].reshape(3, 3)
     boxes = stored.columns["boxes"][index]
     is_filler = np.isnan(boxes).all(axis=1)
     # Two corners (z, y, x) each. Boxes count from a voxel's edge, and indices from its centre.
     corners = boxes[~is_filler].reshape(-1, 2, 3) - 0.5
-    after_mm = stored.origin_lps_mm[index] + (corners * stored.spacing_zyx_mm)[..., ::-1]
+    after_mm = (
+        stored.origin_lps_mm[index] + (corners * stored.spacing_zyx_mm)[..., ::-1] @ direction.T
+    )
     given_corners = sample.labels["boxes"].reshape(-1, 3) - 0.5
     before_mm = [sample.geometry.index_to_lps(corner) for corner in given_corners]
     before_mm = np.reshape(before_mm, (-1, 2, 3))
@@ -136,7 +138,12 @@ def test_samples_of_any_kind_and_size_are_read_as_they_were_written(
     assert len(stored) == len(samples)
     assert stored.shape_vox == largest
     for index, sample in enumerate(samples):
-        assert_same_arrays(stored, index, sample)
+        # Cut-out samples are flipped by the writer, and whole images turned before it.
+        flips = sample.geometry.canonical_flips() if is_size_given else (False,) * 3
+        assert_same_arrays(stored, index, sample, flips)
+        assert np.array_equal(
+            stored.direction[index].reshape(3, 3), sample.geometry.flipped(flips).direction
+        )
         assert stored.columns["class"][index] == sample.labels["class"]
         assert np.array_equal(stored.columns["age"][index], sample.labels["age"], equal_nan=True)
         assert_boxes_keep_their_place_in_lps(stored, index, sample)

@@ -30,7 +30,7 @@ from quorum.data.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, paddi
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.images.orientation import find_orientation
+from quorum.images.orientation import Orientation
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
@@ -126,7 +126,7 @@ class ShardWriter:
     def add(self, sample: Sample) -> tuple[LabelMap, Geometry]:
         """Append a sample.
 
-        A whole image keeps its axes. One that is cut out is turned towards +z, +y and +x.
+        A whole image keeps its axes. One that is cut out is flipped towards +z, +y and +x.
 
         Returns:
             Its masks as they are stored, and their geometry.
@@ -137,7 +137,8 @@ class ShardWriter:
         """
         self._require_fit(sample)
         if self.shape_vox:
-            sample = turn(sample, find_orientation(sample.grid, planes=()), self.fields.values())
+            flipped = Orientation((0, 1, 2), tuple(sample.grid.canonical_flips()))
+            sample = turn(sample, flipped, self.fields.values())
         geometry = sample.grid
         if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
             raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
