@@ -1,6 +1,5 @@
 """Write new masks of a case on its grid, in the format of the masks that it has."""
 
-import importlib
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -176,7 +175,7 @@ class MaskWriter:
 def _require_highdicom() -> None:
     # On Python 3.14, pip doesn't install it: see envs/requirements-read.txt.
     try:
-        importlib.import_module("highdicom")
+        import highdicom  # noqa: F401
     except ModuleNotFoundError as error:
         remedy = f"pip install --no-deps {error.name}"
         what = f"DICOM needs the package {error.name} ({remedy})"
