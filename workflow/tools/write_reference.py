@@ -96,6 +96,9 @@ def config_schema() -> JsonSchema:
     training = definitions[TrainingConfig.__name__]["properties"]
     # The field `auto` is internal: it records which of `AUTO_KEYS` a user set to "auto".
     del training["auto"]
+    # Quorum fills in the inherited channels itself, so their fields are no settings.
+    definitions["FolderSource"]["properties"]["inherited_channels"]["items"] = {"type": "object"}
+    del definitions["Channel"]
     # Allow "auto" as the value of these settings. A dotted key is in a nested block, and a key of
     # the block `network` can belong to any network.
     for key in AUTO_KEYS:
