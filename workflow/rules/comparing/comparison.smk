@@ -53,7 +53,9 @@ rule list_masks:
         script=script("list_masks"),
         code=step_code("list_masks"),
         files=MASKS.files_digest,
-        flags=as_flags(listing=CONFIG.list_masks, reader_names=CONFIG.compare_mask_folder.reader_names),
+        flags=as_flags(
+            listing=CONFIG.list_masks, reader_names=CONFIG.compare_mask_folder.reader_names
+        ),
     shell:
         "python {params.script:q}"
         " --folder {input.folder:q}"
