@@ -31,6 +31,7 @@ from PIL import Image
 from quorum.core.errors import InputError
 from quorum.folders.grids import to_canonical
 from quorum.folders.summary import to_yaml
+from quorum.images.whole_series import axial_geometry
 
 pytestmark = pytest.mark.integration
 
@@ -105,7 +106,7 @@ def read_upright(root: Path):
     assert len(samples) == 4
     for seed, sample in samples:
         arrays = [to_canonical(array, sample.geometry) for array in (sample.image, sample.readers)]
-        yield seed, *arrays, sample.geometry.canonical()
+        yield seed, *arrays, axial_geometry(sample.geometry).canonical()
 
 
 @EXAMPLES
