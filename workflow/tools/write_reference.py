@@ -14,6 +14,7 @@ from typing import Any, TypeAlias
 
 import docstring_parser
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
+from pydantic_core.core_schema import ModelSchema
 
 from quorum.agreement.measures import MEASURES, Measure
 from quorum.cli import SUBCOMMANDS, Subcommand
@@ -28,7 +29,7 @@ from quorum.core.extensions import EXTENSIONS_VARIABLE
 from quorum.core.files import write_text
 from quorum.core.paths import PROJECT
 from quorum.core.registry import ConfigRegistry
-from quorum.core.settings import Settings
+from quorum.core.settings import Settings, field_docstrings
 from quorum.core.table_schemas import load_schema, schema_paths
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.jobs.call import study_paths
@@ -132,6 +133,14 @@ class _PartialSchemaGenerator(GenerateJsonSchema):
     def field_title_should_be_set(self, schema: object) -> bool:
         return False
 
+    def model_schema(self, schema: ModelSchema) -> JsonSchema:
+        """Describe each setting by its docstring."""
+        block = super().model_schema(schema)
+        for name, docstring in field_docstrings(schema["cls"]).items():
+            if name in block["properties"]:
+                block["properties"][name]["description"] = docstring
+        return block
+
 
 def _or_auto(setting: JsonSchema) -> JsonSchema:
     """Return a setting's schema extended to allow "auto", with the same default and description."""
@@ -234,13 +243,14 @@ def _setting_rows(
     A setting that selects a plugin gets a single row, which links to the section of such plugins.
     """
     properties = model.model_json_schema()["properties"]
+    meanings = field_docstrings(model)
     for name in names:
         # This field is internal: users don't set it.
         if model is TrainingConfig and name == "auto":
             continue
         key = f"`{prefix}{name}`"
         default = defaults.get(name)
-        meaning = model.model_fields[name].description or ""
+        meaning = meanings.get(name, "")
         if base := _plugin_base(model, name):
             title = _TITLE_BY_BASE[base]
             link = f"see [{title}](#{title.lower().replace(' ', '-')})"
@@ -372,9 +382,10 @@ def _flag_rows(
     for name, parameter in inspect.signature(function, eval_str=True).parameters.items():
         annotation = parameter.annotation
         if isinstance(annotation, type) and issubclass(annotation, Settings):
+            docstrings = field_docstrings(annotation)
             for key, field in annotation.model_fields.items():
                 default = field.get_default(call_default_factory=True)
-                yield _flag(key), _flag_default(default), field.description or ""
+                yield _flag(key), _flag_default(default), docstrings.get(key, "")
         elif name == "threads":
             # Its default can depend on the machine.
             yield _flag(name), "", meanings[name]

@@ -1,7 +1,11 @@
 """The base class of everything that a user can set, and of other validated documents."""
 
+import ast
 import difflib
+import inspect
+import itertools
 import re
+import textwrap
 import typing
 from collections.abc import Hashable, Mapping
 from pathlib import Path
@@ -9,7 +13,6 @@ from typing import Any, Self, TypeVar
 
 import yaml
 from pydantic import BaseModel, ConfigDict, ValidationError, model_validator
-from pydantic.fields import FieldInfo
 
 from quorum.core.errors import InputError, reading, suggest_name
 from quorum.core.yaml_files import Block, load_yaml
@@ -19,6 +22,7 @@ _Items = TypeVar("_Items", bound=tuple[Hashable, ...])
 # Snakemake reads every value inside `--config block={key: null}` as text.
 _NULL_SPELLINGS = ("null", "~", "")
 _REFERENCE = "docs/reference/settings.md"
+_ANY_VALUE = "a valid value"
 
 
 class Settings(BaseModel):
@@ -37,13 +41,8 @@ class Settings(BaseModel):
         8.0
     """
 
-    model_config = ConfigDict(
-        frozen=True,
-        extra="forbid",
-        allow_inf_nan=False,
-        use_attribute_docstrings=True,
-        defer_build=True,
-    )
+    # Without `use_attribute_docstrings`, which would parse every class as each job starts.
+    model_config = ConfigDict(frozen=True, extra="forbid", allow_inf_nan=False, defer_build=True)
 
     def __init__(self, /, **values: object) -> None:
         """Validate the values, as `parse` does. Flags and notebooks build settings this way."""
@@ -118,12 +117,25 @@ def unique(items: _Items) -> _Items:
     return items
 
 
+def field_docstrings(model: type[BaseModel]) -> dict[str, str]:
+    """Return the docstring below each of a model's fields that has one, also of inherited ones."""
+    docstrings: dict[str, str] = {}
+    for owner in reversed(model.__mro__):
+        if not issubclass(owner, BaseModel) or owner is BaseModel:
+            continue
+        for statement, following in itertools.pairwise(_class_body(owner)):
+            match statement, following:
+                case ast.AnnAssign(ast.Name(name)), ast.Expr(ast.Constant(str(text))):
+                    docstrings[name] = inspect.cleandoc(text)
+    return docstrings
+
+
 def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -> InputError:
     """Return pydantic's first complaint as one line that says what to write instead."""
     # A misspelled key often causes other errors too, so it is reported first.
     # `min` finds it because False sorts before True; without one, it takes the first error.
     problem = min(error.errors(), key=lambda problem: problem["type"] != "extra_forbidden")
-    keys, owner, field = _locate(model, problem["loc"])
+    keys, owner, last_field = _locate(model, problem["loc"])
     key_path = ".".join(keys) or "the top level"
 
     if problem["type"] == "extra_forbidden":
@@ -135,7 +147,7 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
             f"correct its spelling or remove it ({_reference(owner)} lists every key)",
         )
 
-    meaning = _meaning(field)
+    meaning = _meaning(*last_field) if last_field else _ANY_VALUE
     # Settings hold tuples, but users write lists.
     reason = problem["msg"].removeprefix("Value error, ").replace("tuple", "list")
     if problem["type"] == "literal_error" and isinstance(problem["input"], str):
@@ -154,6 +166,15 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
     )
 
 
+def _class_body(owner: type) -> list[ast.stmt]:
+    """Return a class's statements; none if it has no source, as in a notebook."""
+    try:
+        (definition,) = ast.parse(textwrap.dedent(inspect.getsource(owner))).body
+    except (OSError, TypeError, SyntaxError):
+        return []
+    return definition.body if isinstance(definition, ast.ClassDef) else []
+
+
 def _reference(model: type[BaseModel]) -> str:
     """Return where to look up a model's keys: Quorum's reference, or an extension's own class."""
     if model.__module__.startswith("quorum."):
@@ -163,29 +184,29 @@ def _reference(model: type[BaseModel]) -> str:
 
 def _locate(
     model: type[BaseModel], location: tuple[int | str, ...]
-) -> tuple[list[str], type[BaseModel], FieldInfo | None]:
+) -> tuple[list[str], type[BaseModel], tuple[type[BaseModel], str] | None]:
     """Follow the location of one of pydantic's errors through nested models.
 
     `location` is the error's `loc`: field names, list indices and the names of a union's members.
 
     Returns:
         The keys on the way, such as `["train_model", "batch_size"]`; the innermost model; and the
-        last field, which is None at the top level. Once a field holds no nested model, such as a
-        list of numbers, the rest of the location adds no key.
+        last field's model and name, or None at the top level. Once a field holds no nested model,
+        such as a list of numbers, the rest of the location adds no key.
     """
     keys: list[str] = []
-    field = None
+    last_field = None
     is_inside_value = False
     for part in location:
         if isinstance(part, str) and part in model.model_fields and not is_inside_value:
             keys.append(part)
-            field = model.model_fields[part]
-            inner_model = _nested_model(field.annotation)
+            last_field = (model, part)
+            inner_model = _nested_model(model.model_fields[part].annotation)
             is_inside_value = inner_model is None
             model = inner_model or model
         elif isinstance(part, int) and not is_inside_value:
             keys.append(str(part))
-    return keys, model, field
+    return keys, model, last_field
 
 
 def _nested_model(annotation: Any) -> type[BaseModel] | None:
@@ -196,17 +217,15 @@ def _nested_model(annotation: Any) -> type[BaseModel] | None:
     return next((model for model in models if model is not None), None)
 
 
-def _meaning(field: FieldInfo | None) -> str:
+def _meaning(model: type[BaseModel], name: str) -> str:
     """Return what a setting means, worded to follow "expected" in an error message.
 
     It is the first paragraph of the field's docstring, or else of its nested model's docstring.
     """
-    if field is None:
-        return "a valid value"
-    block = _nested_model(field.annotation)
-    description = field.description or (block.__doc__ if block else None)
+    block = _nested_model(model.model_fields[name].annotation)
+    description = field_docstrings(model).get(name) or (block.__doc__ if block else None)
     if not description:
-        return "a valid value"
+        return _ANY_VALUE
     first_paragraph = " ".join(description.split("\n\n")[0].split())
     first_word = first_paragraph.split()[0]
     if first_word.istitle():
