@@ -17,7 +17,7 @@ from labelled_folders import (
     sizes_in,
 )
 
-from quorum.folders.findings import standard_classes
+from quorum.folders.findings import doubts_about_classes, standard_classes
 
 
 @pytest.mark.parametrize("separator", ["|", " | ", "; ", ",", "+"])
@@ -29,6 +29,16 @@ def test_several_findings_are_written_alike_in_any_order(tmp_path, separator):
     (tmp_path / "labels.csv").write_text("\n".join(["image,class", *rows]))
     found = [case.category for case in describe(tmp_path).cases]
     assert found == ["mass", "effusion", "effusion|mass", "effusion|mass"]
+
+
+@pytest.mark.parametrize("classes", [("mass", "mass/effusion"), ("mass;effusion", "effusion;mass")])
+def test_a_class_that_may_be_several_findings_gets_a_warning(tmp_path, classes):
+    for number in range(2):
+        save(tmp_path / f"x{number}.png", photo(number))
+    (tmp_path / "labels.csv").write_text('image,class\nx0.png,"{}"\nx1.png,"{}"'.format(*classes))
+    (warning,) = describe(tmp_path).warnings
+    assert warning.startswith(f"`{classes[1]}` is taken as a class of its own")
+    assert not doubts_about_classes(["Gleason 3+4", "Gleason 4+3", "ER+", "ER", "a|b", "a"])
 
 
 def test_a_separator_inside_a_name_splits_nothing():

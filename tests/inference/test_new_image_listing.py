@@ -218,3 +218,43 @@ def test_a_new_image_gets_the_grid_of_the_channel_that_was_drawn_on(tmp_path):
     (case,) = list_images(tmp_path / "new", model)
     image = read_channels(with_channels(case, model), tmp_path / "new")
     assert image.values.shape == (2, *mask.shape)
+
+
+def test_the_other_sequences_beside_the_only_channel_are_excluded(tmp_path):
+    write(tmp_path, "p1/CT1.png", "p1/T1.png", "p1/T2_flair.png", "p2/T1.png", "p3/scan.png")
+    assert set(files_by_case(tmp_path, model_of("CT1"))) == {"p1_CT1", "p3_scan"}
+    cases = list_images(tmp_path, model_of("CT1"))
+    assert [case.dropped.reason for case in cases if case.dropped] == ["other channels"] * 3
+
+
+def test_numbered_files_get_a_warning_from_a_model_of_one_channel(tmp_path):
+    write(tmp_path, "a_0000.png", "a_0001.png", "b_0000.png")
+    write(tmp_path, "photo_0000.png", "photo_0001.png", "photo_0025.png")
+    doubted = [case for case in list_images(tmp_path, model_of("T1")) if case.assumptions]
+    assert [case.name for case in doubted] == ["a_0000", "a_0001"]
+    assert "may be channels of one image" in doubted[0].assumptions[0]
+
+
+@pytest.mark.parametrize(("channels", "is_assumed"), [("0000 0001", False), ("CT1 T1", True)])
+def test_an_order_of_numbers_is_an_assumption_unless_training_had_it(
+    tmp_path, channels, is_assumed
+):
+    for case in ("p1", "p2"):
+        files = [f"{case}/{channel}.png" for channel in channels.split()]
+        write(tmp_path / "old", *files, f"seg/{case}.png")
+    patterns = {"images": "{case,p.}/{channel}.png", "masks": "seg/{case}.png"}
+    model = model_trained_on(tmp_path / "old", **patterns)
+    write(tmp_path / "new", "x_0000.png", "x_0001.png")
+    (case,) = list_images(tmp_path / "new", model)
+    assert not case.dropped
+    assert bool(case.assumptions) == is_assumed
+
+
+def test_a_channel_that_covers_only_part_of_its_image_is_reported(tmp_path, caplog):
+    for name, num_slices in (("T1", 10), ("T2", 6)):
+        values = np.random.default_rng(0).integers(0, 900, (num_slices, 8, 8), np.int16)
+        write_image(tmp_path / f"p1/{name}.nii.gz", values, (1, 1, 3))
+    model = model_of("T1", "T2")
+    (case,) = list_images(tmp_path, model)
+    read_channels(with_channels(case, model), tmp_path)
+    assert "the channel T2 covers only 60 % of p1" in caplog.text

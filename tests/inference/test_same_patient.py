@@ -1,5 +1,6 @@
 """What doesn't change the patient doesn't change the result, from files to masks."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -15,8 +16,9 @@ from scipy.spatial.transform import Rotation
 
 from quorum.folders.description import describe_folder
 from quorum.folders.summary import summarize
+from quorum.images.geometry import Geometry
 from quorum.images.intensities import to_network_scale
-from quorum.images.legend import Channel
+from quorum.images.legend import Channel, Legend
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import Intensities, TrainingDomain
 from quorum.inference.networks import Networks
@@ -221,6 +223,24 @@ def test_an_unusual_image_gets_a_warning(study, change, warning):
     assert warning in found
 
 
+def test_a_stray_training_image_does_not_widen_what_is_usual():
+    grids = [Geometry.regular((depth, 36, 42), THICK_MM) for depth in range(6, 15)]
+    images = [[Intensities(0, median, 1000)] for median in range(300, 390, 10)]
+    usual = TrainingDomain.of(grids, images, Legend())
+    assert (usual.min_extent_mm[0], usual.max_extent_mm[0]) == (36, 84)
+    grids.append(Geometry.regular((90, 400, 8), THICK_MM, direction=SAGITTAL))
+    images.append([Intensities(-900, 900, 1000)])
+    assert TrainingDomain.of(grids, images, Legend()) == usual
+
+
+@pytest.mark.parametrize("study", ["axial"], indirect=True)
+def test_a_case_warns_of_what_was_assumed_about_its_files(study, tmp_path):
+    predictor, _, direction, spacing_mm = study
+    (case,) = describe_folder(write_folder(tmp_path, [direction], spacing_mm)).cases
+    case = replace(case, assumptions=("a guess",))
+    assert read_new_image(case, tmp_path, predictor.models[0]).warnings == ("a guess",)
+
+
 def test_slices_on_either_side_of_45_degrees_keep_their_pixels(tmp_path):
     directions = [turned(SAGITTAL, "xz", *angles) for angles in [(43, 47), (47, 43)] * 2]
     samples = make_samples(tmp_path, directions)
@@ -231,8 +251,9 @@ def test_slices_on_either_side_of_45_degrees_keep_their_pixels(tmp_path):
     assert "slices: oblique (the files' headers)" in lines
 
 
-def test_mixed_planes_each_keep_their_slices(tmp_path):
-    samples = make_samples(tmp_path, [AXIAL, CORONAL, SAGITTAL] * 2)
+@pytest.mark.parametrize("spacing_mm", [THICK_MM, (2.5, 1.0, 1.0)])
+def test_mixed_planes_each_keep_their_slices(tmp_path, spacing_mm):
+    samples = make_samples(tmp_path, [AXIAL, CORONAL, SAGITTAL] * 2, spacing_mm)
     for index in range(6):
         np.testing.assert_array_equal(samples.readers(index)[0], patient(0)[1])
     fingerprint = extract_fingerprint(samples, range(6), (0, 1))
@@ -240,11 +261,20 @@ def test_mixed_planes_each_keep_their_slices(tmp_path):
     assert fingerprint.left_right_axes == ("x", "z")
 
 
-@pytest.mark.parametrize(("direction", "is_pair"), [(SAGITTAL, True), (AXIAL, False)])
-def test_left_and_right_come_from_the_patient(tmp_path, direction, is_pair):
+@pytest.mark.parametrize(
+    ("direction", "first", "second", "is_pair"),
+    [
+        (SAGITTAL, np.s_[:2, 9:18, 21:33], np.s_[4:, 9:18, 21:33], True),
+        (AXIAL, np.s_[:2, 9:18, 21:33], np.s_[4:, 9:18, 21:33], False),
+        (SAGITTAL, np.s_[1:3, 3:33, 3:39], np.s_[3:5, 3:33, 3:39], True),
+        (SAGITTAL, np.s_[1:3, 3:33, 3:39], np.s_[3:5, 8:28, 3:39], False),
+    ],
+    ids=["apart", "above each other", "touching halves", "touching, of other shapes"],
+)
+def test_left_and_right_come_from_the_patient(tmp_path, direction, first, second, is_pair):
     mask = np.zeros(SHAPE, np.uint8)
-    mask[:2, 9:18, 21:33] = 1
-    mask[4:, 9:18, 21:33] = 2
+    mask[first] = 1
+    mask[second] = 2
     for seed in range(2):
         for folder, array in {"images": patient(seed)[0], "masks": mask}.items():
             path = made(tmp_path / "data" / folder / f"p{seed}.nii.gz")

@@ -101,6 +101,8 @@ class Case:
     """Other values that are known, by name."""
     data_kind: DataKind = "scan"
     dropped: DropReason | None = None
+    assumptions: tuple[str, ...] = ()
+    """For a new image: what had to be assumed about its files, as warnings."""
 
     @property
     def is_series(self) -> bool:

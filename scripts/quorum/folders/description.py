@@ -17,6 +17,7 @@ from quorum.folders.cases import Case, MaskSource
 from quorum.folders.copies import find_copies
 from quorum.folders.declarations import read_declaration
 from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
+from quorum.folders.findings import doubts_about_classes
 from quorum.folders.formats import annotations, case_table
 from quorum.folders.grouping import to_cases
 from quorum.folders.listing import list_files
@@ -211,6 +212,7 @@ def _describe(query: FolderQuery, threads: int) -> FolderDescription:
         warnings += checks.check_skipped_slices(draft.described_cases(), draft.surveys, query.root)
     elif draft.needs_images and draft.legend.has_skipped_slices:
         warnings += checks.check_single_slices(draft.described_cases(), draft.surveys, query.root)
+    warnings += doubts_about_classes({case.category for case in draft.cases if case.category})
     return draft.finish([*warnings, *checks.shared_patients(table)])
 
 
@@ -326,7 +328,11 @@ class _Draft:
             if self.needs_images:
                 raise
             return
-        self.legend = replace(self.legend, channels=tuple(found))
+        in_files = {row.channel for row in self.table.with_role("image")}
+        are_numbered = len(in_files) > 1 and all(map(str.isdigit, in_files))
+        self.legend = replace(
+            self.legend, channels=tuple(found), has_numbered_channels=are_numbered
+        )
         self.origins |= {f"channel {channel.name}": origin for channel, origin in found.items()}
 
     def decide_masks(self) -> None:

@@ -1,5 +1,7 @@
 """Recognise a class that lists several findings, such as `mass|effusion`."""
 
+import re
+from collections import Counter
 from collections.abc import Collection
 
 SEPARATOR = "|"
@@ -7,6 +9,7 @@ SEPARATOR = "|"
 
 # These are also part of names, as in `Gleason 3+4` and `carcinoma, NOS`.
 _DOUBTFUL_SEPARATORS = ";,+"
+_ANY_SEPARATOR = re.compile(rf"[{_DOUBTFUL_SEPARATORS}/&]|\band\b")
 
 
 def standard_classes(classes: Collection[str]) -> dict[str, str]:
@@ -27,6 +30,30 @@ def standard_classes(classes: Collection[str]) -> dict[str, str]:
 def split_findings(name: str) -> list[str]:
     """Return the findings in a class, sorted; none for an empty name."""
     return sorted({finding.strip() for finding in name.split(SEPARATOR)} - {""})
+
+
+def doubts_about_classes(classes: Collection[str]) -> list[str]:
+    """Return a sentence if some of the `standard_classes` may still list several findings.
+
+    The signs are a part that is a finding itself, and the same parts in another order.
+    """
+    findings = {finding for name in classes for finding in split_findings(name)}
+    parts_of = {
+        name: frozenset(part.strip() for part in _ANY_SEPARATOR.split(name)) - {""}
+        for name in sorted(findings)
+    }
+    counts = Counter(parts_of.values())
+    doubtful = [
+        name
+        for name, parts in parts_of.items()
+        if len(parts) > 1 and (counts[parts] > 1 or not findings.isdisjoint(parts))
+    ]
+    if not doubtful:
+        return []
+    return [
+        f"`{doubtful[0]}` is taken as a class of its own; if such names list several findings, "
+        f"separate these with {SEPARATOR}"
+    ]
 
 
 def _joins_classes(separator: str, classes: Collection[str]) -> bool:

@@ -118,8 +118,8 @@ def enclosing_grid(path: str, headers: Mapping[str, Geometry]) -> CaseGrid:
 
 def channels_on_grid(
     values: Array, geometry: Geometry, path: str, grid: Geometry, grid_path: str
-) -> Array:
-    """Return the channels (channel, z, y, x) of a file or series on the grid of another.
+) -> tuple[Array, float]:
+    """Return a file's channels (channel, z, y, x) on another's grid, and the share that they cover.
 
     If the grids differ, as with PET and CT, they are interpolated linearly. Where they don't reach,
     they have their lowest value.
@@ -132,8 +132,9 @@ def channels_on_grid(
     except Dropped:
         if not has_spacing(path, geometry):
             raise
-        return np.stack([_interpolate(channel, geometry, grid) for channel in values])
-    return values
+        channels, shares = zip(*(_interpolate(one, geometry, grid) for one in values), strict=True)
+        return np.stack(channels), min(shares)
+    return values, 1.0
 
 
 def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
@@ -239,16 +240,16 @@ def _resample(labels: Array, geometry: Geometry, grid: Geometry, outside: int) -
     return resampled
 
 
-def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> Array:
+def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> tuple[Array, float]:
     reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
     moving = as_itk(channel.astype(np.float32), geometry)
     resampled = sitk.Resample(moving, reference, sitk.Transform(), sitk.sitkLinear, np.nan)
     values: Array = sitk.GetArrayFromImage(resampled)
-    shared_volume = np.isfinite(values).mean()
+    shared_volume = float(np.isfinite(values).mean())
     if shared_volume < _MIN_SHARED_VOLUME:
         detail = f"share {shared_volume:.0%} of the first one's volume; register them"
         raise Dropped("channels apart", detail)
-    return np.nan_to_num(values, nan=np.nanmin(channel))
+    return np.nan_to_num(values, nan=np.nanmin(channel)), shared_volume
 
 
 def _has_no_position(path: str) -> bool:

@@ -13,6 +13,7 @@ import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import Array, BoolArray, distinct_values
 from quorum.core.errors import Dropped, DropReason
+from quorum.core.logs import LOG
 from quorum.folders.cases import Case, MaskSource, UnusableMask
 from quorum.folders.grids import (
     CaseGrid,
@@ -37,6 +38,8 @@ from quorum.images.whole_series import even_geometry, read_series
 _SLICER_SUFFIX = ".seg.nrrd"
 _MAX_NAMED_LABELS = 5
 _MAX_LISTED_LABEL = 1 << 16
+# ASSUME: a channel that misses less than a tenth of the grid only misses its margin (choice).
+_MIN_COVERED_SHARE = 0.9
 
 
 class CaseImage(NamedTuple):
@@ -163,6 +166,8 @@ def grid_file(case: Case) -> str:
 def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseImage:
     """Return a case's image. All channels are on the grid of its `grid_file`.
 
+    It logs a warning for a channel that leaves much of that grid empty.
+
     Args:
         case: What to read. It must have `images`.
         root: The folder that the files of its series are relative to.
@@ -178,10 +183,19 @@ def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseIma
         files = [read_usable_image(path) for path in case.images]
     grid_path = grid_file(case)
     _, grid = files[case.images.index(grid_path)]
-    channels = [
-        channels_on_grid(array, geometry, path, grid, grid_path)
-        for path, (array, geometry) in zip(case.images, files, strict=True)
-    ]
+    names = [channel.name for channel in case.legend.channels]
+    channels = []
+    for number, (path, (array, geometry)) in enumerate(zip(case.images, files, strict=True)):
+        on_grid, share = channels_on_grid(array, geometry, path, grid, grid_path)
+        channels.append(on_grid)
+        if share < _MIN_COVERED_SHARE:
+            LOG.warning(
+                "warning: the channel %s covers only %.0f %% of %s; elsewhere, it is filled with "
+                "its lowest value",
+                names[number] if len(names) == len(files) else number,
+                100 * share,
+                case.name,
+            )
     values = np.concatenate(channels) if len(channels) > 1 else channels[0]
     if series:
         return CaseImage(_in_colour_if_expected(values, case.legend), series[0].coverage, grid)

@@ -88,6 +88,8 @@ class Legend:
     """
     grid_channel: str = ""
     """The channel on whose grid most masks were drawn; empty for the first."""
+    has_numbered_channels: bool = False
+    """Whether each channel is a file that has only a number for it, such as `_0001`."""
 
     @property
     def has_disjoint_labels(self) -> bool:

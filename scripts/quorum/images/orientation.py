@@ -122,7 +122,7 @@ def find_planes(geometries: Sequence[Geometry]) -> tuple[Plane, ...]:
     """Return the typical planes of a data set's slices; none if most images are nearly isotropic.
 
     The first is that of the image to which the others are closest. There are more if many images
-    have thick slices in other planes. The order of the images doesn't matter.
+    have their slices in other planes. The order of the images doesn't matter.
     """
     upright = [
         upright_orientation(geometry).apply_to_geometry(geometry)
@@ -132,7 +132,7 @@ def find_planes(geometries: Sequence[Geometry]) -> tuple[Plane, ...]:
     if not upright or 2 * len(upright) < len(geometries):
         return ()
     planes = [_typical_plane(upright)]
-    remaining = [one for one in upright if one.shape[0] == 1 or are_slices_thick(one.spacing_mm)]
+    remaining = upright
     while True:
         normal = planes[-1][0]
         remaining = [

@@ -6,7 +6,7 @@ from typing import NamedTuple, Self, SupportsFloat, TypeAlias
 import numpy as np
 from pydantic import NonNegativeFloat, PositiveFloat
 
-from quorum.core.arrays import Array
+from quorum.core.arrays import Array, BoolArray
 from quorum.core.settings import Settings
 from quorum.images.geometry import Geometry
 from quorum.images.intensities import body_values
@@ -22,6 +22,9 @@ _MAX_PICTURE_RATIO = 1.5
 _MAX_SPACING_RATIO = 3
 _MAX_EXTRA_TILT_DEG = 30
 _MAX_INTENSITY_SHIFT = 0.3
+# ASSUME: of four or more training images, one or up to a tenth may be strays (choice).
+_MIN_IMAGES_FOR_STRAYS = 4
+_MAX_STRAY_SHARE = 0.1
 _MAX_MEASURED_VOXELS = 1 << 18
 _AXES = ("across its slices", "from top to bottom", "from side to side")
 
@@ -59,10 +62,12 @@ class ChannelDomain(Settings):
     def of(cls, images: Sequence[Intensities]) -> Self:
         """Summarise one channel of several images."""
         darkest, median, brightest = np.array(images).T
+        width = _rounded(np.median(brightest - darkest))
+        margin = _MAX_INTENSITY_SHIFT * width
         return cls(
-            darkest=_range(darkest),
-            median=_range(median),
-            width=_rounded(np.median(brightest - darkest)),
+            darkest=_range(darkest[_are_usual(darkest, margin)]),
+            median=_range(median[_are_usual(median, margin)]),
+            width=width,
         )
 
     @classmethod
@@ -76,7 +81,10 @@ class ChannelDomain(Settings):
 
 
 class TrainingDomain(Settings):
-    """The range of a model's training images, on its grid. It names none of them."""
+    """The range of a model's training images, on its grid. It names none of them.
+
+    Each range leaves out strays: a few images that the others would give a warning.
+    """
 
     min_extent_mm: _Lengths
     """The shortest field of view along z, y and x [mm]."""
@@ -93,10 +101,13 @@ class TrainingDomain(Settings):
     ) -> Self:
         """Summarise the grids of the training samples, and each channel of some of their images."""
         measured = [(*_extent_mm(grid), _tilt_deg(grid, legend.planes)) for grid in grids]
-        extents_mm, tilts_deg = np.hsplit(np.array(measured), [3])
+        *sides_mm, tilts_deg = np.array(measured).T
+        margin = np.log(_max_extent_ratio(legend))
+        sides_mm = [side[_are_usual(np.log(side), margin)] for side in sides_mm]
+        tilts_deg = tilts_deg[_are_usual(tilts_deg, _MAX_EXTRA_TILT_DEG)]
         return cls(
-            min_extent_mm=_lengths(extents_mm.min(axis=0)),
-            max_extent_mm=_lengths(extents_mm.max(axis=0)),
+            min_extent_mm=_lengths(side.min() for side in sides_mm),
+            max_extent_mm=_lengths(side.max() for side in sides_mm),
             max_tilt_deg=round(float(tilts_deg.max()), 1),
             channels=tuple(ChannelDomain.of(channel) for channel in zip(*images, strict=True)),
         )
@@ -138,13 +149,13 @@ def _tilt_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> It
     if legend.has_spacing is not False and tilt_deg > domain.max_tilt_deg + _MAX_EXTRA_TILT_DEG:
         yield (
             f"its axes are tilted by {tilt_deg:.0f} degrees against the model's, but those of the "
-            f"training images by at most {domain.max_tilt_deg:.0f}"
+            f"usual training images by at most {domain.max_tilt_deg:.0f}"
         )
 
 
 def _extent_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> Iterator[str]:
-    is_picture = legend.has_spacing is False
-    unit, max_ratio = ("pixels", _MAX_PICTURE_RATIO) if is_picture else ("mm", _MAX_EXTENT_RATIO)
+    unit = "pixels" if legend.has_spacing is False else "mm"
+    max_ratio = _max_extent_ratio(legend)
     sides = zip(_AXES, _extent_mm(grid), domain.min_extent_mm, domain.max_extent_mm, strict=True)
     for axis, length, shortest, longest in sides:
         if not shortest / max_ratio < length < longest * max_ratio:
@@ -179,6 +190,20 @@ def _intensity_warnings(domain: TrainingDomain, legend: Legend, image: Array) ->
                 )
 
 
+def _are_usual(values: Array, margin: float) -> BoolArray:
+    """Return which values are within a margin of the range that is left without the outermost."""
+    num_outermost = 0
+    if len(values) >= _MIN_IMAGES_FOR_STRAYS:
+        num_outermost = max(1, int(_MAX_STRAY_SHARE * len(values)))
+    lowest, highest = np.sort(values)[[num_outermost, -1 - num_outermost]]
+    are_usual: BoolArray = (lowest - margin <= values) & (values <= highest + margin)
+    return are_usual
+
+
+def _max_extent_ratio(legend: Legend) -> float:
+    return _MAX_PICTURE_RATIO if legend.has_spacing is False else _MAX_EXTENT_RATIO
+
+
 def _tilt_deg(grid: Geometry, planes: Sequence[Plane]) -> float:
     """Return the largest angle between an axis of a grid and that of the nearest plane."""
     return min(
@@ -200,7 +225,7 @@ def _range(values: Sequence[tuple[float, float]] | Array) -> tuple[float, float]
     return _rounded(np.min(values)), _rounded(np.max(values))
 
 
-def _lengths(extent_mm: Array) -> _Lengths:
+def _lengths(extent_mm: Iterable[SupportsFloat]) -> _Lengths:
     z_mm, y_mm, x_mm = map(_rounded, extent_mm)
     return z_mm, y_mm, x_mm
 

@@ -22,6 +22,8 @@ from quorum.folders.file_table import (
     warn_of_outside_files,
 )
 from quorum.folders.formats import dicom, files_csv, unlabelled
+from quorum.folders.formats.nnunet import CHANNEL_NUMBER
+from quorum.folders.formats.unlabelled import OTHER_CHANNELS, UNNAMED_CHANNEL
 from quorum.folders.grouping import assign_cases, to_cases
 from quorum.folders.label_files import looks_like_mask
 from quorum.folders.listing import NO_ROLE, find_roles
@@ -42,14 +44,14 @@ from quorum.inference.description import ModelDescription
 
 _EXPECTED = f"an image file ({', '.join(SUFFIXES)}), DICOM, or a folder of them"
 _FIX = "correct the path of the images"
-# What training calls the only channel of images that don't name it.
-_UNNAMED = "image"
 _MASK = "mask"
-_OTHER_CHANNELS = "other channels"
 _UNCLEAR_CHANNELS = "unclear channels"
+# ASSUME: files that are numbered beyond this are a series of pictures, not channels (choice).
+_MAX_NUMBERED_CHANNELS = 8
+_BY_NUMBERS = "only the numbers of its files say which is which channel, unlike in training"
 _DETAIL_BY_REASON = {
     _MASK: "its name and its values, or the folder's layout, say that it is a mask",
-    _OTHER_CHANNELS: "the model doesn't use a channel of this name",
+    OTHER_CHANNELS: "the model doesn't use a channel of this name; to use it, give a --pattern",
     NO_ROLE: "the pattern of the images doesn't match it; give another with --pattern",
 }
 
@@ -84,6 +86,8 @@ def list_images(
     if location.is_dir():
         cases = _list_folder(query, model)
         _warn_of_outside_files(cases, root)
+        if model.num_channels == 1:
+            cases = _with_doubts_about_numbers(cases)
     elif image_stem(location) or not _is_slice(location):
         name = image_stem(location) or location.name.removesuffix(".dcm")
         cases = [Case(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)]
@@ -117,7 +121,7 @@ def require_same_channels(first: ModelDescription, second: ModelDescription) -> 
     if not (first.legend.channels and second.legend.channels):
         return
     names, others = _channel_names(first), _channel_names(second)
-    is_unnamed = len(names) == len(others) == 1 and _UNNAMED in (*names, *others)
+    is_unnamed = len(names) == len(others) == 1 and UNNAMED_CHANNEL in (*names, *others)
     if not is_unnamed and _folded(names) != _folded(others):
         difference = f"takes {', '.join(names)}, but {second.name} takes {', '.join(others)}"
     elif first.legend.grid_channel.casefold() != second.legend.grid_channel.casefold():
@@ -139,7 +143,7 @@ def _channel_names(model: ModelDescription) -> list[str]:
     """Return the channels that may each be a file. A picture's colours never are."""
     names = [channel.name for channel in model.legend.channels]
     if tuple(names) == COLOURS or (not names and model.num_channels == 1):
-        return [_UNNAMED]
+        return [UNNAMED_CHANNEL]
     return names or [f"channel {number}" for number in range(model.num_channels)]
 
 
@@ -169,6 +173,26 @@ def _warn_of_outside_files(cases: Sequence[Case], root: Path) -> None:
     paths = [os.path.relpath(path, root) for path in files]
     paths += [path for one in cases for slices in one.series_files for path in slices]
     warn_of_outside_files(root, paths)
+
+
+def _with_doubts_about_numbers(cases: Sequence[Case]) -> list[Case]:
+    """Note in each case if it may be only one channel of an image, as x_0000 and x_0001 are."""
+    numbered: dict[tuple[Path, str], dict[int, Case]] = defaultdict(dict)
+    for case in cases:
+        if case.dropped or case.is_series:
+            continue
+        path = Path(case.images[0])
+        if number := CHANNEL_NUMBER.search(image_stem(path) or ""):
+            numbered[path.parent, number.string[: number.start()]][int(number[1])] = case
+    doubted = {}
+    for (_, stem), by_number in numbered.items():
+        if {0, 1} <= by_number.keys() and max(by_number) < _MAX_NUMBERED_CHANNELS:
+            doubt = (
+                f"{stem}_0000 and {stem}_0001 may be channels of one image, but the model takes "
+                "only one, so each is predicted by itself; choose with --pattern"
+            )
+            doubted |= {one.name: replace(one, assumptions=(doubt,)) for one in by_number.values()}
+    return [doubted.get(case.name, case) for case in cases]
 
 
 def _users_table(query: FolderQuery) -> FileTable | None:
@@ -256,8 +280,11 @@ def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> 
     for row in table.with_role("image"):
         rows_by_case[row.case].append(row)
     by_position = [rows for rows in rows_by_case.values() if _match_channels(rows, names, declared)]
+    assumed = set()
     if by_position and len(names) > 1:
         _warn_of_numbers(by_position[0], model)
+        if not model.legend.has_numbered_channels:
+            assumed = {rows[0].case for rows in by_position}
     if unused := {row.series for row in table.with_role("unused") if row.series}:
         LOG.warning("skipped: %d DICOM series of channels that the model doesn't use", len(unused))
 
@@ -270,6 +297,7 @@ def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> 
             channel_names=tuple(modality_of[uid] for uid in case.images if case.is_series),
             category=None,
             labels={},
+            assumptions=(_BY_NUMBERS,) if case.name in assumed else (),
         )
         for case in to_cases(table, replace(query, settings=in_order))
     ]
@@ -287,7 +315,7 @@ def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Seq
     if any(row.reason for row in rows):
         return False
     found = sorted({row.channel for row in rows}, key=natural_order)
-    if found == [""] or (len(found) == 1 and list(names) == [_UNNAMED]):
+    if found == [""] or (len(found) == 1 and list(names) == [UNNAMED_CHANNEL]):
         stored, needed = _folded(declared), _folded(names)
         if stored != needed and sorted(stored) == sorted(needed):
             _exclude(rows, f"its one file has {', '.join(declared)}; store {', '.join(names)}")
@@ -310,7 +338,7 @@ def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Seq
         if row.channel in name_of:
             row.channel = name_of[row.channel]
         else:
-            row.set_unused(_OTHER_CHANNELS)
+            row.set_unused(OTHER_CHANNELS)
     return is_by_position
 
 

@@ -97,7 +97,8 @@ class SegmentedImage:
     @property
     def warnings(self) -> list[str]:
         """The removals that may have been real findings, in words."""
-        return [one.describe(self._size_unit) for one in self.removals if one.is_large]
+        unit = self._size_unit
+        return [one.describe(unit) for one in self.removals if one.is_large(unit)]
 
     def labels(self) -> IntArray:
         """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""
@@ -163,7 +164,7 @@ class SegmentedImage:
                     "removed_ml": unit.volume_ml(removed_vox.get(structure.name, 0)),
                 }
             )
-        remarks += [one.describe(unit) for one in self.removals if not one.is_large]
+        remarks += [one.describe(unit) for one in self.removals if not one.is_large(unit)]
         contours = {one.name: partial(self.masks.mask, k) for k, one in enumerate(structures)}
         return Prediction("segmented_images", rows, lowest(self._agreements), remarks, contours)
 

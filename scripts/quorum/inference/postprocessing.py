@@ -14,6 +14,10 @@ from quorum.images.mask import Mask
 
 # ASSUME: losing a tenth of a structure is more than a stray speck, and needs a look (choice).
 _LARGE_SHARE = 0.1
+# ASSUME: so does a piece as large as a ball of 10 mm, RECIST 1.1's smallest measurable lesion (doi
+# 10.1016/j.ejca.2008.10.026), unless it is less than a hundredth of the structure (choice).
+_MEASURABLE_ML = 0.5
+_MIN_MEASURABLE_SHARE = 0.01
 _MM3_PER_ML = 1000
 
 
@@ -48,10 +52,15 @@ class Removal:
     num_voxels: int
     share: float
     """Of the voxels that were predicted for the structure, from 0 to 1."""
+    largest_vox: int
+    """The size of the largest removed component."""
 
-    @property
-    def is_large(self) -> bool:
-        """Whether it may be a real finding, such as a second tumour, so the case is doubtful."""
+    def is_large(self, unit: SizeUnit) -> bool:
+        """Return whether it may be a real finding, such as a second tumour, which needs a look."""
+        is_measurable = (unit.volume_ml(self.largest_vox) or 0) >= _MEASURABLE_ML
+        largest_share = self.share * self.largest_vox / self.num_voxels
+        if is_measurable and largest_share >= _MIN_MEASURABLE_SHARE:
+            return True
         return self.share >= _LARGE_SHARE
 
     def describe(self, unit: SizeUnit) -> str:
@@ -79,22 +88,25 @@ def keep_largest_components(
     removals = []
     for number, name in enumerate(structures):
         mask = masks.mask(number)
-        kept, num_removed = largest_component(mask) if name in chosen else (mask, 0)
+        kept, removed_vox = largest_component(mask) if name in chosen else (mask, [])
         builder.add(kept, number)
-        if not num_removed:
+        if not removed_vox:
             continue
-        num_voxels = mask.num_voxels - kept.num_voxels
-        removals.append(Removal(name, num_removed, num_voxels, num_voxels / mask.num_voxels))
+        num_voxels = sum(removed_vox)
+        share = num_voxels / mask.num_voxels
+        removals.append(Removal(name, len(removed_vox), num_voxels, share, max(removed_vox)))
     return builder.build(), removals
 
 
-def largest_component(mask: Mask) -> tuple[Mask, int]:
-    """Return a mask's largest component, in the same box, and the number of its other components.
+def largest_component(mask: Mask) -> tuple[Mask, list[int]]:
+    """Return a mask's largest component, in the same box, and the sizes of the others [voxels].
 
     Voxels that touch at a corner are connected.
     """
     components, num_components = scipy.ndimage.label(mask.inside, structure=np.ones((3, 3, 3)))
     if num_components <= 1:
-        return mask, 0
-    is_largest = components == np.bincount(components[mask.inside]).argmax()
-    return Mask(mask.shape, mask.box, is_largest), int(num_components) - 1
+        return mask, []
+    sizes_vox = np.bincount(components[mask.inside])
+    largest = sizes_vox.argmax()
+    others_vox = np.delete(sizes_vox, [0, largest]).tolist()
+    return Mask(mask.shape, mask.box, components == largest), others_vox

@@ -54,7 +54,7 @@ class NewImage:
     orientation: Orientation
     """How the original was turned to `upright_grid`."""
     warnings: tuple[str, ...]
-    """The ways in which it is far from the model's training images."""
+    """What was assumed about it, and how it is far from the model's training images."""
 
     @property
     def suffix(self) -> str:
@@ -137,9 +137,9 @@ def prepare_image(
         raise Dropped("too large", f"at the model's spacing, it would have {grid.shape} voxels")
     image = image_to_grid(orientation.apply(scaled), native, grid)
     coverage = coverage_to_grid(orientation.apply(original.coverage), native, grid)
-    warnings: tuple[str, ...] = ()
+    warnings = case.assumptions
     if model.domain:
-        warnings = domain_warnings(model.domain, model.legend, image, grid, native)
+        warnings += domain_warnings(model.domain, model.legend, image, grid, native)
     return NewImage(
         case=case,
         original=original,

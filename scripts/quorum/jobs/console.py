@@ -143,7 +143,7 @@ def outcome_lines(results: Path) -> list[str]:
             "run again without naming a target to update them"
         )
     elif report.is_file():
-        lines.append(f"report: {report.resolve()}")
+        lines += [f"report: {report.resolve()}", *_unscored_lines(report, results)]
     elif any(results.glob("make_samples/*.h5")):
         lines.append(f"samples: {(results / 'make_samples').resolve()}")
     preview = results / "preview_masks" / "index.html"
@@ -301,20 +301,40 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
 
 
 def _retrained_since(result: Path, results: Path, experiment: str | None = None) -> list[str]:
-    """Return the study's runs, or one experiment's, whose model is newer than a file of results."""
+    """Return the scored runs, or one experiment's, whose model is newer than a file of results."""
+    scored = _scored_runs(results)
+    newer = _trained_since(result, results, experiment)
+    return [run for run in newer if scored is None or run in scored]
+
+
+def _unscored_lines(report: Path, results: Path) -> list[str]:
+    """Return a line if a further run was trained on its own, after the report was written."""
+    further = _trained_since(report, results)
+    scored = _scored_runs(results)
+    if not (further and scored):
+        return []
+    more = ", ..." if len(scored) > _MAX_NAMED_JOBS else ""
+    names = ", ".join(scored[:_MAX_NAMED_JOBS]) + more
+    return [f"the report and its scores are those of {names}, without {', '.join(further)}"]
+
+
+def _trained_since(result: Path, results: Path, experiment: str | None = None) -> list[str]:
     if not result.is_file():
         return []
-    models = sorted(results.glob(f"train_model/{experiment or '*'}/*/model.pt"))
-    runs = [f"{model.parent.parent.name}/{model.parent.name}" for model in models]
-    listed = results / "list_runs" / "runs.csv"
-    if listed.is_file():
-        # A further run that was trained on its own is in no result.
-        rows = _read_rows(listed)
-        scored = {f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}" for row in rows}
-        runs = [run for run in runs if run in scored]
     written_s = result.stat().st_mtime
-    folder = results / "train_model"
-    return [run for run in runs if (folder / run / "model.pt").stat().st_mtime > written_s]
+    models = sorted(results.glob(f"train_model/{experiment or '*'}/*/model.pt"))
+    newer = (model.parent for model in models if model.stat().st_mtime > written_s)
+    return [f"{run.parent.name}/{run.name}" for run in newer]
+
+
+def _scored_runs(results: Path) -> list[str] | None:
+    """Return the runs that the study's results come from; None if they haven't been listed."""
+    listed = results / "list_runs" / "runs.csv"
+    if not listed.is_file():
+        return None
+    return [
+        f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}" for row in _read_rows(listed)
+    ]
 
 
 def _result_lines(results: Path) -> list[str]:

@@ -6,7 +6,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table
 from quorum.data.samples.description import read_description
-from quorum.data.samples.round_trip import poor_cases, require_no_losses
+from quorum.data.samples.round_trip import poor_rows, require_no_losses
 from quorum.images.exclusions import no_samples_error
 
 
@@ -38,9 +38,7 @@ def require_samples(
     if read_description(description).source.refuses_losses:
         masks = read_tables(structure_agreement, "structure_agreement")
         require_no_losses(sample_table, masks)
-        for sample_id, dice in poor_cases(masks).itertuples(index=False):
-            message = (
-                "warning: after resampling, the masks of %s have a Dice of %.2f with its files"
-            )
-            LOG.warning(message, sample_id, dice)
+        for mask in poor_rows(masks).itertuples():
+            message = "warning: after resampling, %s in %s has a Dice of %.2f with its file"
+            LOG.warning(message, mask.structure, mask.sample_id, mask.round_trip_dice)
     write_table(dropped_table, out_dropped, "dropped_samples")

@@ -24,6 +24,7 @@ from sample_steps import make_data_set, split
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.checks import check_copies, summarize_content
+from quorum.data.samples.round_trip import require_no_losses
 from quorum.learning.tasks.segmentation.loss import total_loss
 from quorum.learning.tasks.segmentation.whole_images import validation_dice
 from quorum.learning.training.batches import plain_draw
@@ -148,6 +149,18 @@ def test_many_poor_cases_stop_the_run_although_nothing_vanishes(data):
     save_pairs(data, [ORGAN, thin, thin])
     with pytest.raises(InputError, match=r"Dice below 0.7 with their files in 2 of 3 cases"):
         make(data, spacing_mm=(1, 1, 2))
+
+
+def test_good_structures_do_not_hide_a_poor_one(data, caplog):
+    even = box(*np.s_[2:6, 4:20, 10:20])
+    thin = box(*np.s_[2:6, 4:20, 5:7])
+    save_pairs(data, [even + 2 * thin.astype(np.uint8)] * 2)
+    _, masks = make(data, spacing_mm=(1, 1, 2))
+    assert "after resampling, label 2 in c0 has a Dice of 0.67" in caplog.text
+
+    masks["round_trip_dice"] = np.where(masks["structure"] == "label 2", 0.45, 1)
+    with pytest.raises(InputError, match="label 2 is mostly lost in 2 of 2 cases"):
+        require_no_losses(read_table(data.parent / "out/samples.csv", "samples"), masks)
 
 
 def test_the_window_holds_a_small_bright_structure_of_few_cases(data):

@@ -23,9 +23,10 @@ from quorum.images.sample_grid import as_stored
 # than a tenth of their difference is left (choice).
 _MIN_DICE = 0.25
 _MIN_KEPT_DIFFERENCE = 0.1
-# ASSUME: a case is poor below this mean Dice over its structures, which a model could then hardly
-# exceed (choice).
-_MIN_CASE_DICE = 0.7
+# ASSUME: a mask is poor below this Dice, which a model could then hardly exceed, and so is a case
+# with that mean over its structures. Below 0.5, a mask is mostly lost (choice).
+_MIN_GOOD_DICE = 0.7
+_MIN_KEPT_DICE = 0.5
 # ASSUME: a loss is systematic from two cases on, if these are a tenth of all (choice).
 _MIN_CASES = 2
 _MIN_SHARE_OF_CASES = 0.1
@@ -78,7 +79,7 @@ def measure_round_trip(
 
 
 def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
-    """Check that no channel or structure is lost in many samples, and that few are `poor_cases`.
+    """Check that no channel or structure is lost in many samples, and that few samples are poor.
 
     Args:
         samples: Table `samples`.
@@ -98,6 +99,7 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
     for structure, rows in masks.dropna(subset="round_trip_dice").groupby("structure"):
         losses = {"vanishes": rows[rows["round_trip_dice"] < _MIN_DICE]}
         losses |= {f"merges with {other}": part for other, part in rows.groupby("merged_with")}
+        losses["is mostly lost"] = rows[rows["round_trip_dice"] < _MIN_KEPT_DICE]
         for loss, lost in losses.items():
             if _are_many(len(lost), len(rows)):
                 raise InputError(
@@ -105,30 +107,22 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
                     "voxels that are small enough for every structure",
                     f"set a smaller make_samples.spacing_mm, {_ALLOW}",
                 )
-    cases = _case_dice(masks)
-    poor = poor_cases(masks)
+    measured = masks.dropna(subset="round_trip_dice")
+    cases = measured.groupby("sample_id")["round_trip_dice"].mean().reset_index()
+    poor = poor_rows(cases)
     if _are_many(len(poor), len(cases)):
         raise InputError(
-            f"after resampling, the masks have a Dice below {_MIN_CASE_DICE} with their files in "
+            f"after resampling, the masks have a Dice below {_MIN_GOOD_DICE} with their files in "
             f"{_some_of(poor, cases)} with {poor['round_trip_dice'].iloc[0]:.2f}",
             "voxels that are small enough for every case",
             f"set a smaller make_samples.spacing_mm, {_ALLOW}",
         )
 
 
-def poor_cases(masks: pd.DataFrame) -> pd.DataFrame:
-    """Return `sample_id` and mean `round_trip_dice` of the samples that lose much, the worst first.
-
-    `masks` is the table `structure_agreement`.
-    """
-    cases = _case_dice(masks)
-    poor = cases[cases["round_trip_dice"] < _MIN_CASE_DICE]
+def poor_rows(table: pd.DataFrame) -> pd.DataFrame:
+    """Return a table's rows with a poor `round_trip_dice`, the worst first."""
+    poor = table[table["round_trip_dice"] < _MIN_GOOD_DICE]
     return poor.sort_values("round_trip_dice", kind="stable")
-
-
-def _case_dice(masks: pd.DataFrame) -> pd.DataFrame:
-    measured = masks.dropna(subset="round_trip_dice")
-    return measured.groupby("sample_id")["round_trip_dice"].mean().reset_index()
 
 
 def _compare(

@@ -4,7 +4,7 @@ import contextlib
 import os
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
@@ -15,7 +15,14 @@ from quorum.folders.formats.nnunet import CHANNEL_NUMBER
 from quorum.folders.names import SEPARATORS, image_stem, unique_plain_names
 from quorum.images.image_files import read_header
 
+OTHER_CHANNELS = "other channels"
+"""Why a file isn't used: it is named after a channel that isn't needed."""
+UNNAMED_CHANNEL = "image"
+"""What training calls the only channel of images that don't name it."""
+
 _FIRST_CHANNEL = "_0000"
+# ASSUME: a channel's name has at most this many words, as `T1_post_fs` does (choice).
+_MAX_CHANNEL_WORDS = 3
 # Stands for the channel in a path. No file's name can have it.
 _GAP = "\0"
 
@@ -32,7 +39,8 @@ def list_files(query: FolderQuery, rows: Sequence[FileRow], channels: Sequence[s
 
     Files are one image if their paths differ only in nnU-Net's number, such as `_0000`, or in a
     channel's name as a whole word. The DICOM series of an examination are one image, and their
-    folder, description or modality is the channel.
+    folder, description or modality is the channel. If only one channel is needed, and files are
+    named after it, those that have another name in its place are set aside.
 
     Args:
         query: The folder.
@@ -42,6 +50,8 @@ def list_files(query: FolderQuery, rows: Sequence[FileRow], channels: Sequence[s
     table = FileTable(list(rows), "the files' names")
     if any(may_be_dicom(row.path) for row in rows):
         dicom.read_image_headers(table, query)
+    if len(channels) == 1 and channels[0] != UNNAMED_CHANNEL:
+        _set_other_channels_aside(table.with_role("image"), channels[0])
     usable = [row for row in table.with_role("image") if not row.reason]
     files = [row for row in usable if not row.series]
     images = _join_files(files, query.root, channels)
@@ -54,6 +64,40 @@ def list_files(query: FolderQuery, rows: Sequence[FileRow], channels: Sequence[s
         for row in image.rows:
             row.case = name
     return table
+
+
+def _set_other_channels_aside(rows: Sequence[FileRow], channel: str) -> None:
+    """Given p1/T2 and p1/T1, and the channel T2, mark every file that is called T1 as unused."""
+    templates = set()
+    others = []
+    for row in rows:
+        if row.series or row.reason:
+            continue
+        stem = _without_suffix(row.path)
+        if found := _find_channel(stem, [channel]):
+            templates.add(found[0])
+        else:
+            others.append((row, stem))
+    if not templates:
+        return
+    other_names = {
+        name
+        for _, stem in others
+        for name in _possible_channels(stem)
+        if (found := _find_channel(stem, [name])) and found[0] in templates
+    }
+    for row, stem in others:
+        if not other_names.isdisjoint(_possible_channels(stem)):
+            row.set_unused(OTHER_CHANNELS)
+
+
+def _possible_channels(path: str) -> Iterator[str]:
+    """Yield each run of a few words in the names of a path, in lower case."""
+    for part in path.lower().split("/"):
+        words = list(re.finditer(r"[^\W_]+", part))
+        for index, first in enumerate(words):
+            for last in words[index : index + _MAX_CHANNEL_WORDS]:
+                yield part[first.start() : last.end()]
 
 
 def _join_files(rows: Sequence[FileRow], root: Path, channels: Sequence[str]) -> list[_Image]:

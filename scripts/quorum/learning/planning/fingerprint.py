@@ -38,6 +38,11 @@ _MAX_ORGAN_SPREAD = 0.1
 # ASSUME: the halves of a pair differ by less than this in width, and are further apart than they
 # are wide (choice).
 _MAX_PAIR_WIDTH_RATIO = 1.5
+# ASSUME: closer halves are a pair if their boxes are mirror images in most cases: of like size
+# along each axis, level with each other, and overlapping by at most a fifth (choice).
+_MAX_MIRRORED_SIDE_RATIO = 1.25
+_MIN_MIRRORED_COSINE = 0.95
+_MAX_MIRRORED_OVERLAP = 0.2
 _LARGE_IMAGE_PERCENTILE = 90
 _DECIMALS = 4
 
@@ -106,7 +111,7 @@ class Fingerprint(Settings):
     are_cubes: bool = False
     """Whether the samples are cut out around nodules, and so aren't whole images."""
     mixes_planes: bool = False
-    """Whether many images have thick slices in another plane than the others."""
+    """Whether many images have their slices in another plane than the others."""
     left_right_axes: tuple[Axis, ...] = ("x",)
     """The axis that is closest to the patient's left and right; with mixed planes, each one's."""
     left_right_pair: tuple[str, str] | None = None
@@ -212,18 +217,40 @@ def _find_left_right_pair(samples: SampleSet, indices: Sequence[int]) -> tuple[s
     is_long = np.greater(samples.shape_vox, 1)
     sizes = samples.columns["structure_vox"][indices] * spacing_mm[is_long].prod()
     widths_mm = sizes ** (1 / is_long.sum())
-    boxes = samples.columns["structure_box"][indices]
+    boxes_mm = samples.columns["structure_box"][indices] * np.tile(spacing_mm, 2)
     leftwards = samples.direction[indices, 2::-1]
-    left_mm = np.einsum("csa,ca->cs", (boxes[..., :3] + boxes[..., 3:]) / 2 * spacing_mm, leftwards)
+    left_mm = np.einsum("csa,ca->cs", (boxes_mm[..., :3] + boxes_mm[..., 3:]) / 2, leftwards)
     for pair in map(list, combinations(range(widths_mm.shape[1]), 2)):
         has_both = widths_mm[:, pair].all(axis=1)
         if not has_both.any():
             continue
         narrow_mm, wide_mm = sorted(np.median(widths_mm[has_both][:, pair], axis=0))
         apart_mm = abs(np.median(np.diff(left_mm[has_both][:, pair])))
-        if wide_mm < _MAX_PAIR_WIDTH_RATIO * narrow_mm and apart_mm > wide_mm:
+        if wide_mm >= _MAX_PAIR_WIDTH_RATIO * narrow_mm:
+            continue
+        if apart_mm > wide_mm or _are_mirrored(boxes_mm[has_both][:, pair], leftwards[has_both]):
             return samples.structures[pair[0]], samples.structures[pair[1]]
     return None
+
+
+def _are_mirrored(boxes_mm: FloatArray, leftwards: FloatArray) -> bool:
+    """Return whether two structures lie like the brain's hemispheres, unlike the heart's chambers.
+
+    Args:
+        boxes_mm: Their boxes (case, 2, 6), as z0 y0 x0 z1 y1 x1.
+        leftwards: The unit vector (case, zyx) towards the patient's left.
+    """
+    sides_mm = boxes_mm[..., 3:] - boxes_mm[..., :3]
+    centres_mm = boxes_mm[..., :3] + sides_mm / 2
+    offset_mm = centres_mm[:, 1] - centres_mm[:, 0]
+    left_mm = (offset_mm * leftwards).sum(axis=1)
+    # The same structure has to be on the left in those cases.
+    apart_mm = left_mm * np.sign(np.median(left_mm))
+    width_mm = np.linalg.norm(sides_mm.mean(axis=1) * leftwards, axis=1)
+    are_alike = (sides_mm.max(axis=1) < _MAX_MIRRORED_SIDE_RATIO * sides_mm.min(axis=1)).all(axis=1)
+    are_level = apart_mm > _MIN_MIRRORED_COSINE * np.linalg.norm(offset_mm, axis=1)
+    are_apart = apart_mm > (1 - _MAX_MIRRORED_OVERLAP) * width_mm
+    return bool((are_alike & are_level & are_apart).mean() > 0.5)
 
 
 def _filled_in(samples: SampleSet, index: int) -> LabelMap:

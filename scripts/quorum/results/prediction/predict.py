@@ -12,11 +12,13 @@ import torch
 from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.evaluation import PredictionConfig
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
+from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
 from quorum.inference.clinical import clinical_constants
 from quorum.inference.crops import NetworkImage
+from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
@@ -154,16 +156,24 @@ class WholeImageSegmenter:
         self.threshold = MaskRule.of(self._segmenter.model).thresholds
         num_values = len(samples.structures) * math.prod(samples.shape_vox)
         self.keeps_probabilities = num_values <= MAX_PROBABILITY_VOX
+        is_3d = 1 not in samples.shape_vox
+        has_volume = is_3d and samples.legend.has_spacing is not False
+        self._size_unit = SizeUnit(is_3d, math.prod(samples.spacing_zyx_mm) if has_volume else None)
 
     def segment(self, index: int) -> SegmentedSample:
-        """Return an image's prediction, made as for a new one; it is 0 where it has no data."""
+        """Return an image's prediction, made as for a new one; it is 0 where it has no data.
+
+        What post-processing removes is logged with its size.
+        """
         image = self._read(index)
         clinical = _clinical_columns(self._samples, index, self._first_model)
-        masks, maps, agreements, _ = self._segmenter.segment(
+        masks, maps, agreements, removals = self._segmenter.segment(
             image,
             clinical_constants(clinical, self._segmenter.model),
             storage=io.BytesIO() if self.keeps_probabilities else None,
         )
+        for removal in removals:
+            LOG.info("%s: %s", self._samples.sample_id[index], removal.describe(self._size_unit))
         probabilities = None
         if maps:
             by_structure = [maps.of(number) for number in range(masks.num_structures)]
