@@ -184,7 +184,7 @@ def _with_doubts_about_numbers(cases: Sequence[Case]) -> list[Case]:
         path = Path(case.images[0])
         if number := CHANNEL_NUMBER.search(image_stem(path) or ""):
             numbered[path.parent, number.string[: number.start()]][int(number[1])] = case
-    doubted = {}
+    doubted: dict[str, Case] = {}
     for (_, stem), by_number in numbered.items():
         if {0, 1} <= by_number.keys() and max(by_number) < _MAX_NUMBERED_CHANNELS:
             doubt = (

@@ -107,6 +107,6 @@ def largest_component(mask: Mask) -> tuple[Mask, list[int]]:
     if num_components <= 1:
         return mask, []
     sizes_vox = np.bincount(components[mask.inside])
-    largest = sizes_vox.argmax()
+    largest = int(sizes_vox.argmax())
     others_vox = np.delete(sizes_vox, [0, largest]).tolist()
     return Mask(mask.shape, mask.box, components == largest), others_vox

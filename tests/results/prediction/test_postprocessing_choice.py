@@ -19,6 +19,7 @@ from quorum.learning.tasks.segmentation.calibration import (
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.prediction.postprocessing_choice import with_chosen_postprocessing
+from quorum.results.prediction.predict import WholeImageSegmenter
 
 SHAPE = (1, 32, 32)
 PARTS = RunSamples(train=list(range(6)), validate=[4, 5], score=list(range(6, 12)))
@@ -49,6 +50,15 @@ class SeesBrightness(torch.nn.Module):
         return 20 * (inputs - inputs.mean())
 
 
+def tumour_model(largest_component=()):
+    changes = {"crop_vox": SHAPE, "max_shift_vox": [0, 0, 0], "try_largest_component": ["tumour"]}
+    settings = TrainingConfig.parse(changes, "a test")
+    experiment = Experiment(name="unet", consensus="majority", settings=settings)
+    run = RunSpec(experiment=experiment, structures=("tumour",))
+    calibration = WholeImageCalibration(thresholds=[0.5], largest_component=largest_component)
+    return TrainedModel(run, calibration=calibration)
+
+
 @pytest.mark.parametrize(
     ("with_spot", "is_spot_drawn", "chosen"),
     [
@@ -63,17 +73,21 @@ def test_pieces_are_removed_only_if_predictions_gain(
     tmp_path, monkeypatch, with_spot, is_spot_drawn, chosen
 ):
     monkeypatch.setattr(TrainedModel, "load_network", lambda *_: SeesBrightness())
-    changes = {"crop_vox": SHAPE, "max_shift_vox": [0, 0, 0], "try_largest_component": ["tumour"]}
-    settings = TrainingConfig.parse(changes, "a test")
-    experiment = Experiment(name="unet", consensus="majority", settings=settings)
-    run = RunSpec(experiment=experiment, structures=("tumour",))
-    model = TrainedModel(run, calibration=WholeImageCalibration(thresholds=[0.5]))
+    model = tumour_model()
     samples = write_samples(tmp_path / "shard.h5", with_spot, is_spot_drawn)
 
     calibration = with_chosen_postprocessing(model, samples, PARTS).calibration
 
     assert calibration.largest_component == chosen
     assert "tumour" in calibration.summary().details["largest_component_gains"]
+
+
+def test_what_is_removed_from_a_sample_is_logged_with_its_size(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(TrainedModel, "load_network", lambda *_: SeesBrightness())
+    samples = write_samples(tmp_path / "shard.h5", [1], is_spot_drawn=False)
+    with caplog.at_level("INFO", "quorum"):
+        WholeImageSegmenter([tumour_model(["tumour"])], samples).segment(1)
+    assert "p01: post-processing removed 36 pixels of tumour" in caplog.text
 
 
 def test_an_ensemble_removes_pieces_if_most_of_its_runs_do():
