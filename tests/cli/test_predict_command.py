@@ -3,6 +3,7 @@
 import json
 import os
 import time
+from dataclasses import replace
 
 import numpy as np
 import onnxruntime
@@ -16,6 +17,7 @@ from model_factory import tiny_run_spec
 from PIL import Image
 from plain_dice import dice
 
+import quorum
 from quorum.agreement.comparing import compare
 from quorum.cli import main
 from quorum.cli.export_onnx import export_onnx
@@ -23,6 +25,7 @@ from quorum.cli.predict import predict
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
+from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
 from quorum.folders.reading import open_scans
 from quorum.images.dicom_masks.reading import read_segments
@@ -283,6 +286,31 @@ def test_a_run_from_an_earlier_split_is_no_part_of_the_ensemble(tmp_path):
         os.utime(splits, (written_s, written_s))
         (ensemble,) = load_ensembles([tmp_path])
         assert [model.run.fold for model in ensemble.models] == folds
+
+
+def test_the_export_has_the_scored_runs_and_shows_its_patterns(tmp_path, capsys):
+    run = photograph_run()
+    run = run.replace(legend=replace(run.legend, image_patterns={"Smith/{case}.png": ""}))
+    save_folds(tmp_path, run, WholeImageCalibration(thresholds=[0.5]))
+    os.utime(tmp_path / "train_model/tiny/fold0_seed0/model.pt", (0, 0))
+    write_text(tmp_path / "list_runs/runs.csv", "experiment,fold,seed\ntiny,1,0\n")
+    write_text(tmp_path / "split_patients/splits.csv", "")
+    row = dict.fromkeys(column_names("summary"), 1) | {
+        "experiment": "tiny",
+        "measure": "dice",
+        "reference": "consensus",
+        "subset": "whole",
+        "value": 0.8,
+        "is_quotable": True,
+        "data_kind": "scan",
+    }
+    write_table([row], tmp_path / "compare_experiments/summary.csv", "summary")
+
+    export_onnx(models=[tmp_path], out_folder=tmp_path / "onnx")
+    assert "Smith/{case}.png" in capsys.readouterr().out
+    (card,) = quorum.load_predictor(tmp_path / "onnx").cards
+    assert [run.split(" of ")[0] for run in card.runs] == ["fold 1"]
+    assert [score.value for score in card.held_out] == [0.8]
 
 
 def test_named_channels_come_in_the_order_of_training(images):

@@ -260,7 +260,7 @@ def test_parts_that_each_number_their_files_from_0(root):
     assert [case.published_part for case in cases].count("test") == 1
 
 
-def test_segments_in_layers_whose_header_lacks_their_kind(root):
+def test_segments_in_layers_whose_header_lacks_their_kind(root, monkeypatch):
     """slicerio 9, Slicer 7738."""
     save(root / "images/c.nii", ct(0))
     path = root / "masks/c.seg.nrrd"
@@ -268,6 +268,9 @@ def test_segments_in_layers_whose_header_lacks_their_kind(root):
     array, header = nrrd.read(str(path))
     del header["kinds"]
     nrrd.write(str(path), array, header)
+    assert sizes_in(root) == [NAMED]
+    # As on macOS, which has no files in memory.
+    monkeypatch.delattr("os.memfd_create", raising=False)
     assert sizes_in(root) == [NAMED]
 
 

@@ -8,6 +8,7 @@ from PIL import Image
 
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
+from quorum.folders.patterns import reusable_patterns
 from quorum.folders.reading import read_channels
 from quorum.folders.settings import FolderSettings
 from quorum.images.legend import Channel, Legend
@@ -162,6 +163,22 @@ def test_a_remembered_pattern_keeps_its_restriction_or_warns(tmp_path, caplog):
     assert "p1" not in str(model.legend)
     list_images(tmp_path, model)
     assert "a regular expression chose the training images" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("entry", "secret"),
+    [
+        ({"pattern": "Mueller_Hans/{case}.nii.gz", "patient": "x"}, "Mueller"),
+        ({"pattern": "{patient}/Mueller.nii.gz", "case": "x"}, "Mueller"),
+        (r"{case,Li_Na_\d+}.nii.gz", "Li"),
+        (r"{case,[Ss]mith.*}.nii.gz", "mith"),
+        (r"{case,4711_\d{2}}.nii.gz", "4711"),
+    ],
+)
+def test_a_remembered_pattern_spells_no_patient(entry, secret):
+    kept = reusable_patterns([entry, r"{case,[a-z]{3,10}_flair}.png"])
+    assert secret not in str(kept)
+    assert r"{case,[a-z]{3,10}_flair}.png" in kept
 
 
 def test_masks_that_the_pattern_of_the_images_matches_too_are_not_predicted(tmp_path):

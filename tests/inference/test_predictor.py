@@ -3,9 +3,12 @@
 import json
 import subprocess
 import sys
+import tracemalloc
+import warnings
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import nibabel
 import numpy as np
@@ -21,6 +24,7 @@ from workflow_copy import ROOT
 import quorum
 from quorum.cli.predict import predict
 from quorum.core.errors import InputError
+from quorum.core.onnx_sessions import open_session
 from quorum.core.tables import read_table
 from quorum.folders.reading import open_scans, read_grid
 from quorum.folders.writing import NewMask
@@ -28,16 +32,18 @@ from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference import onnx_file
+from quorum.inference.classes import ClassifiedImage, Classifier
 from quorum.inference.crops import NetworkImage
 from quorum.inference.domain import Intensities, TrainingDomain
 from quorum.inference.in_memory import from_array
 from quorum.inference.listing import list_images
-from quorum.inference.masks import MaskFiles
+from quorum.inference.masks import MaskFiles, SegmentedImage
+from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.batches import plain_draw
-from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import MemoryStore
 from quorum.learning.training.task import create_task
@@ -123,6 +129,59 @@ def test_a_crop_is_that_of_training():
     np.testing.assert_allclose(
         np.interp(crop, RUN.settings.intensity_window, (-1, 1)), trained_on[0], atol=1e-6
     )
+
+
+@pytest.mark.parametrize("shape", [(8, 16, 16), (11, 25, 19), (12, 22, 20), (5, 9, 12), (6, 25, 3)])
+def test_a_classifier_sees_the_same_crop_in_the_report_and_in_prediction(shape):
+    hu = np.random.default_rng(0).integers(-1000, 400, (1, *shape), np.int16)
+    coverage = np.ones(shape, bool)
+    arrays = {"image": torch.from_numpy(hu)[None], "coverage": torch.from_numpy(coverage)[None]}
+    store = MemoryStore(["a"], arrays, {"coverage_box": torch.tensor([[0, 0, 0, *shape]])})
+    (scored,) = center_crops(store, RUN.settings)
+
+    networks = Mock(backend=Networks.backend)
+    networks.predict.return_value = [np.zeros((1, 1))]
+    model = Mock(
+        crop_vox=RUN.settings.crop_vox, thresholds=[[0.5]], is_exclusive=False, negative_class=None
+    )
+    ClassifiedImage(Classifier(model, networks), Mock(prepared=NetworkImage(hu, coverage)), ())
+    (crops,) = networks.predict.call_args.args
+    scaled = np.interp(crops, RUN.settings.intensity_window, (-1, 1))
+    np.testing.assert_allclose(scaled, scored.inputs, atol=1e-6)
+
+
+def test_the_probabilities_of_many_structures_are_not_held_twice(predictor, monkeypatch):
+    result = predictor.predict(HU, SPACING_MM)
+    monkeypatch.setattr(type(result), "names", ("left",) * 50)
+    monkeypatch.setattr(SegmentedImage, "probability", lambda *_: np.ones(HU.shape, np.float32))
+    tracemalloc.start()
+    num_bytes = result.probabilities.nbytes
+    _, peak_bytes = tracemalloc.get_traced_memory()
+    tracemalloc.stop()
+    assert peak_bytes < 1.2 * num_bytes
+
+
+def test_a_spacing_that_contradicts_the_files_is_refused(predictor, tmp_path):
+    sitk.WriteImage(as_itk(), tmp_path / "a.nii.gz")
+    predictor.predict(tmp_path / "a.nii.gz", SPACING_MM)
+    with pytest.raises(InputError, match=r"has \[2.5, 0.8, 1.2\]"):
+        predictor.predict(tmp_path / "a.nii.gz", (3, 3, 3))
+
+
+@pytest.mark.filterwarnings("ignore:::pydicom")
+def test_a_malformed_series_is_warned_of_in_the_result_and_the_table(exported, tmp_path, caplog):
+    faults = {"SpecificCharacterSet": "ISO IR 100", "StudyInstanceUID": "1.02.abc"}
+    write_series(tmp_path / "ct", range(len(HU)), HU, **faults)
+    with warnings.catch_warnings(record=True, action="always") as printed:
+        result = quorum.load_predictor(exported, threads=1).predict(tmp_path / "ct")
+        result.write(tmp_path / "written", "ct")
+    assert not [one for one in printed if one.category is UserWarning]
+    assert "written as NIfTI" not in caplog.text
+    assert "written as NIfTI" in result.warnings[-1]
+
+    out = tmp_path / "out"
+    predict(images=tmp_path / "ct", models=[exported], out_folder=out, threads=1, max_cases=0)
+    assert "written as NIfTI" in read_table(out / "cases.csv", "predicted_cases")["warnings"][0]
 
 
 def test_every_kind_of_input_gets_the_result_with_its_own_axes(
@@ -232,6 +291,14 @@ def test_a_damaged_or_hostile_file_gets_one_line(exported, tmp_path, damage, phr
     assert "\n" not in str(error.value)
 
 
+def test_the_graph_that_is_checked_is_the_one_that_runs(exported):
+    """ONNX Runtime takes a file with ORTM at byte 4 for its own format, with another graph."""
+    # To Protocol Buffers, this is `ir_version` and an unknown field of 8 bytes.
+    start = b"\x08\x00\x09\x00ORTM\0\0\0"
+    session = open_session(start + exported.read_bytes(), threads=1)
+    assert session.get_outputs()[0].name == onnx_file.MEAN_OUTPUT
+
+
 def test_a_large_removal_is_reported_and_ranks_its_image_first(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(
         TrainedModel, "load_network", lambda *_: lambda x: 20 * torch.cat([x, -x], 1)
@@ -269,6 +336,7 @@ def test_an_interrupted_folder_resumes_with_what_is_missing_or_changed(
     for name in "abcd":
         sitk.WriteImage(as_itk(HU[::-1] if name == "b" else HU), images / f"{name}.nii.gz")
     (images / "bad.nii.gz").write_bytes(b"damaged")
+    (images / "link.nii.gz").symlink_to("nowhere")
     segment = Segmenter.segment
     calls = []
 
@@ -294,7 +362,8 @@ def test_an_interrupted_folder_resumes_with_what_is_missing_or_changed(
         probability = read(out / f"probabilities/{name}/right.nii.gz")
         np.testing.assert_allclose(probability, expected.probabilities[1], atol=1e-3)
     assert len(read_table(out / "structures.csv", "segmented_images")) == 4 * 2
-    assert read_table(out / "cases.csv", "predicted_cases")["reason"].count() == 1
+    excluded = read_table(out / "cases.csv", "predicted_cases").dropna(subset="reason")
+    assert excluded["image"].tolist() == ["bad", "link.nii.gz"]
     assert "<svg" in (out / "index.html").read_text(encoding="utf-8")
     assert sorted(tmp_path.iterdir()) == [images, out]
 

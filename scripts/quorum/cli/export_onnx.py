@@ -15,6 +15,7 @@ from quorum.results.prediction.ensembles import (
     is_same_experiment,
     needs_crf,
     why_not_applicable,
+    without_outdated,
 )
 from quorum.screening.models.metadata import WholeImageMetadata
 
@@ -61,6 +62,8 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
         if len(ensemble.models) > 1 or _may_lack_role(ensemble.models[0]):
             folds = ", ".join(str(model.run.fold) for model in ensemble.models)
             say(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
+            if patterns := ensemble.run.legend.image_patterns:
+                say(f"  Check that its patterns name no patient: {', '.join(patterns)}")
     if not by_role and not members:
         raise InputError(
             f"{', '.join(map(str, models))} holds no network that can be exported",
@@ -77,8 +80,8 @@ def _may_lack_role(model: TrainedModel) -> bool:
 
 def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
     """Yield the models below a folder that can be applied to new scans, with their paths."""
-    paths = sorted(folder.rglob("model.pt"), key=lambda path: path.stat().st_mtime, reverse=True)
-    for path in paths:
+    paths = without_outdated(sorted(folder.rglob("model.pt")))
+    for path in sorted(paths, key=lambda path: path.stat().st_mtime, reverse=True):
         try:
             model = load_model(path)
         except InputError as error:

@@ -11,6 +11,7 @@ import re
 import shutil
 import stat
 import sys
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -22,6 +23,7 @@ MANIFEST_NAME = ".quorum-files.json"
 
 # The manifest's entry for the folder itself holds the kind of output.
 _KIND_KEY = "."
+_OPEN_FILES = Path("/proc/self/fd")
 _SNAKEMAKE_MARKER = ".snakemake_timestamp"
 # File browsers, Python and Snakemake add these to a folder. They hold nobody's work.
 _DISPOSABLE_PATTERNS = (".DS_Store", "._*", "Thumbs.db", "__pycache__/*.pyc", _SNAKEMAKE_MARKER)
@@ -192,6 +194,20 @@ def write_text(path: str | Path, text: str) -> None:
     with atomic_file(path) as temporary:
         # Names from files may have characters that UTF-8 can't hold.
         temporary.write_text(text, encoding="utf-8", errors="backslashreplace", newline="")
+
+
+@contextlib.contextmanager
+def scratch_file() -> Iterator[Path]:
+    """Yield the path of an empty file, for a library that reads only files.
+
+    On Linux, it is in memory. Elsewhere, it is a temporary file. Its name has no extension.
+    """
+    if hasattr(os, "memfd_create") and _OPEN_FILES.is_dir():
+        with open(os.memfd_create("quorum"), "rb") as file:
+            yield _OPEN_FILES / str(file.fileno())
+    else:
+        with tempfile.NamedTemporaryFile() as temporary:
+            yield Path(temporary.name)
 
 
 def is_file_name(text: str) -> bool:

@@ -29,6 +29,8 @@ def open_session(model: Path | bytes, threads: int) -> onnxruntime.InferenceSess
     options.log_severity_level = _LOG_ONLY_FATAL_ERRORS
     # Much of the work happens between the networks, where spinning threads would waste the cores.
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
+    # A file can be valid both as ONNX and in ONNX Runtime's own format, with two different graphs.
+    options.add_session_config_entry("session.load_model_format", "ONNX")
     providers: list[tuple[str, dict[str, str]]] = [(_CPU, {})]
     if os.environ.get("QUORUM_DEVICE") != "cpu" and _CUDA in onnxruntime.get_available_providers():
         onnxruntime.preload_dlls()  # finds CUDA and cuDNN if pip has installed them

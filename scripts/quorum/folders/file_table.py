@@ -23,7 +23,7 @@ from quorum.folders.outlines import file_of, has_outlines
 from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.settings import FolderSettings
 from quorum.images.image_files import SUFFIXES
-from quorum.images.local_files import FileIndex, read_index, walk_files
+from quorum.images.local_files import FileIndex, UnusedFile, read_index, walk
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
@@ -62,7 +62,7 @@ class FolderQuery:
     @functools.cached_property
     def paths(self) -> list[str]:
         """The relative paths of its files, sorted, except hidden ones and Quorum's own results."""
-        paths = sorted(walk_files(self.root))
+        paths = sorted(entry for entry in self._entries if isinstance(entry, str))
         folders = {path.rpartition("/")[0] for path in paths} - {""}
         skipped = tuple(
             f"{folder}/"
@@ -78,6 +78,21 @@ class FolderQuery:
     def image_paths(self) -> list[str]:
         """Those of `paths` that are in an image format other than DICOM."""
         return [path for path in self.paths if path.lower().endswith(SUFFIXES)]
+
+    @property
+    def unreadable(self) -> list[UnusedFile]:
+        """What may stand for an image but can't be opened, such as a link to nothing."""
+        entries = (one for one in self._entries if isinstance(one, UnusedFile))
+        return [
+            one
+            for one in entries
+            if not is_hidden(one.path)
+            and (one.path.lower().endswith(SUFFIXES) or may_be_dicom(one.path))
+        ]
+
+    @functools.cached_property
+    def _entries(self) -> list[str | UnusedFile]:
+        return list(walk(self.root))
 
 
 @dataclass(slots=True)

@@ -16,6 +16,7 @@ PatternEntry: TypeAlias = str | dict[str, str | bool]
 WITHHELD_REGEX = "(?:[^/]+)"
 """Stands for a regular expression that `reusable_patterns` has left out. It matches any name."""
 
+_IDENTIFYING = frozenset({"case", "patient"})
 _MAX_LENGTH = 4000
 # A wildcard's regular expression may have braces of its own, as in {case,\d{3}}.
 _SYNTAX = re.compile(
@@ -32,6 +33,12 @@ _MAX_REUSED_WILDCARDS = 6
 _PLAIN_REGEX = re.compile(r"(?:(?:[\w .-]|\\.|\[[^\[\]]+\])(?:[*+]\??|\?|\{[\d,]+\})?)+")
 _REPETITION = re.compile(r"[*+?{]")
 _ANY_CHARACTER = re.compile(r"\\[dwS]|\[|\.[*+{]")
+_NOT_LITERAL = re.compile(r"\\.|\[[^\[\]]+\]|\{[\d,]+\}")
+_WORD = re.compile(r"[^\W_]{2,}")
+# Modalities, sequences, cardiac phases and nnU-Net's channels. Any other word may be a name or ID.
+_IMAGING_WORD = re.compile(
+    r"ct|mri?|pet|us|t[12](w|c|ce|gd|n|f)?|flair|adc|dwi|lge|ed|es|img|image|000\d", re.IGNORECASE
+)
 _NAMES = re.compile(r"[\w |-]+")
 
 
@@ -126,15 +133,16 @@ def reusable_patterns(entries: Iterable[PatternEntry]) -> dict[str, str]:
     """Return patterns for finding other patients' files, each with its fixed channel or else empty.
 
     A model carries them, so what may name a patient is left out: other fixed values, patterns
-    without a wildcard for the case or the patient, and regular expressions that may list names.
-    Those that only give the form of a name, such as `.*_T2`, stay.
+    of one case or patient, and regular expressions that may hold names. Those that only give the
+    form of a name, such as `.*_T2`, stay. So does the text outside the wildcards.
     """
     reusable = {}
     for pattern in map(parse_pattern, entries):
         text = _SYNTAX.sub(_without_names, pattern.text)
         pieces = list(_SYNTAX.finditer(text))
-        names_cases = any(piece["name"] in ("case", "patient") for piece in pieces)
-        if names_cases and sum(map(_count_choices, pieces)) <= _MAX_REUSED_WILDCARDS:
+        names_cases = any(piece["name"] in _IDENTIFYING for piece in pieces)
+        is_for_anyone = names_cases and _IDENTIFYING.isdisjoint(pattern.fixed)
+        if is_for_anyone and sum(map(_count_choices, pieces)) <= _MAX_REUSED_WILDCARDS:
             reusable[text] = pattern.fixed.get("channel", "")
     return reusable
 
@@ -143,9 +151,16 @@ def _without_names(piece: re.Match[str]) -> str:
     name, regex = piece["name"], piece["regex"]
     if not regex:
         return piece["glob"] or f"{{{name}}}"
-    is_form = _PLAIN_REGEX.fullmatch(regex) and _ANY_CHARACTER.search(regex)
     lists_channels = name == "channel" and _NAMES.fullmatch(regex)
-    return f"{{{name},{regex if is_form or lists_channels else WITHHELD_REGEX}}}"
+    return f"{{{name},{regex if _is_form(regex) or lists_channels else WITHHELD_REGEX}}}"
+
+
+def _is_form(regex: str) -> bool:
+    """Return whether a regular expression only says what names look like, and spells none."""
+    if not (_PLAIN_REGEX.fullmatch(regex) and _ANY_CHARACTER.search(regex)):
+        return False
+    words = _WORD.findall(_NOT_LITERAL.sub(" ", regex))
+    return all(map(_IMAGING_WORD.fullmatch, words))
 
 
 def _count_choices(piece: re.Match[str]) -> int:

@@ -3,13 +3,13 @@
 SimpleITK reads them, and nibabel the voxels of NIfTI files.
 """
 
+import contextlib
 import gzip
 import io
 import math
 import os
 import re
 import shutil
-import tempfile
 import weakref
 from collections.abc import Sequence
 from pathlib import Path
@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import reading
+from quorum.core.files import scratch_file
 from quorum.core.logs import LIBRARY_LOG
 from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
@@ -250,8 +251,12 @@ def _open_volume(path: Path) -> sitk.ImageFileReader:
         _check_data_file(path)
     reader = sitk.ImageFileReader()
     if path.name.lower().endswith(".nrrd") and _has_layers_without_kind(path):
-        path = _copy_with_kinds(path)
-        weakref.finalize(reader, path.unlink)
+        cleanup = contextlib.ExitStack()
+        weakref.finalize(reader, cleanup.close)
+        copy = cleanup.enter_context(scratch_file())
+        _copy_with_kinds(path, copy)
+        reader.SetImageIO("NrrdImageIO")
+        path = copy
     reader.SetFileName(str(path))
     try:
         reader.ReadImageInformation()
@@ -273,15 +278,15 @@ def _has_layers_without_kind(path: Path) -> bool:
     return is_attached and "\nspace directions: none" in header and "\nkinds:" not in header
 
 
-def _copy_with_kinds(path: Path) -> Path:
-    """Return a temporary copy of an NRRD file whose header calls its first axis a list."""
-    descriptor, name = tempfile.mkstemp(suffix=".nrrd")
-    with open(descriptor, "wb") as copy, open(path, "rb") as source:
+def _copy_with_kinds(path: Path, destination: Path) -> None:
+    """Copy an NRRD file, with a header that calls its first axis a list; raises BadFile."""
+    if (num_bytes := path.stat().st_size) > _MAX_VOLUME_BYTES:
+        raise BadFile("size beyond bounds", f"it has {num_bytes} bytes, and no field `kinds`")
+    with open(destination, "wb") as copy, open(path, "rb") as source:
         while (line := source.readline()).strip():
             copy.write(line)
         copy.write(b"kinds: list domain domain domain\n\n")
         shutil.copyfileobj(source, copy)
-    return Path(name)
 
 
 def _describe(reader: sitk.ImageFileReader) -> ImageHeader:

@@ -88,6 +88,9 @@ def list_images(
         _warn_of_outside_files(cases, root)
         if model.num_channels == 1:
             cases = _with_doubts_about_numbers(cases)
+        for path, reason, detail in query.unreadable:
+            dropped = DropReason(reason, detail)
+            cases.append(Case(path, path, images=(str(root / path),), dropped=dropped))
     elif image_stem(location) or not _is_slice(location):
         name = image_stem(location) or location.name.removesuffix(".dcm")
         cases = [Case(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)]

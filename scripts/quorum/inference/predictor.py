@@ -44,6 +44,9 @@ if TYPE_CHECKING:
 
 AnyImage: TypeAlias = "str | os.PathLike[str] | sitk.Image | SpatialImage | Array"
 
+# Headers round their numbers.
+_SPACING_TOLERANCE = 1e-3
+
 
 @dataclass(frozen=True, eq=False)
 class Result:
@@ -53,15 +56,19 @@ class Result:
     of `get_fdata` for a nibabel image, and otherwise SimpleITK's: (z, y, x), or (y, x) in 2D.
 
     Attributes:
-        warnings: Why the result needs a look, and what was assumed about the image.
         geometry: The position, spacing and direction of the image's axes (z, y, x).
     """
 
-    warnings: tuple[str, ...]
     geometry: Geometry
+    _warnings: list[str]
     _segmented: SegmentedImage | None
     _classified: ClassifiedImage | None
     _axes: Axes
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """Why the result needs a look, what was assumed, and what `write` couldn't do as asked."""
+        return _join_warnings(self._warnings, self._segmented, self._classified)
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -86,8 +93,11 @@ class Result:
         if not self._segmented:
             return np.array(list(self.class_probabilities.values()), np.float32)
         segmented = self._with_probabilities()
-        maps = map(segmented.probability, range(len(self.names)))
-        return np.stack([self._axes.arrange(one) for one in maps])
+        shape = self._axes.arrange(segmented.masks.values).shape
+        maps = np.empty((len(self.names), *shape), np.float32)
+        for structure in range(len(maps)):
+            maps[structure] = self._axes.arrange(segmented.probability(structure))
+        return maps
 
     @property
     def classes(self) -> tuple[str, ...]:
@@ -127,7 +137,8 @@ class Result:
             folder: It gets `masks`, `dicom`, `probabilities` and `classes`, as far as they apply.
             name: The image's name in them. Earlier files of this name are replaced.
             probabilities: Whether to write each structure's.
-            dicom: How the masks of a DICOM series are written besides NIfTI.
+            dicom: How the masks of a DICOM series are written besides NIfTI. If that can't be
+                done, `warnings` then says why.
 
         Raises:
             InputError: If the disk is full, or the folder isn't writable.
@@ -136,7 +147,9 @@ class Result:
         try:
             folder.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(prefix=".", dir=folder) as temporary:
-                self._write_files(Path(temporary), name, probabilities, dicom)
+                with collecting_warnings() as warnings:
+                    self._write_files(Path(temporary), name, probabilities, dicom)
+                self._warnings.extend(warnings)
                 return _move_files(Path(temporary), folder)
         except OSError as error:
             raise_for_disk_error(error, folder)
@@ -210,7 +223,10 @@ class Predictor:
         clinical: Mapping[str, str | float] | None = None,
         probabilities: bool = True,
     ) -> Result:
-        """Return the result for one image. This writes no file, and prints nothing.
+        """Return the result for one image. This prints no warning, and keeps all in memory.
+
+        Only where there are no files in memory, as on macOS, do some formats pass through a
+        temporary file: DICOM in lossless or 12-bit JPEG or in JPEG-LS, and NRRD without `kinds`.
 
         Args:
             image: A path (a file, or the folder of a DICOM series or of one file per channel), a
@@ -220,12 +236,13 @@ class Predictor:
             spacing_mm: The size of a voxel along an array's two or three axes. For a file that has
                 none, such as a PNG, it is (y, x) or (z, y, x).
             clinical: The values of the clinical columns that the model needs; nan if unknown.
-            probabilities: Whether to keep those of the structures. They take up to 4 bytes per
-                voxel and structure.
+            probabilities: Whether to keep those of the structures. For each, that takes up to 4
+                bytes per voxel of the model's grid. Reading `Result.probabilities` adds 4 bytes per
+                voxel of the image.
 
         Raises:
             InputError: If the image can't be read, or has other channels, units or scale than those
-                that the model was trained on.
+                that the model was trained on, or its file has another spacing than `spacing_mm`.
         """
         try:
             with collecting_warnings() as warnings:
@@ -246,8 +263,7 @@ class Predictor:
                 "an image like those that the model was trained on",
                 "convert it, pass its spacing_mm if it has none, or choose another model",
             ) from error
-        all_warnings = _join_warnings(warnings, segmented, classified)
-        return Result(all_warnings, prepared[0].original.geometry, segmented, classified, axes)
+        return Result(prepared[0].original.geometry, warnings, segmented, classified, axes)
 
     def read_case(
         self, case: Case, root: Path, outputs: Outputs
@@ -265,28 +281,28 @@ class Predictor:
     def _predict_case(
         self,
         prepared: Sequence[NewImage],
-        warnings: Sequence[str],
+        of_reading: Sequence[str],
         channels: str,
         outputs: Outputs,
         folder: Path,
     ) -> CasePredictions:
         shown = prepared[0]
         predictions = []
-        with tempfile.TemporaryFile(dir=folder) as file:
+        with collecting_warnings() as warnings, tempfile.TemporaryFile(dir=folder) as file:
             segmented, classified = self._apply(prepared, file if outputs.probabilities else None)
             if segmented:
                 segmented.write_masks(folder, shown.case.name, outputs.dicom)
                 predictions.append(segmented.summarize())
             if segmented and outputs.probabilities:
                 segmented.write_probabilities(folder, shown.case.name)
-        if classified:
-            predictions.append(
-                classified.explain(folder) if outputs.heat_maps else classified.summarize()
-            )
+            if classified:
+                predictions.append(
+                    classified.explain(folder) if outputs.heat_maps else classified.summarize()
+                )
         contours = {name: mask for one in predictions for name, mask in one.contours.items()}
         all_names = [*self.contour_names, HOT_REGION]
         draw = partial(draw_contours, shown.case, shown.original, contours, all_names)
-        all_warnings = _join_warnings(warnings, segmented, classified)
+        all_warnings = _join_warnings([*of_reading, *warnings], segmented, classified)
         return CasePredictions(predictions, draw, all_warnings, channels)
 
     def _apply(
@@ -316,7 +332,10 @@ class Predictor:
         case = replace(usable[0], labels=blank.labels)
         if spacing_mm is not None:
             case = replace(case, spacing_mm=spacing_zyx_mm(spacing_mm))
-        return [read_new_image(case, root_of(path), model) for model in self.models]
+        prepared = [read_new_image(case, root_of(path), model) for model in self.models]
+        if spacing_mm is not None:
+            _require_spacing(path, prepared[0].original.geometry, spacing_mm)
+        return prepared
 
     def _prepare_given(self, given: GivenImage, blank: Case, has_spacing: bool) -> list[NewImage]:
         # It is treated like a file of the format that its masks would get.
@@ -361,11 +380,21 @@ def _take(image: object, spacing_mm: Sequence[float] | None, num_channels: int) 
     )
 
 
+def _require_spacing(path: Path, geometry: Geometry, spacing_mm: Sequence[float]) -> None:
+    stored_mm = geometry.spacing_mm[-len(spacing_mm) :]
+    if not np.allclose(stored_mm, spacing_mm, rtol=_SPACING_TOLERANCE):
+        raise InputError(
+            f"spacing_mm is {spacing_mm}, but {path} has {np.round(stored_mm, 4).tolist()}",
+            "spacing_mm only for a file without a spacing of its own",
+            "remove it or, if the file's is wrong, pass its voxels as an array",
+        )
+
+
 def _join_warnings(
-    of_reading: Sequence[str], *parts: SegmentedImage | ClassifiedImage | None
+    logged: Sequence[str], *parts: SegmentedImage | ClassifiedImage | None
 ) -> tuple[str, ...]:
     """Return all warnings about an image, each once."""
-    warnings = list(of_reading)
+    warnings = list(logged)
     for part in filter(None, parts):
         warnings += [*part.image.warnings, *part.warnings]
     return tuple(dict.fromkeys(warnings))

@@ -1,5 +1,6 @@
 """Every JPEG transfer syntax is decoded, and a damaged frame is refused."""
 
+import sys
 from functools import partial
 
 import imagecodecs
@@ -35,6 +36,7 @@ _jpeg = partial(imagecodecs.jpeg8_encode, level=100)
     [
         (uid.JPEGBaseline8Bit, _jpeg, RAMP.astype(np.uint8), 8, 1),
         (uid.JPEGExtended12Bit, partial(_jpeg, bitspersample=12), RAMP * 60, 12, 1),
+        (uid.JPEGExtended12Bit, partial(_jpeg, bitspersample=12), RAMP[1:, 1:] * 60, 12, 1),
         (uid.JPEGLossless, partial(_jpeg, lossless=True, predictor=6), RAMP * 60, 12, 0),
         (uid.JPEGLosslessSV1, jpeg_lossless, RAMP * 1000, 16, 0),
         (uid.JPEGLSLossless, imagecodecs.jpegls_encode, RAMP * 1000, 16, 0),
@@ -50,6 +52,12 @@ def test_each_jpeg_syntax_is_decoded_within_its_tolerance(
     assert decoded.dtype == pixels.dtype
     assert np.abs(decoded.astype(int) - pixels).max() <= tolerance
     assert not capfd.readouterr().err
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")
+def test_a_frame_is_decoded_without_the_disk(monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", "/missing")
+    assert np.array_equal(_decode(jpeg_lossless(RAMP), uid.JPEGLosslessSV1, RAMP, bits=16), RAMP)
 
 
 @pytest.mark.parametrize("bits", [12, 16])

@@ -7,11 +7,7 @@ refuse 12-bit JPEG, and pyjpegls has no wheels for Python 3.14. The names `DECOD
 
 import contextlib
 import io
-import os
 import struct
-import tempfile
-import threading
-from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
@@ -22,6 +18,7 @@ from pydicom.encaps import encapsulate
 from pydicom.pixels.decoders.base import DecodeRunner, get_decoder
 
 from quorum.core.arrays import Array
+from quorum.core.files import scratch_file
 
 _LABEL = "quorum"
 # ITU-T T.81, table B.1; T.87, table C.1.
@@ -35,8 +32,6 @@ _SYNTAX_BY_FRAME_MARKER = {
     0xFFC3: uid.JPEGLossless,
     0xFFF7: uid.JPEGLSNearLossless,
 }
-_STDERR = 2
-_STDERR_LOCK = threading.Lock()
 DECODER_DEPENDENCIES = dict.fromkeys(
     [*uid.JPEGTransferSyntaxes, *uid.JPEGLSTransferSyntaxes], ("pillow", "SimpleITK")
 )
@@ -133,30 +128,18 @@ def _decode_with_gdcm(encoded: bytes, frame: _FrameHeader) -> Array:
     dataset.Rows, dataset.Columns, dataset.SamplesPerPixel = frame.shape
     dataset.PhotometricInterpretation = "MONOCHROME2" if dataset.SamplesPerPixel == 1 else "RGB"
     dataset.BitsAllocated = 8 if frame.bits == 8 else 16
+    if frame.transfer_syntax == uid.JPEGExtended12Bit and frame.bits == 12:
+        # GDCM would first try its decoder for 16 bits, which prints a complaint.
+        dataset.BitsAllocated = 12
     dataset.BitsStored = frame.bits
     dataset.HighBit = dataset.BitsStored - 1
     dataset.PixelRepresentation = 0
     dataset.PixelData = encapsulate([encoded])
-    with tempfile.TemporaryDirectory() as folder:
-        path = os.path.join(folder, "frame.dcm")
+    with scratch_file() as path:
         dataset.save_as(path, enforce_file_format=True)
         try:
-            with _silenced_stderr():
-                image = sitk.ReadImage(path, imageIO="GDCMImageIO")
+            image = sitk.ReadImage(path, imageIO="GDCMImageIO")
         except RuntimeError as error:
             raise RuntimeError("the frame's codestream is damaged") from error
     pixels: Array = sitk.GetArrayFromImage(image)
     return pixels.reshape(frame.shape)
-
-
-@contextlib.contextmanager
-def _silenced_stderr() -> Iterator[None]:
-    """Hide what C code prints: GDCM calls each 12-bit frame unsupported, and then decodes it."""
-    with _STDERR_LOCK, open(os.devnull, "wb") as nowhere:
-        original = os.dup(_STDERR)
-        try:
-            os.dup2(nowhere.fileno(), _STDERR)
-            yield
-        finally:
-            os.dup2(original, _STDERR)
-            os.close(original)

@@ -11,7 +11,7 @@ from quorum.inference.card import HeldOutScore, ModelCard
 from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.ranking import describe_ranking
-from quorum.results.prediction.ensembles import Ensemble
+from quorum.results.prediction.ensembles import Ensemble, is_outdated
 from quorum.results.prediction.quality import ensemble_digest
 
 _ALL = "all"
@@ -50,7 +50,8 @@ def _held_out_scores(experiment: str, files: Sequence[Path]) -> list[HeldOutScor
     """Return the study's scores, unless they are of other runs, or older than these."""
     resolved = {path.resolve() for path in files}
     runs_folder = files[0].resolve().parent.parent
-    if runs_folder.name != experiment or set(runs_folder.glob("*/model.pt")) != resolved:
+    scored = {path for path in runs_folder.glob("*/model.pt") if not is_outdated(path)}
+    if runs_folder.name != experiment or scored != resolved:
         return []
     results = runs_folder.parent.parent
     trained_s = max(path.stat().st_mtime for path in files)

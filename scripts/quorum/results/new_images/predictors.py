@@ -1,6 +1,7 @@
 """Open a model for new images. torch is imported only if the model needs it."""
 
 import os
+import warnings
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -12,6 +13,8 @@ from quorum.inference.predictor import Predictor
 
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
     """Open a model that segments or classifies whole images, to apply it in Python.
+
+    From then on, pydicom's remarks on malformed headers go only to its logger, not to `warnings`.
 
     Example:
         >>> predictor = quorum.load_predictor("heart.onnx")  # doctest: +SKIP
@@ -27,6 +30,8 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     Raises:
         InputError: If a file is damaged or unsafe, the model is for nodules, or the choice is open.
     """
+    # For the whole process, because `catch_warnings` isn't safe with threads.
+    warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
     locations = list(map(Path, models))
     if files := exported_files(locations):
         return load_onnx_predictor(files, threads)

@@ -180,7 +180,12 @@ def _model_files(location: Path) -> list[Path]:
             "the results of a study, such as results/studies/my_folder",
             "correct --models, or train first",
         )
-    outdated = [path for path in paths if _is_outdated(path)]
+    return without_outdated(paths)
+
+
+def without_outdated(paths: list[Path]) -> list[Path]:
+    """Return a folder's model files, and warn of those that are skipped for `is_outdated`."""
+    outdated = list(filter(is_outdated, paths))
     if outdated == paths:
         # The user has named their folder.
         return paths
@@ -189,7 +194,7 @@ def _model_files(location: Path) -> list[Path]:
     return [path for path in paths if path not in outdated]
 
 
-def _is_outdated(model_file: Path) -> bool:
+def is_outdated(model_file: Path) -> bool:
     """Return whether its study has split anew since, and now has other runs of its experiment."""
     run_folder = model_file.resolve().parent
     results = run_folder.parent.parent.parent
