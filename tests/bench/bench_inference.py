@@ -17,6 +17,7 @@ For each ensemble of the study, it prints:
 
 import argparse
 import json
+import os
 import shutil
 import sys
 import tempfile
@@ -81,10 +82,10 @@ def save_for_version_1(path: Path, out: Path) -> None:
     torch.save(content, out)
 
 
-def command_s(clone: Path, images: Path, models: Sequence[Path], work: Path) -> float:
+def command_s(clone: Path, images: Path, models: Sequence[Path], threads: int, work: Path) -> float:
     """Return the CPU time of a clone's `quorum predict`, with its default outputs [s]."""
     shutil.rmtree(work / "out", ignore_errors=True)
-    flags = ["--models", *models, "--out-folder", "out", "--threads", 1]
+    flags = ["--models", *models, "--out-folder", "out", "--threads", threads]
     command = [sys.executable, "-m", "quorum", "predict", images, *flags]
     return round(cpu_seconds(command, work, PYTHONPATH=str(clone / "scripts")), 1)
 
@@ -103,14 +104,19 @@ def count_crops(predictor: Predictor, files: Sequence[Path]) -> int:
 
 
 def measure_speed(
-    ensemble: Ensemble, exported: Path, files: Sequence[Path], before: Path | None, work: Path
+    ensemble: Ensemble,
+    exported: Path,
+    files: Sequence[Path],
+    before: Path | None,
+    threads: int,
+    work: Path,
 ) -> dict[str, float]:
     images = work / "images"
     shutil.rmtree(images, ignore_errors=True)
     images.mkdir()
     for file in files:
         shutil.copy(file, images)
-    row = {"images": len(files), "file": command_s(ROOT, images, [exported], work)}
+    row = {"images": len(files), "file": command_s(ROOT, images, [exported], threads, work)}
     num_crops = count_crops(quorum.load_predictor(exported), files)
     alone = [sys.executable, "-c", NETWORK_ALONE, exported, num_crops]
     row["network alone"] = round(cpu_seconds(alone, work), 1)
@@ -119,7 +125,7 @@ def measure_speed(
         old_files = [work / f"old{number}.pt" for number in range(len(ensemble.files))]
         for path, old_file in zip(ensemble.files, old_files, strict=True):
             save_for_version_1(path, old_file)
-        row["before"] = command_s(before, images, old_files, work)
+        row["before"] = command_s(before, images, old_files, threads, work)
         row["over before"] = round(row["file"] / row["before"], 2)
     return row
 
@@ -197,6 +203,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--parts", nargs="+", choices=parts, default=parts)
     parser.add_argument("--kinds", nargs="+", default=["masks", "classes"])
     parser.add_argument("--max-images", type=int)
+    parser.add_argument("--threads", type=int, default=os.cpu_count(), help="of the commands")
     return parser.parse_args()
 
 
@@ -215,9 +222,10 @@ def main() -> None:
             rows = []
             if "speed" in options.parts:
                 # The first start of each clone compiles its files.
-                measure_speed(ensemble, exported, files[:1], before, work)
+                measure_speed(ensemble, exported, files[:1], before, options.threads, work)
                 for some in (files[:1], files):
-                    rows.append(("speed", measure_speed(ensemble, exported, some, before, work)))
+                    row = measure_speed(ensemble, exported, some, before, options.threads, work)
+                    rows.append(("speed", row))
             if "torch" in options.parts:
                 rows.append(("torch", compare_with_torch(ensemble, predictor, files)))
             if "report" in options.parts:

@@ -55,7 +55,7 @@ def to_network_scale(image: Array, coverage: BoolArray, channels: Sequence[Chann
 
 
 def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float, Array]:
-    """Return a channel's darkest value, and its values that aren't dark background.
+    """Return a channel's darkest value, and its values that aren't dark background, sorted.
 
     An empty border changes neither, and the amount of air in view hardly does.
 
@@ -69,8 +69,16 @@ def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float
     # In a drawing of a few flat shades, the border is one of them.
     if _count_levels(inside) < _MIN_LEVELS:
         inside = values[is_covered]
-    low, high = map(float, np.percentile(inside, SCALING_PERCENTILES))
+    inside = _ascending(inside)
+    low, high = (sorted_percentile(inside, percent) for percent in SCALING_PERCENTILES)
     return low, inside[inside >= low + _BACKGROUND_SHARE * (high - low)]
+
+
+def sorted_percentile(ascending: Array, percent: float) -> float:
+    """Return `np.percentile` of values (n,) that are already sorted."""
+    below, fraction = divmod(percent / 100 * (len(ascending) - 1), 1)
+    neighbours = ascending[int(below) : int(below) + 2]
+    return float(np.interp(fraction, range(len(neighbours)), neighbours))
 
 
 def loses_values(read: Array, stored: Array, is_segmented: BoolArray) -> bool:
@@ -94,7 +102,14 @@ def _border_values(values: Array) -> Array:
 
 def _count_levels(values: Array) -> int:
     some = np.linspace(0, values.size - 1, min(values.size, _NUM_COMPARED_VOXELS)).astype(int)
-    return len(np.unique(values.flat[some]))
+    return int(np.count_nonzero(np.diff(_ascending(values.ravel()[some])))) + 1
+
+
+def _ascending(values: Array) -> Array:
+    """Return values (n,) as sorted floats. NumPy sorts these faster than it finds a percentile."""
+    floats: Array = values.astype(np.result_type(values, np.float32))
+    floats.sort()
+    return floats
 
 
 def _scale(values: Array, coverage: BoolArray, channel: Channel) -> Array:
@@ -104,7 +119,7 @@ def _scale(values: Array, coverage: BoolArray, channel: Channel) -> Array:
         values = np.where(np.isfinite(values), np.maximum(values, lowest), lowest)
     if channel.unit == RELATIVE:
         low, body = body_values(values, coverage)
-        high = float(np.percentile(body, SCALING_PERCENTILES[1]))
+        high = sorted_percentile(body, SCALING_PERCENTILES[1])
         values = (values.astype(np.float64) - low) * (FULL_SCALE / max(high - low, 1e-9))
     elif channel.is_physical:
         values = values * (PHYSICAL_SCALE / channel.magnitude)

@@ -9,7 +9,7 @@ from pydantic import NonNegativeFloat, PositiveFloat
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.settings import Settings
 from quorum.images.geometry import Geometry
-from quorum.images.intensities import body_values
+from quorum.images.intensities import body_values, sorted_percentile
 from quorum.images.legend import Legend, Plane
 from quorum.images.orientation import AXIAL, angle_deg
 
@@ -44,8 +44,7 @@ class Intensities(NamedTuple):
         """Summarise a channel (z, y, x)."""
         step = int(np.cbrt(values.size / _MAX_MEASURED_VOXELS)) + 1
         darkest, body = body_values(values[::step, ::step, ::step])
-        median, brightest = np.percentile(body, [50, 99.5])
-        return cls(darkest, float(median), float(brightest))
+        return cls(darkest, sorted_percentile(body, 50), sorted_percentile(body, 99.5))
 
 
 class ChannelDomain(Settings):

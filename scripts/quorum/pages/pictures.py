@@ -75,12 +75,14 @@ class Picture:
         pixels: uint8 (rows, columns, 1 or 3).
         contours: In the order of drawing.
         view: What the pixels show, if they are from `join_planes`.
+        is_resized: Whether the pixels are interpolated anyway, and needn't be stored exactly.
     """
 
     title: str
     pixels: Array
     contours: Sequence[Contour] = ()
     view: View | None = None
+    is_resized: bool = False
 
     def inline(self) -> Markup:
         """Return the SVG element for a page."""
@@ -99,12 +101,13 @@ class Picture:
         )
 
     def _data_url(self) -> str:
-        """Return the pixels as a URL that holds them: PNG for grey images, JPEG for colour."""
+        """Return the pixels as a URL that holds them: PNG for exact grey values, or else JPEG."""
         image = Image.fromarray(self.pixels.squeeze())
         if self.view and self.view.is_2d:
             # This shrinks a larger image in place.
             image.thumbnail((_MAX_SIDE_PX, _MAX_SIDE_PX))
-        return data_url(image, "png" if self.pixels.shape[-1] == 1 else "jpeg")
+        is_exact = self.pixels.shape[-1] == 1 and not self.is_resized
+        return data_url(image, "png" if is_exact else "jpeg")
 
     def _labels(self, font_size: float) -> list[tuple[float, float, str]]:
         """Return x, y and text of the planes' names and of the warning."""

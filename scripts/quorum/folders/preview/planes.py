@@ -64,7 +64,8 @@ def central_slices(masks: Iterable[Mask], geometry: Geometry) -> list[int]:
     orientation = upright_orientation(geometry)
     if smallest is None:
         return [geometry.shape[axis] // 2 for axis in orientation.order]
-    voxels = np.nonzero(orientation.apply(smallest.to_array()))
+    upright = orientation.apply(smallest.to_array())
+    voxels = np.unravel_index(np.flatnonzero(upright), upright.shape)
     return [int(np.bincount(indices).argmax()) for indices in voxels]
 
 
@@ -82,8 +83,9 @@ def draw_planes(
 
     def cut(volume: Array, axis: int) -> Array:
         """Return a plane as radiologists view it, with the front or the head at the top."""
-        in_plane = np.take(volume, [center[axis]], axis - 3)
-        return views[axis].apply(in_plane)[..., 0, :, :]
+        box = [slice(None)] * 3
+        box[axis] = slice(center[axis], center[axis] + 1)
+        return views[axis].apply(volume[..., *box])[..., 0, :, :]
 
     contours: dict[int, list[Contour]] = {axis: [] for axis in axes}
     for name, label, mask in outlines:
@@ -99,7 +101,8 @@ def draw_planes(
         levels = display_levels(np.nan_to_num(cut(image, axis))[:, None], is_hu=is_hu)[0]
         colours = [_fit(plane, sides_mm[axis]) for plane in np.moveaxis(levels, -1, 0)]
         title = f"{case.name}, {plane_name(upright.vector(axis))}" if len(axes) > 1 else case.name
-        pictures.append(Picture(title, np.dstack(colours), contours[axis]).inline())
+        picture = Picture(title, np.dstack(colours), contours[axis], is_resized=True)
+        pictures.append(picture.inline())
     return pictures
 
 
