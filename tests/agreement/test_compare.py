@@ -2,7 +2,6 @@
 
 import re
 import shutil
-import tarfile
 
 import numpy as np
 import pandas as pd
@@ -177,8 +176,7 @@ def test_the_observers_of_chase_db1_are_compared_in_pixels(real_data, tmp_path):
 def test_nine_real_segs_are_three_readers_with_repeats_and_their_majority_reads_back(
     real_data, tmp_path
 ):
-    with tarfile.open(real_data / "qin-lung-ct/QIN-LSC-0064.tar.xz") as archive:
-        archive.extractall(tmp_path / "in", filter="data")
+    shutil.unpack_archive(real_data / "qin-lung-ct/QIN-LSC-0064.tar.xz", tmp_path / "in")
     result = quorum.compare(tmp_path / "in", tmp_path / "out")
     (summary,) = result.structures.itertuples()
     assert summary.num_readers == 3

@@ -1,6 +1,7 @@
 """The benchmark: its frozen split, what entrants get, and the verdict on their masks."""
 
 import json
+import shutil
 
 import numpy as np
 import pandas as pd
@@ -37,25 +38,30 @@ READERS_TABLE = LIDC_BENCHMARK.with_name("lidc_v1_readers.csv")
 
 
 @pytest.fixture
-def entry(tmp_path):
+def entry(exported, tmp_path):
+    """A copy of the exported benchmark that may be changed."""
+    return shutil.copytree(exported, tmp_path, dirs_exist_ok=True)
+
+
+@pytest.fixture(scope="module")
+def exported(tmp_path_factory):
     """A small benchmark, exported; and in `masks`, its test images above a threshold."""
-    shard = make_shard(
-        tmp_path / "shard.h5", NUM_TRAINING + NUM_TEST, shape=SHAPE, data_kind="scan"
-    )
+    folder = tmp_path_factory.mktemp("benchmark")
+    shard = make_shard(folder / "shard.h5", NUM_TRAINING + NUM_TEST, shape=SHAPE, data_kind="scan")
     nodules = open_shards([shard]).table()[["sample_id", "patient_id"]]
     nodules = nodules.assign(part=[f"fold{k}" for k in range(NUM_TRAINING)] + ["test"] * NUM_TEST)
-    write_table(nodules, tmp_path / "tiny.csv", "benchmark_nodules")
+    write_table(nodules, folder / "tiny.csv", "benchmark_nodules")
     settings = {
         "nodules_sha256": nodules_digest(nodules),
         "shape_vox": list(SHAPE),
         "spacing_mm": 1,
         "test": {"margin_dice": 0.03, "margin_volume": 0.04, "resamples": 2000, "seed": 0},
     }
-    (tmp_path / "tiny.yaml").write_text(yaml.safe_dump(settings))
-    (tmp_path / "seen.csv").write_text("patient_id\nTEST-0000\n")
-    export_benchmark(shards=[shard], out_folder=tmp_path / "raw", benchmark=tmp_path / "tiny.yaml")
-    segment(tmp_path, lambda image: image > THRESHOLD_HU)
-    return tmp_path
+    (folder / "tiny.yaml").write_text(yaml.safe_dump(settings))
+    (folder / "seen.csv").write_text("patient_id\nTEST-0000\n")
+    export_benchmark(shards=[shard], out_folder=folder / "raw", benchmark=folder / "tiny.yaml")
+    segment(folder, lambda image: image > THRESHOLD_HU)
+    return folder
 
 
 def segment(folder, model):
