@@ -149,6 +149,15 @@ def test_dicom_series_are_found_by_a_pattern(tmp_path):
     assert (case.name, case.images, case.channel_names) == ("p1", ("1.2.1", "1.2.0"), ("MR", "MR"))
 
 
+def test_a_label_map_beside_a_series_is_not_predicted_whatever_its_name(tmp_path):
+    write_series(tmp_path / "p1/t2", range(3), Modality="MR")
+    write(tmp_path, "p1/liver.png", "p1/a.png", "p2/b.png")
+    cases = list_images(tmp_path, model_of("image"))
+    reasons = {case.name: case.dropped.reason for case in cases if case.dropped}
+    assert reasons == {"p1/liver.png": "mask"}
+    assert len(cases) == 4
+
+
 def model_trained_on(root, **patterns):
     return model_of(legend=describe_folder(root, FolderSettings.with_patterns(**patterns)).legend)
 

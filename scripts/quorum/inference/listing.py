@@ -166,7 +166,9 @@ def _list_folder(query: FolderQuery, model: ModelDescription) -> list[Case]:
             if any(not case.dropped for case in cases):
                 return cases
     paths = [*query.image_paths, *filter(may_be_dicom, query.paths)]
-    rows = _without_masks([FileRow(path, "image") for path in paths], query.root)
+    # As in training, a label map beside DICOM series may have any name.
+    suspects = set(query.image_paths) if dicom.list_files(query) else set()
+    rows = _without_masks([FileRow(path, "image") for path in paths], query.root, suspects)
     return _to_cases(unlabelled.list_files(query, rows, _channel_names(model)), query, model)
 
 
