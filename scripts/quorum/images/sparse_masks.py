@@ -24,6 +24,9 @@ _MIN_LONE_SHARE = 0.5
 _MIN_CONTAINMENT = 0.5
 # ASSUME: a structure extends beyond its scribbles by at most a quarter of their length (choice).
 _MARGIN_SHARE = 0.25
+# ASSUME: so many dots of background per drawn voxel are enough to learn from, and few enough for
+# the strokes to prevail where an unmarked structure looks like a marked one (choice).
+_DOTS_PER_DRAWN_VOXEL = 0.5
 _UNDRAWN = -1
 
 
@@ -59,6 +62,32 @@ class SparseMasks(NamedTuple):
         )
         values[box] = values[box][tuple(nearest)]
         return LabelMap(values, self.label_map.table)
+
+    def with_far_background(self, spacing_mm: tuple[float, ...]) -> "SparseMasks":
+        """Return masks in which some scattered voxels far from the structures are background.
+
+        Readers scribble near the structures, so a network would be free to guess anywhere else.
+        The dots are in the slices that have strokes, outside the structures' surroundings, and
+        nearer to a stroke of background than to any other.
+        """
+        is_segmented = self.label_map.values > 0
+        if not is_segmented.any():
+            return self
+        _, rows, columns = _surroundings(is_segmented, spacing_mm)
+        is_undrawn = self.is_undrawn.copy()
+        for undrawn, segmented in zip(is_undrawn, is_segmented, strict=True):
+            num_dots = int(_DOTS_PER_DRAWN_VOXEL * np.count_nonzero(~undrawn))
+            if not num_dots or not undrawn.any():
+                continue
+            nearest = scipy.ndimage.distance_transform_edt(
+                undrawn, spacing_mm[1:], return_distances=False, return_indices=True
+            )
+            is_far = undrawn & ~segmented[tuple(nearest)]
+            is_far[rows, columns] = False
+            far = np.flatnonzero(is_far)
+            chosen = np.linspace(0, len(far) - 1, min(num_dots, len(far))).astype(int)
+            undrawn.flat[far[chosen]] = False
+        return SparseMasks(self.label_map, is_undrawn)
 
 
 def is_sparse(is_segmented: BoolArray, is_undrawn: BoolArray) -> bool:

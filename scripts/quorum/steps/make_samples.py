@@ -177,6 +177,9 @@ def _fill_shard(
         stored = native
         if writer.shape_vox is None:
             stored = to_grid(native, writer.spacing_mm, writer.fields.values())
+            if sparse_masks := stored.sparse_masks:
+                with_dots = sparse_masks.with_far_background(stored.spacing_mm)
+                stored = replace(stored, ignored=with_dots.is_undrawn)
             places = marked_places(stored.masks)
             stored = replace(stored, labels={PLACES.name: places, **stored.labels})
         masks, grid = writer.add(stored)
