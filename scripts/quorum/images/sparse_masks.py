@@ -67,13 +67,16 @@ class SparseMasks(NamedTuple):
         """Return masks in which some scattered voxels far from the structures are background.
 
         Readers scribble near the structures, so a network would be free to guess anywhere else.
-        The dots are in the slices that have strokes, outside the structures' surroundings, and
-        nearer to a stroke of background than to any other.
+        The dots are in the slices that have strokes, and outside the structures' surroundings. The
+        stroke nearest to a dot is background, and is nearer to the structures than the dot is.
         """
         is_segmented = self.label_map.values > 0
         if not is_segmented.any():
             return self
         _, rows, columns = _surroundings(is_segmented, spacing_mm)
+        distance_mm = scipy.ndimage.distance_transform_edt(
+            ~is_segmented.any(axis=0), spacing_mm[1:]
+        )
         is_undrawn = self.is_undrawn.copy()
         for undrawn, segmented in zip(is_undrawn, is_segmented, strict=True):
             num_dots = int(_DOTS_PER_DRAWN_VOXEL * np.count_nonzero(~undrawn))
@@ -82,7 +85,7 @@ class SparseMasks(NamedTuple):
             nearest = scipy.ndimage.distance_transform_edt(
                 undrawn, spacing_mm[1:], return_distances=False, return_indices=True
             )
-            is_far = undrawn & ~segmented[tuple(nearest)]
+            is_far = ~segmented[*nearest] & (distance_mm > distance_mm[*nearest])
             is_far[rows, columns] = False
             far = np.flatnonzero(is_far)
             chosen = np.linspace(0, len(far) - 1, min(num_dots, len(far))).astype(int)

@@ -64,8 +64,24 @@ def test_coarser_voxels_keep_what_was_drawn_and_invent_nothing(tmp_path, labels)
     stored = np.where(samples.coverage(0), samples.readers(0)[0], UNDRAWN)
     # The eight old voxels of each new one are along the axes 1, 3 and 5.
     blocks = labels.reshape(12, 2, 20, 2, 20, 2)
-    assert np.array_equal(stored == UNDRAWN, (blocks == UNDRAWN).all(axis=(1, 3, 5)))
-    assert (blocks == stored[:, None, :, None, :, None]).any(axis=(1, 3, 5)).all()
+    is_undrawn = (blocks == UNDRAWN).all(axis=(1, 3, 5))
+    is_kept = (blocks == stored[:, None, :, None, :, None]).any(axis=(1, 3, 5))
+    # Outside the ball, there are dots of background.
+    near = BALL.reshape(blocks.shape).any(axis=(1, 3, 5))
+    assert np.array_equal((stored == UNDRAWN)[near], is_undrawn[near])
+    assert is_kept[near].all()
+    assert is_kept[~is_undrawn].all()
+
+
+def test_dots_of_background_are_few_and_far_from_the_structure(tmp_path):
+    labels = scribbles()
+    samples = make(tmp_path, [labels], ignore=UNDRAWN)
+    is_drawn = labels != UNDRAWN
+    is_dot = (samples.coverage(0) > 0) & ~is_drawn
+    assert 0.4 < is_dot.sum() / is_drawn.sum() <= 0.5
+    assert RADIUS[is_dot].min() > 9
+    assert not is_dot[~is_drawn.any(axis=(1, 2))].any(), "a slice without strokes stays unknown"
+    assert not samples.readers(0)[0][is_dot].any()
 
 
 @pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNDRAWN)])
