@@ -26,7 +26,7 @@ _MAX_INTENSITY_SHIFT = 0.3
 _MIN_IMAGES_FOR_STRAYS = 4
 _MAX_STRAY_SHARE = 0.1
 _MAX_MEASURED_VOXELS = 1 << 18
-_AXES = ("across its slices", "from top to bottom", "from side to side")
+_AXES = ("across its slices", "vertically in its plane", "horizontally in its plane")
 
 _Lengths: TypeAlias = tuple[PositiveFloat, PositiveFloat, PositiveFloat]
 

@@ -17,7 +17,7 @@ from quorum.inference.onnx_file import load_onnx_predictor
 from quorum.inference.page import ReviewPage, ShownEnsemble
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.results import CaseResult
-from quorum.results.new_images.predictors import exported_files
+from quorum.results.new_images.predictors import exported_files, ignore_pydicom_warnings
 from quorum.screening.points import Point
 
 
@@ -67,6 +67,7 @@ def load_for_many_images(
     Raises:
         InputError: If no model can be applied, or none gives one of the outputs.
     """
+    ignore_pydicom_warnings()
     if files := exported_files(locations):
         return _for_whole_images(load_onnx_predictor(files, threads), files, outputs)
     return _load_with_torch(locations, outputs, points_lps_mm, threads)

@@ -30,8 +30,7 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     Raises:
         InputError: If a file is damaged or unsafe, the model is for nodules, or the choice is open.
     """
-    # For the whole process, because `catch_warnings` isn't safe with threads.
-    warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
+    ignore_pydicom_warnings()
     locations = list(map(Path, models))
     if files := exported_files(locations):
         return load_onnx_predictor(files, threads)
@@ -47,6 +46,12 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     # A study's baselines are skipped without a word: the cards say which models were taken.
     with collecting_warnings():
         return to_predictor(load_ensembles(locations))
+
+
+def ignore_pydicom_warnings() -> None:
+    """Keep pydicom from printing its remarks on harmless faults of headers, such as a long ID."""
+    # For the whole process, because `catch_warnings` isn't safe with threads.
+    warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
 
 
 def exported_files(locations: Sequence[Path]) -> list[Path]:
