@@ -198,10 +198,16 @@ def _files_of_each_case(tree: _Tree) -> FolderSettings | None:
     kinds = _kinds_of_files(tree)
     if not 1 < len(kinds) <= _MAX_KINDS or any(map(_has_role, tree.by_folder)):
         return None
-    mask_kinds = [kind for kind in kinds if is_mask_name(kind) or tree.are_masks(kinds[kind])]
-    image_kinds = [kind for kind in kinds if kind not in mask_kinds]
     most_files = max(map(len, kinds.values()))
-    if not image_kinds or not mask_kinds or (most_files == 1 and len(image_kinds) > 1):
+    image_kinds = []
+    for kind, files in kinds.items():
+        if not (is_mask_name(kind) or tree.are_masks(files)):
+            image_kinds.append(kind)
+        # A single case has a single image. Stopping here spares reading all the others.
+        if most_files == 1 and len(image_kinds) > 1:
+            return None
+    mask_kinds = [kind for kind in kinds if kind not in image_kinds]
+    if not image_kinds or not mask_kinds:
         return None
     if any(2 * len(kinds[kind]) < most_files for kind in image_kinds):
         return None

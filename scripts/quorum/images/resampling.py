@@ -205,15 +205,16 @@ def axis_weights(axis: Axis, positions_mm: ArrayLike, spacing_mm: float) -> Floa
         (positions, voxels); each row sums to 1. Far beyond an end, only the voxel there counts.
     """
     positions = np.asarray(positions_mm, float)
-    linear = _linear_weights(axis, positions)
     is_upsampling = axis.spacing_mm >= spacing_mm * (1 - 1e-6)
     if is_upsampling:
-        return linear
+        return _linear_weights(axis, positions)
     distance_mm = np.abs(positions[:, None] - axis.centers_mm[None, :])
     triangle = np.clip(1 - distance_mm / spacing_mm, 0, None) * axis.extents_mm
     total = triangle.sum(axis=1, keepdims=True)
-    reaches_a_voxel = total > _MIN_WEIGHT
-    return np.where(reaches_a_voxel, triangle / np.where(reaches_a_voxel, total, 1), linear)
+    reaches_none = total[:, 0] <= _MIN_WEIGHT
+    weights: FloatArray = triangle / total.clip(min=_MIN_WEIGHT)
+    weights[reaches_none] = _linear_weights(axis, positions[reaches_none])
+    return weights
 
 
 def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:

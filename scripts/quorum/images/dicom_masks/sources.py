@@ -13,12 +13,12 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import scipy  # Loads its parts on first use.
 from pydicom import config
 from pydicom.datadict import dictionary_VR
 from pydicom.dataset import Dataset, FileMetaDataset
 from pydicom.uid import CTImageStorage, ExplicitVRLittleEndian, generate_uid
 from pydicom.valuerep import format_number_as_ds, validate_value
-from scipy.ndimage import affine_transform
 
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError, reading
@@ -228,7 +228,7 @@ def on_stored_slice(masks: Array, geometry: Geometry, header: Dataset) -> Array:
     for subject, mask in enumerate(masks):
         # The output is a volume of one slice: pixel (0, row, column) is read from the voxel
         # offset + row * row_step + column * column_step.
-        inside_share = affine_transform(
+        inside_share = scipy.ndimage.affine_transform(
             mask.astype(np.float32),
             matrix=np.column_stack([np.zeros(3), steps]),
             offset=corner + steps @ start_px,

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.core.errors import DropReason, InputError
-from quorum.core.files import sha256_file, sha256_text
+from quorum.core.files import sha256_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance
 from quorum.folders.cases import Case
@@ -47,7 +47,8 @@ class LoadedModels(NamedTuple):
         Raises:
             InputError: If no case suits the models, or the folder can't be written.
         """
-        recipe = sha256_text(repr((current_provenance(), list(map(sha256_file, self.files)))))
+        states = [(path.stat().st_size, path.stat().st_mtime_ns) for path in self.files]
+        recipe = sha256_text(repr((current_provenance(), states)))
         page = ReviewPage(self.shown, self.contour_names, max_pictured)
         excluded = Batch(cases, root, self.read, recipe).predict(page, out_folder)
         return page.cases, excluded
