@@ -83,9 +83,9 @@ def draw_planes(
 
     def cut(volume: Array, axis: int) -> Array:
         """Return a plane as radiologists view it, with the front or the head at the top."""
-        box = [slice(None)] * 3
-        box[axis] = slice(center[axis], center[axis] + 1)
-        return views[axis].apply(volume[..., *box])[..., 0, :, :]
+        # Unlike `np.take`, this doesn't copy a turned volume first.
+        _, in_plane, _ = np.split(volume, [center[axis], center[axis] + 1], axis - 3)
+        return views[axis].apply(in_plane)[..., 0, :, :]
 
     contours: dict[int, list[Contour]] = {axis: [] for axis in axes}
     for name, label, mask in outlines:
