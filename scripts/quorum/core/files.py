@@ -23,7 +23,6 @@ MANIFEST_NAME = ".quorum-files.json"
 
 # The manifest's entry for the folder itself holds the kind of output.
 _KIND_KEY = "."
-_OPEN_FILES = Path("/proc/self/fd")
 _SNAKEMAKE_MARKER = ".snakemake_timestamp"
 # File browsers, Python and Snakemake add these to a folder. They hold nobody's work.
 _DISPOSABLE_PATTERNS = (".DS_Store", "._*", "Thumbs.db", "__pycache__/*.pyc", _SNAKEMAKE_MARKER)
@@ -202,12 +201,16 @@ def scratch_file() -> Iterator[Path]:
 
     On Linux, it is in memory. Elsewhere, it is a temporary file. Its name has no extension.
     """
-    if hasattr(os, "memfd_create") and _OPEN_FILES.is_dir():
+    open_files = Path("/proc/self/fd")
+    # Some of conda-forge's builds of Python lack the function.
+    if sys.platform == "linux" and hasattr(os, "memfd_create") and open_files.is_dir():
         with open(os.memfd_create("quorum"), "rb") as file:
-            yield _OPEN_FILES / str(file.fileno())
+            yield open_files / str(file.fileno())
     else:
-        with tempfile.NamedTemporaryFile() as temporary:
-            yield Path(temporary.name)
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder, "scratch")
+            path.touch()
+            yield path
 
 
 def is_file_name(text: str) -> bool:
