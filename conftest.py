@@ -36,12 +36,16 @@ hypothesis.settings.load_profile("patient")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Make the folder of `made_once`, before the parallel workers start."""
+    """Make the folder of `made_once` before the parallel workers start, unless one is given."""
     is_worker = hasattr(config, "workerinput")
-    if not is_worker:
-        os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
-        os.environ["QUORUM_CACHE"] = os.path.join(os.environ["QUORUM_TESTS_SHARE"], "downloads")
-        fill_code_caches()
+    if is_worker:
+        return
+    if "QUORUM_TESTS_SHARE" not in os.environ:
+        folder = tempfile.mkdtemp(prefix="quorum-tests-")
+        config.add_cleanup(lambda: shutil.rmtree(folder, ignore_errors=True))
+        os.environ["QUORUM_TESTS_SHARE"] = folder
+    os.environ["QUORUM_CACHE"] = os.path.join(os.environ["QUORUM_TESTS_SHARE"], "downloads")
+    fill_code_caches()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -80,12 +84,6 @@ def pytest_collection_finish() -> None:
     gc.freeze()
     gc.enable()
     gc.set_threshold(50_000)
-
-
-def pytest_unconfigure(config: pytest.Config) -> None:
-    """Remove the folder of `made_once` when all workers have finished."""
-    if not hasattr(config, "workerinput"):
-        shutil.rmtree(os.environ["QUORUM_TESTS_SHARE"], ignore_errors=True)
 
 
 @pytest.fixture(scope="session")
