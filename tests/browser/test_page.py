@@ -475,7 +475,7 @@ def test_a_saved_reading_is_resumed_and_two_people_are_two_readers(report, page_
         assert mask.sum() * VOXEL_MM3 == pytest.approx(total_volume_mm3(kept), rel=0.02)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_saved_scans_fine_tune_the_pretrained_model(page, chest_file, tmp_path):
     dataset = tmp_path / "dataset"
     for name in ("a", "b"):
@@ -518,13 +518,13 @@ def test_a_page_with_a_users_network_for_mr_gives_what_predict_gives(page, tmp_p
     assert num_different <= 0.01 * np.count_nonzero(python_labels)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_firefox_gives_the_findings_of_read_scan(page_file, chest_file, python_results):
     with firefox_page(page_file.as_uri()) as firefox:
         assert_same_findings(firefox.read([chest_file]), python_results / "details.csv")
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_webgpu_gives_the_findings_of_read_scan(page, chest_file, tmp_path):
     # Without a GPU, Chromium runs the shaders slowly: so one pass, over few voxels.
     detector = load_model(pretrained_path("detection"))

@@ -50,12 +50,29 @@ WITH_OWN_TEST = [
     "reference/api.md",
     "tutorial.md",
 ]
+# Each of these takes a minute or more, and CI has no time for them.
+FOR_RELEASES = {
+    "guides/add-a-data-set.md",
+    "guides/add-a-network.md",
+    "guides/add-a-task.md",
+    "guides/compare-settings.md",
+    "guides/slurm.md",
+    "guides/snakemake.md",
+}
 RUNNABLE = [page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if is_runnable(page)]
 AFTER_A_RUN = sorted(set(RUNNABLE) - {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST})
 
 PIXELS = np.random.default_rng(0).integers(-900, 100, (40, 80, 80)).astype(np.int16)
 MASK = np.zeros(PIXELS.shape, np.uint8)
 MASK[15:20, 30:40, 30:36] = 1
+
+
+def marked(pages: list[str]) -> list:
+    """Return pages as parameters; those of `FOR_RELEASES` with their mark."""
+    return [
+        pytest.param(page, marks=[pytest.mark.release] if page in FOR_RELEASES else [])
+        for page in pages
+    ]
 
 
 @pytest.fixture
@@ -82,13 +99,13 @@ def test_a_quick_guide_works_as_written(page, clone):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", WITHOUT_RESULTS)
+@pytest.mark.parametrize("page", marked(WITHOUT_RESULTS))
 def test_a_guide_works_in_a_fresh_clone(page, clone):
     run_page(DOCS / page, clone)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", AFTER_A_RUN)
+@pytest.mark.parametrize("page", marked(AFTER_A_RUN))
 def test_a_page_works_after_the_first_run(page, finished_clone):
     run_page(DOCS / page, finished_clone)
 
@@ -113,7 +130,7 @@ def test_the_guide_to_runs_works(finished_clone):
     run_page(DOCS / "guides/manage-runs.md", finished_clone)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_guide_to_classifiers_works(clone):
     change(clone / "config/config.yaml", yaml.safe_load(TINY))
     # Each of these has a suspicious nodule and an unsuspicious one; the default four don't.
@@ -138,7 +155,7 @@ def test_the_guide_to_cohorts_works(clone):
     assert len(list(clone.glob("results/cohort/read_scan/*/report.html"))) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
     project = copy_project(tmp_path / "quorum")
     shutil.copytree(DOCS / "examples", project / "docs" / "examples")
@@ -154,7 +171,7 @@ def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
 
 
 def test_the_pages_that_these_tests_name_have_something_to_run():
-    assert {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST} <= set(RUNNABLE)
+    assert {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST, *FOR_RELEASES} <= set(RUNNABLE)
 
 
 def prepare_clone(folder: Path, settings: dict[str, object]):

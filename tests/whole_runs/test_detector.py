@@ -15,7 +15,7 @@ TRAINING = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_detector_learns_to_find_the_nodules_of_held_out_scans(project):
     config = study_file(project, "detection")
     change(config, {"source": {"num_scans": 9}})

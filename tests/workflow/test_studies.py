@@ -155,7 +155,7 @@ def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other
     assert "Risk and coverage of unet" in report_text(results)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_digits_are_classified_about_as_well_as_by_scikit_learn_and_reported(project):
     """The classifiers have their full training, on one fold."""
     # Measured with scikit-learn's own estimators on the same digits, in five folds.

@@ -14,7 +14,7 @@ from workflow_copy import call, change, failed_logs, quorum, snakemake
 from quorum import __version__
 from quorum.data.samples.shards import open_shards
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture

@@ -127,7 +127,7 @@ def test_an_impossible_dose_or_kernel_is_refused(wrong, message):
         DATASETS.parse({"kind": "low_dose", **wrong})
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_real_scan_gets_a_low_dose_too(real_data):
     block = {
         "kind": "low_dose",
