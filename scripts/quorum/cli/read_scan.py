@@ -12,8 +12,8 @@ from quorum.core.files import (
     make_new_folder,
 )
 from quorum.core.provenance import record_inputs, step
-from quorum.images import volume_files
 from quorum.images.limits import is_uid
+from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.screening import reading
 from quorum.screening.guidelines.risk import RiskFactors
 from quorum.screening.masks.regions import Corners
@@ -130,7 +130,7 @@ def read_scan(
 def _scan_name(image: Path) -> str:
     """Return the name of a scan's folder or file without its format. A UID keeps its dots."""
     name = image.resolve().name
-    for suffix in (*volume_files.SUFFIXES, *archives.SUFFIXES):
+    for suffix in (*VOLUME_SUFFIXES, *archives.SUFFIXES):
         name = name.removesuffix(suffix)
     return name or "scan"
 

@@ -13,8 +13,8 @@ from quorum.core.errors import Dropped, InputError
 from quorum.folders.cases import Case
 from quorum.folders.settings import SETTINGS_FILE, open_question
 from quorum.folders.survey import FAT_HU, CaseSurvey, ChannelValues
-from quorum.images.image_files import PHOTOGRAPH_SUFFIXES
 from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Channel
+from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
 
 # What a channel's name says, in lower case. nnU-Net leaves the values of `noNorm` as they are.
 _UNIT_BY_NAME = {"suv": "SUV", "adc": ABSOLUTE, "nonorm": ABSOLUTE}

@@ -22,8 +22,8 @@ from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidd
 from quorum.folders.outlines import file_of, has_outlines
 from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.settings import FolderSettings
-from quorum.images.image_files import SUFFIXES
 from quorum.images.local_files import FileIndex, UnusedFile, read_index, walk
+from quorum.images.suffixes import IMAGE_SUFFIXES
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
@@ -77,7 +77,7 @@ class FolderQuery:
     @functools.cached_property
     def image_paths(self) -> list[str]:
         """Those of `paths` that are in an image format other than DICOM."""
-        return [path for path in self.paths if path.lower().endswith(SUFFIXES)]
+        return [path for path in self.paths if path.lower().endswith(IMAGE_SUFFIXES)]
 
     @property
     def unreadable(self) -> list[UnusedFile]:
@@ -87,7 +87,7 @@ class FolderQuery:
             one
             for one in entries
             if not is_hidden(one.path)
-            and (one.path.lower().endswith(SUFFIXES) or may_be_dicom(one.path))
+            and (one.path.lower().endswith(IMAGE_SUFFIXES) or may_be_dicom(one.path))
         ]
 
     @functools.cached_property
@@ -163,7 +163,7 @@ class FileTable:
 
 def may_be_dicom(path: str) -> bool:
     """Return whether a file's name is that of no other known format."""
-    is_image = path.lower().endswith((*SUFFIXES, *UNSUPPORTED_SUFFIXES))
+    is_image = path.lower().endswith((*IMAGE_SUFFIXES, *UNSUPPORTED_SUFFIXES))
     return not is_image and not _NOT_DICOM.search(path)
 
 

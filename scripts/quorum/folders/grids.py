@@ -13,7 +13,8 @@ from quorum.core.errors import Dropped
 from quorum.folders.label_files import LabelFile
 from quorum.folders.outlines import has_outlines
 from quorum.images.geometry import Geometry, flip_array
-from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, as_itk
+from quorum.images.image_files import as_itk
+from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
 from quorum.images.usable_files import require_same_grid
 from quorum.images.volume_files import MAX_VALUES, is_nifti, read_nifti_header
 from quorum.images.whole_series import axial_array, axial_geometry

@@ -18,10 +18,11 @@ from quorum.folders.declarations import read_instance_classes
 from quorum.folders.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
 from quorum.images import tiff_files
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, write_volume
+from quorum.images.image_files import write_volume
 from quorum.images.legend import FIRST_COLOUR
+from quorum.images.suffixes import NRRD_SUFFIXES, PHOTOGRAPH_SUFFIXES
 from quorum.images.usable_files import read_usable_image
-from quorum.images.volume_files import NRRD_SUFFIXES, is_nifti, read_fields, read_nifti_extensions
+from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
 
 # A header's scale factor turns the label 2 into 1.9999999.
 _LABEL_ROUNDING = 1e-3

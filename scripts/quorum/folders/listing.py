@@ -24,7 +24,7 @@ from quorum.folders.formats import (
 from quorum.folders.names import UNSUPPORTED_SUFFIXES
 from quorum.folders.outlines import file_of
 from quorum.folders.settings import UnclearRolesError
-from quorum.images.image_files import SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES
 
 FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     case_table.list_files,
@@ -64,7 +64,7 @@ def find_roles(query: FolderQuery) -> FileTable:
         return table
     if has_patterns:
         rows = match_patterns(query, query.settings)
-        has_dicom = any(not row.path.lower().endswith((*SUFFIXES, ".json")) for row in rows)
+        has_dicom = any(not row.path.lower().endswith((*IMAGE_SUFFIXES, ".json")) for row in rows)
         return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
     for list_format in FORMATS:
         if table := list_format(query):
@@ -109,7 +109,7 @@ def _add_fields_of_view(table: FileTable, query: FolderQuery) -> None:
 
 
 def _why_unused(path: str) -> str:
-    if path.lower().endswith((*SUFFIXES, ".dcm")):
+    if path.lower().endswith((*IMAGE_SUFFIXES, ".dcm")):
         return NO_ROLE
     return "unsupported format" if path.lower().endswith(UNSUPPORTED_SUFFIXES) else NOT_AN_IMAGE
 

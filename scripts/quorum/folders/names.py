@@ -10,7 +10,7 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.core.time_limits import matching_in_time
-from quorum.images.image_files import SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES
 
 UNSUPPORTED_SUFFIXES = (".avif", ".h5", ".hdr", ".heic", ".jp2", ".mgz", ".npy", ".npz", ".webp")
 SEPARATORS = "_. -"
@@ -38,7 +38,7 @@ def image_stem(path: Path) -> str:
 
 def image_suffix(path: Path) -> str:
     """Return an image's extension in lower case, such as `.nii.gz`; empty for other types."""
-    return next((suffix for suffix in SUFFIXES if path.name.lower().endswith(suffix)), "")
+    return next((suffix for suffix in IMAGE_SUFFIXES if path.name.lower().endswith(suffix)), "")
 
 
 def is_mask_name(name: str) -> bool:

@@ -28,7 +28,7 @@ from quorum.folders.names import (
     image_suffix,
 )
 from quorum.folders.settings import FolderSettings
-from quorum.images.image_files import PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
 
 _MAX_GROUPS = 150
 _MAX_SHOWN_GROUPS = 12

@@ -15,10 +15,11 @@ from quorum.core.logs import LOG
 from quorum.folders.label_files import write_labels
 from quorum.images.dicom_masks.sources import scan_headers
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, as_itk, write_volume
+from quorum.images.image_files import as_itk, write_volume
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
+from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
 
 _DICOM_FORMATS = ("SEG", "RTSTRUCT")
 _SLICER_SUFFIX = ".seg.nrrd"

@@ -19,12 +19,10 @@ from quorum.images import tiff_files, volume_files
 from quorum.images.dicom.pixels import read_picture, read_picture_header
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
+from quorum.images.suffixes import IMAGE_SUFFIXES, PHOTOGRAPH_SUFFIXES, VOLUME_SUFFIXES
 from quorum.images.volume_files import ImageHeader
 
-PHOTOGRAPH_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".gif", ".bmp", ".pgm", ".ppm")
-SUFFIXES = (*PHOTOGRAPH_SUFFIXES, *volume_files.SUFFIXES)
-
-_EXPECTED = f"a complete image file ({', '.join(SUFFIXES)}, or DICOM)"
+_EXPECTED = f"a complete image file ({', '.join(IMAGE_SUFFIXES)}, or DICOM)"
 _PHOTOGRAPH_FORMATS = ("PNG", "JPEG", "TIFF", "GIF", "BMP", "PPM")
 # Pillow's modes that are used as they are, and those that are converted.
 _PLAIN_MODES = {"L", "RGB", "I", "F", "I;16", "I;16L", "I;16B", "I;16N"}
@@ -47,7 +45,7 @@ def read_image(path: str | Path) -> tuple[Array, Geometry]:
     """
     path = Path(path)
     with reading(f"the image {path}", _EXPECTED, FETCH_AGAIN, BadFile):
-        if path.name.lower().endswith(volume_files.SUFFIXES):
+        if path.name.lower().endswith(VOLUME_SUFFIXES):
             return volume_files.read_voxels(path)
         if tiff_files.is_array(path):
             return tiff_files.read_array(path)
@@ -62,7 +60,7 @@ def read_header(path: str | Path) -> ImageHeader:
     """Return what `read_image` would find in a file, without reading its values."""
     path = Path(path)
     with reading(f"the image {path}", _EXPECTED, FETCH_AGAIN, BadFile):
-        if path.name.lower().endswith(volume_files.SUFFIXES):
+        if path.name.lower().endswith(VOLUME_SUFFIXES):
             return volume_files.read_any_header(path)
         if tiff_files.is_array(path):
             return tiff_files.read_header(path)

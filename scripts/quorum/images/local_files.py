@@ -35,7 +35,7 @@ from quorum.images.dicom.files import (
 from quorum.images.dicom.pixels import pixel_digest
 from quorum.images.dicom.series_info import SeriesInfo, identify_series, series_info
 from quorum.images.limits import BadFile, is_uid, unreadable
-from quorum.images.volume_files import SUFFIXES as VOLUME_SUFFIXES
+from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.images.volume_files import read_volume_header
 
 DAMAGE_REASONS = ("unreadable", "truncated")

@@ -28,14 +28,11 @@ from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
 from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, unreadable
 from quorum.images.padding import PADDING_BELOW_HU
+from quorum.images.suffixes import NIFTI_SUFFIXES, TEXT_HEADER_SUFFIXES, VOLUME_SUFFIXES
 
 if TYPE_CHECKING:
     from nibabel import Nifti1Header
 
-_NIFTI_SUFFIXES = (".nii.gz", ".nii")
-NRRD_SUFFIXES = (".nrrd", ".nhdr")
-_TEXT_HEADER_SUFFIXES = (".mhd", ".mha", *NRRD_SUFFIXES)
-SUFFIXES = (*_NIFTI_SUFFIXES, *_TEXT_HEADER_SUFFIXES)
 
 # Four channels of 1,000 slices of 512 x 512.
 MAX_VALUES = 1 << 30
@@ -172,7 +169,7 @@ def check_size(lengths: Sequence[int]) -> None:
 
 def is_volume(name: str) -> bool:
     """Return whether a file's name is that of a volume."""
-    return name.lower().endswith(SUFFIXES)
+    return name.lower().endswith(VOLUME_SUFFIXES)
 
 
 def has_one_byte_per_voxel(path: Path) -> bool:
@@ -182,7 +179,7 @@ def has_one_byte_per_voxel(path: Path) -> bool:
 
 def is_nifti(path: Path) -> bool:
     """Return whether a file's name is that of a NIfTI volume."""
-    return path.name.lower().endswith(_NIFTI_SUFFIXES)
+    return path.name.lower().endswith(NIFTI_SUFFIXES)
 
 
 def read_nifti_header(path: Path) -> "Nifti1Header":
@@ -320,7 +317,7 @@ def detached_data_files(path: Path) -> list[Path]:
 
     There are none for a file of another format, or one that can't be read.
     """
-    if not (path.name.lower().endswith(_TEXT_HEADER_SUFFIXES) and path.is_file()):
+    if not (path.name.lower().endswith(TEXT_HEADER_SUFFIXES) and path.is_file()):
         return []
     try:
         names = _DATA_FILE_LINE.findall(_read_text_header(path))

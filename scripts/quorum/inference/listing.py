@@ -37,12 +37,12 @@ from quorum.folders.names import (
 from quorum.folders.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
-from quorum.images.image_files import SUFFIXES
 from quorum.images.legend import COLOURS, RELATIVE
 from quorum.images.limits import BadFile
+from quorum.images.suffixes import IMAGE_SUFFIXES
 from quorum.inference.description import ModelDescription
 
-_EXPECTED = f"an image file ({', '.join(SUFFIXES)}), DICOM, or a folder of them"
+_EXPECTED = f"an image file ({', '.join(IMAGE_SUFFIXES)}), DICOM, or a folder of them"
 _FIX = "correct the path of the images"
 _MASK = "mask"
 _UNCLEAR_CHANNELS = "unclear channels"
@@ -397,7 +397,7 @@ def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[Case]:
     for path in query.paths:
         if path.lower().endswith(UNSUPPORTED_SUFFIXES):
             dropped = DropReason("unsupported format", "convert it to PNG or NIfTI")
-        elif path.lower().endswith(SUFFIXES) and path not in used:
+        elif path.lower().endswith(IMAGE_SUFFIXES) and path not in used:
             reason = reason_of.get(path, NO_ROLE)
             dropped = DropReason(reason, _DETAIL_BY_REASON.get(reason, table.origin))
         else:

@@ -17,7 +17,6 @@ from quorum.folders.reading import CaseImage, open_scans, read_channels
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.survey import ChannelValues
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, SUFFIXES
 from quorum.images.intensities import to_network_scale
 from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
 from quorum.images.orientation import Orientation, find_orientation
@@ -30,6 +29,7 @@ from quorum.images.sample_grid import (
     sample_grid,
 )
 from quorum.images.scans import Scan
+from quorum.images.suffixes import IMAGE_SUFFIXES, PHOTOGRAPH_SUFFIXES
 from quorum.images.volume_files import MAX_VALUES
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import ModelDescription
@@ -60,7 +60,7 @@ class NewImage:
     def suffix(self) -> str:
         """The extension for its masks: PNG or TIFF for pictures, and NIfTI for volumes."""
         path = self.case.images[0].lower()
-        is_dicom_picture = self.scan is None and not path.endswith(SUFFIXES)
+        is_dicom_picture = self.scan is None and not path.endswith(IMAGE_SUFFIXES)
         if is_dicom_picture or path.endswith(PHOTOGRAPH_SUFFIXES):
             return ".png" if self.original.geometry.shape[0] == 1 else ".tif"
         return ".nii.gz"

@@ -9,7 +9,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_foreign_csv
 from quorum.images.limits import BadFile, checked_uid
 from quorum.images.local_files import FileIndex, ImageFile, UnusedFile, volume_file
-from quorum.images.volume_files import SUFFIXES
+from quorum.images.suffixes import VOLUME_SUFFIXES
 
 # A cut-out's first voxel in the full series: the list's columns, and those of the table `files`.
 _OFFSET_COLUMNS = {"row0": "row0", "col0": "column0", "slice0": "slice0"}
@@ -84,9 +84,11 @@ def _find_volume(root: Path, folder: Path, file: str, origin: str) -> Path:
     Raises:
         InputError: If it is no volume, is missing, or lies outside `root`.
     """
-    if not file.endswith(SUFFIXES):
+    if not file.endswith(VOLUME_SUFFIXES):
         raise InputError(
-            f"{origin} names {file!r}", f"a volume ({', '.join(SUFFIXES)})", "convert it first"
+            f"{origin} names {file!r}",
+            f"a volume ({', '.join(VOLUME_SUFFIXES)})",
+            "convert it first",
         )
     paths = [path for path in (folder / file, folder / "images" / file) if path.is_file()]
     if not paths:

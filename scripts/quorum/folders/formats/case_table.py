@@ -21,8 +21,8 @@ from quorum.folders.csv_files import (
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
 from quorum.folders.settings import SETTINGS_FILE
-from quorum.images.image_files import SUFFIXES
 from quorum.images.legend import Structure
+from quorum.images.suffixes import IMAGE_SUFFIXES
 
 _SPECIAL_COLUMNS = ("image", "patient", "class", "part", "site")
 # Other names of columns, as patterns for `find_column`.
@@ -218,7 +218,7 @@ class _FileIndex:
         self._root = query.root
         self._by_role_and_name: dict[tuple[bool, str], list[str]] = defaultdict(list)
         for path in query.paths:
-            if path.lower().endswith((*SUFFIXES, ".dcm")):
+            if path.lower().endswith((*IMAGE_SUFFIXES, ".dcm")):
                 file = Path(path)
                 for name in (file.name, image_stem(file) or file.stem):
                     self._by_role_and_name[is_mask_name(path), name].append(path)

@@ -21,13 +21,13 @@ from quorum.data.datasets.lidc_scans.labels import (
 )
 from quorum.data.datasets.lidc_scans.recipe import Ball, ScanRecipe
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
-from quorum.images import volume_files
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.scans import ScanIndex
+from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.screening.series.opening import open_series
 
-_SUFFIXES = (*volume_files.SUFFIXES, *archives.SUFFIXES)
+_SUFFIXES = (*VOLUME_SUFFIXES, *archives.SUFFIXES)
 _LUNA16_SUBSET = re.compile(r"subset(\d)")
 _NUM_LUNA16_SUBSETS = 10
 

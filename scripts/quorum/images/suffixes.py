@@ -1,0 +1,8 @@
+"""The endings of image files' names. Unlike the modules that read them, this imports nothing."""
+
+NIFTI_SUFFIXES = (".nii.gz", ".nii")
+NRRD_SUFFIXES = (".nrrd", ".nhdr")
+TEXT_HEADER_SUFFIXES = (".mhd", ".mha", *NRRD_SUFFIXES)
+VOLUME_SUFFIXES = (*NIFTI_SUFFIXES, *TEXT_HEADER_SUFFIXES)
+PHOTOGRAPH_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".gif", ".bmp", ".pgm", ".ppm")
+IMAGE_SUFFIXES = (*PHOTOGRAPH_SUFFIXES, *VOLUME_SUFFIXES)
