@@ -40,9 +40,8 @@ from quorum.folders.settings import (
     open_question,
     read_settings,
 )
-from quorum.folders.structures import label_name
 from quorum.folders.survey import MaskSurveyor, MaskValues
-from quorum.images.legend import Structure
+from quorum.images.legend import Structure, label_name
 from quorum.images.mask import Mask
 
 _NUM_COMPARED_CASES = 12

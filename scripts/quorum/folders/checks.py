@@ -121,6 +121,21 @@ def check_skipped_slices(
     ]
 
 
+def check_key_slices(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
+) -> list[str]:
+    """Return a sentence if readers seem to draw one slice of each volume. Only a few are read."""
+    sampled = _spread(_volumes(cases, surveys))
+    if len(sampled) < _MIN_CASES_OF_HABIT:
+        return []
+    if not all(_has_single_slice(case, root) for case in sampled):
+        return []
+    return [
+        "a structure seems to be drawn on one slice of each volume, and counts as absent from the "
+        "others; if you skipped those, fill them with a label of their own, and name it in `ignore`"
+    ]
+
+
 def check_single_slices(
     cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
 ) -> list[str]:
@@ -211,9 +226,11 @@ def _skips_slices(case: Case, root: Path) -> bool:
     except Dropped:
         return False
     for reader in case.legend.readers:
-        skipped = skipped_in_structures(masks.structures_of(reader))
-        if skipped and (masks.ignored is None or not masks.ignored[skipped.to_array()].any()):
-            return True
+        structures = masks.structures_of(reader)
+        if skipped := skipped_in_structures(structures):
+            box = Mask.merge(skipped.shape, structures).box
+            if masks.ignored is None or not masks.ignored[box][skipped.within(box)].any():
+                return True
     return False
 
 
@@ -239,8 +256,17 @@ def _cases_to_compare(cases: Sequence[Case]) -> list[Case]:
 def empty_readers(cases: Sequence[Case], root: Path) -> Iterator[str]:
     """Yield a sentence for each reader whose masks are all empty."""
     by_reader = _cases_by_reader(cases)
+    # A case holds all readers' masks, so reading it once can clear several readers.
+    cleared: set[str] = set()
     for reader, own in by_reader.items():
-        if all(_read_drawn(case, root).get(reader) == {} for case in own):
+        for case in own:
+            if reader in cleared:
+                break
+            drawn = _read_drawn(case, root)
+            cleared |= {name for name, masks in drawn.items() if masks}
+            if reader not in drawn:
+                cleared.add(reader)  # Their masks are unreadable here, so they may not be empty.
+        if reader not in cleared:
             whose = f" of {reader}" if len(by_reader) > 1 else ""
             yield f"the masks{whose} are empty in all {len(own)} cases"
 

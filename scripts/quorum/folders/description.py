@@ -210,6 +210,7 @@ def _describe(query: FolderQuery, threads: int) -> FolderDescription:
         raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
     if draft.needs_images and not query.settings.empty_slices:
         warnings += checks.check_skipped_slices(draft.described_cases(), draft.surveys, query.root)
+        warnings += checks.check_key_slices(draft.described_cases(), draft.surveys, query.root)
     elif draft.needs_images and draft.legend.has_skipped_slices:
         warnings += checks.check_single_slices(draft.described_cases(), draft.surveys, query.root)
     warnings += doubts_about_classes({case.category for case in draft.cases if case.category})

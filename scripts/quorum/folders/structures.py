@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,7 +12,14 @@ from quorum.folders.cuts import WHITE
 from quorum.folders.reading import require_known_labels
 from quorum.folders.settings import StructureRule, open_question
 from quorum.folders.survey import MaskValues
-from quorum.images.legend import FIRST_COLOUR, UNNAMED_STRUCTURE, Legend, Structure, format_label
+from quorum.images.legend import (
+    FIRST_COLOUR,
+    UNNAMED_STRUCTURE,
+    Legend,
+    Structure,
+    format_label,
+    label_name,
+)
 
 # What programs write for "inside" in a binary mask. Beside other labels, it can mean "unknown".
 _FULL_VALUES = frozenset({WHITE, 65535})
@@ -47,6 +54,7 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
             raise open_question(
                 f"{count} of {len(files)} masks have {format_label(label)} in all their corners",
                 "0 as the background",
+                *_ignore_line_if_scribbled(label, varied),
                 f"background: {yaml_label(label)}",
                 "background: 0",
             )
@@ -58,8 +66,15 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
                     f"{Path(path).name} has {format_label(file.corner_label)} in all its corners, "
                     "as if it were inverted",
                     "one background in all masks: correct the file, unless it is right",
+                    *_ignore_line_if_scribbled(file.corner_label, [file]),
                     "background: 0",
                 )
+
+
+def _ignore_line_if_scribbled(corner_label: int, files: Iterable[MaskValues]) -> list[str]:
+    """Return the line that marks a label as not drawn, if 0 and a structure are drawn in it."""
+    may_be_scribbles = any({0, corner_label} < set(file.labels) for file in files)
+    return [f"ignore: {yaml_label(corner_label)}"] if may_be_scribbles else []
 
 
 def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[Structure, ...]:
@@ -263,8 +278,3 @@ def _are_greys(labels: Sequence[int]) -> bool:
 
 def _foreground(file: MaskValues, legend: Legend) -> set[int]:
     return set(file.labels) - {*legend.background, *legend.ignored}
-
-
-def label_name(label: int) -> str:
-    """Return the name of a structure that is only known by its label."""
-    return f"colour {format_label(label)[1:]}" if label >= FIRST_COLOUR else f"label {label}"

@@ -58,6 +58,11 @@ class Structure:
     is_invented: bool = False
     """Whether only a model uses its label. Where it does, the readers' masks are empty."""
 
+    @property
+    def has_own_name(self) -> bool:
+        """Whether the user named it. Other names change when a label is added, or named."""
+        return self.name not in (UNNAMED_STRUCTURE, label_name(self.label))
+
 
 @dataclass(frozen=True)
 class Legend:
@@ -118,6 +123,11 @@ class Legend:
 def format_label(label: int) -> str:
     """Return a label as users write it: `2`, or `#ff0000` for a colour."""
     return f"#{label - FIRST_COLOUR:06x}" if label >= FIRST_COLOUR else str(label)
+
+
+def label_name(label: int) -> str:
+    """Return the name of a structure that is only known by its label."""
+    return f"colour {format_label(label)[1:]}" if label >= FIRST_COLOUR else f"label {label}"
 
 
 def colour_label(red: int, green: int, blue: int) -> int:

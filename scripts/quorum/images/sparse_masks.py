@@ -152,15 +152,18 @@ def with_touched_components(drawn: Mask, predicted: Mask) -> Mask:
 
 def _are_every_few(slices: BoolArray, drawn: IntArray) -> bool:
     """Return whether the `drawn` slices of a mask are cuts through something that goes on."""
-    containments = [
-        _containment(slices[first], slices[second])
-        for first, second in itertools.pairwise(drawn)
-        if second > first + 1
-    ]
-    if not containments:
+    after_gaps = np.flatnonzero(np.diff(drawn) > 1) + 1
+    runs = np.split(drawn, after_gaps)
+    if len(runs) == 1:
         return False
-    is_lone = ~np.isin(drawn - 1, drawn) & ~np.isin(drawn + 1, drawn)
-    return bool(is_lone.mean() >= _MIN_LONE_SHARE and np.median(containments) >= _MIN_CONTAINMENT)
+    containments = [
+        _containment(slices[before[-1]], slices[after[0]])
+        for before, after in itertools.pairwise(runs)
+    ]
+    # Pairs of slices count too, if they recur. Only two of them may well be two thin structures.
+    max_length = 2 if len(runs) > 2 else 1
+    lone_share = sum(len(run) for run in runs if len(run) <= max_length) / len(drawn)
+    return bool(lone_share >= _MIN_LONE_SHARE and np.median(containments) >= _MIN_CONTAINMENT)
 
 
 def _containment(first: BoolArray, second: BoolArray) -> float:

@@ -26,15 +26,15 @@ class EarlierStudy:
 
     Attributes:
         results: Its results folder.
-        runs: The first run of each of its networks, by the run's folder.
+        runs: One run of each of its networks, by the run's folder.
     """
 
     results: Path
     runs: dict[Path, RunSpec]
 
     @classmethod
-    def read(cls, path: str) -> "EarlierStudy":
-        """Read a study's records.
+    def read(cls, path: str, weights: str | None = None) -> "EarlierStudy":
+        """Read a study's records: those of the run that has the file `weights`, or the first.
 
         Raises:
             InputError: If the folder has no finished study, or that trained no network.
@@ -48,7 +48,10 @@ class EarlierStudy:
             for row in csv.DictReader(table.read_text(encoding="utf-8").splitlines()):
                 if row["method"] == "network":
                     run = f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}"
-                    folders.setdefault(row["experiment"], results / "train_model" / run)
+                    folder = results / "train_model" / run
+                    is_chosen = weights and Path(weights).resolve().parent == folder.resolve()
+                    if is_chosen or row["experiment"] not in folders:
+                        folders[row["experiment"]] = folder
         if not folders:
             raise InputError(f"{results} has no trained network", _EXPECTED, f"correct {_KEY}")
         runs = {folder: load_record(folder / "record.json").run for folder in folders.values()}
@@ -86,8 +89,13 @@ class EarlierStudy:
         from quorum.data.splits.split import TEST_PART
 
         learned = [digest for path in self.records for digest in load_record(path).patients]
-        parts = Assignments.read(self.assignments).parts if self.assignments else {}
-        locked = [patient_digest(patient) for patient, part in parts.items() if part == TEST_PART]
+        lineage = Assignments.read(self.assignments).lineage if self.assignments else []
+        locked = [
+            patient_digest(patient)
+            for record in lineage
+            for patient, part in record.parts.items()
+            if part == TEST_PART
+        ]
         return frozenset(learned + locked)
 
     def hand_down(self, experiment: Experiment, given: Block) -> Experiment:

@@ -82,8 +82,8 @@ class Study:
             source.require_root()
         defaults = source.study_defaults()
         earlier = None
-        if path := _earlier_study_path(content):
-            earlier = EarlierStudy.read(path)
+        if path := _start_from(content, "study"):
+            earlier = EarlierStudy.read(path, _start_from(content, "weights"))
             defaults = merge(defaults, earlier.study_defaults(source))
         if defaults:
             # Snakemake takes the folders from the configuration files, whatever the defaults are.
@@ -292,10 +292,10 @@ def read_config_file(path: Path) -> Block:
         return dict(load_yaml(path) or {})
 
 
-def _earlier_study_path(content: Block) -> str | None:
-    """Return `train_model.start_from.study` of a configuration that isn't validated yet."""
+def _start_from(content: Block, setting: str) -> str | None:
+    """Return a setting in `train_model.start_from` of a configuration that isn't validated yet."""
     value: object = content
-    for key in ("train_model", "start_from", "study"):
+    for key in ("train_model", "start_from", setting):
         value = value.get(key) if isinstance(value, dict) else None
     return None if value in (None, "null") else str(value)
 

@@ -77,15 +77,12 @@ def split_patients(
     if out_assignments and out_assignments.is_file():
         recorded = Assignments.read(out_assignments)
     binding = recorded.binding_under(config)
-    earlier = Assignments(config=config)
-    if earlier_assignments:
-        earlier = Assignments.read(earlier_assignments)
+    ancestors = Assignments.read(earlier_assignments).lineage if earlier_assignments else []
     learned = {digest for path in earlier_records for digest in load_record(path).patients}
-    seen = _seen_patients(listed, learned, earlier)
+    seen = _seen_patients(listed, learned, ancestors)
+    handed_parts = _handed_parts(listed, config)
     earlier_parts = (
-        _inherited_test_set(listed, learned, earlier)
-        | binding.parts_of(listed)
-        | _handed_parts(listed, config)
+        _inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed) | handed_parts
     )
 
     sample_table = read_table(samples, "listed_samples")
@@ -96,8 +93,9 @@ def split_patients(
     if needs_folds:
         _require_full_masks(listed, part_of, config.num_folds)
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
-    _warn_of_moves(part_of, recorded.parts_of(listed))
-    _report_earlier_test_set(part_of, earlier.parts_of(listed))
+    _warn_of_moves(part_of, recorded.parts_of(listed), "earlier runs")
+    _warn_of_moves(part_of, handed_parts, "split_patients.from_file")
+    _report_earlier_test_set(part_of, listed, ancestors)
 
     splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
     splits["part"] = splits["patient_id"].map(part_of)
@@ -108,7 +106,7 @@ def split_patients(
     for part, totals in counts.groupby(pd.Series(part_of)).sum().iterrows():
         LOG.info("%s: %s", part, ", ".join(f"{name} {count}" for name, count in totals.items()))
     if out_assignments:
-        binding.with_split(listed, part_of).save(out_assignments)
+        binding.with_split(listed, part_of, ancestors).save(out_assignments)
     write_table(splits.sort_values("patient_id"), out_splits, "splits")
 
 
@@ -125,24 +123,28 @@ def _handed_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[s
             f"{config.num_folds}, as in this study",
             f"set split_patients.num_folds to {handed.config.num_folds}",
         )
-    if parts := handed.parts_of(listed):
-        return parts
-    raise InputError(
-        f"{path} has none of this study's patients",
-        "the same IDs, or the same files",
-        "correct split_patients.from_file",
-    )
+    parts = handed.parts_of(listed)
+    if not parts:
+        raise InputError(
+            f"{path} has none of this study's patients",
+            "the same IDs, or the same files",
+            "correct split_patients.from_file",
+        )
+    if others := {sample.patient_id for sample in listed} - parts.keys():
+        LOG.warning(
+            "warning: %s doesn't have %d of these patients, such as %s, so they are added to its "
+            "split",
+            *(path.name, len(others), min(others)),
+        )
+    return parts
 
 
 def _seen_patients(
-    listed: Sequence[ListedSample], learned: set[str], earlier: Assignments
+    listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
 ) -> set[str]:
-    """Return the patients whose `patient_digest`, now or in the earlier study, is in `learned`."""
-    seen = {
-        patient_id
-        for patient_id, ids in earlier.earlier_ids(listed).items()
-        if not learned.isdisjoint(map(patient_digest, {patient_id, *ids}))
-    }
+    """Return the patients whose `patient_digest`, now or in an earlier study, is in `learned`."""
+    namesakes = {one.patient_id for one in listed if patient_digest(one.patient_id) in learned}
+    seen = namesakes | _learned_before(listed, learned, ancestors)
     if seen:
         LOG.warning(
             "warning: the earlier model has learned from %d of these patients, such as %s, so they "
@@ -153,23 +155,41 @@ def _seen_patients(
     return seen
 
 
+def _learned_before(
+    listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
+) -> set[str]:
+    """Return the patients whose `patient_digest` in an earlier study is in `learned`."""
+    return {
+        patient_id
+        for earlier in ancestors
+        for patient_id, ids in earlier.earlier_ids(listed).items()
+        if not learned.isdisjoint(map(patient_digest, ids))
+    }
+
+
 def _inherited_test_set(
-    listed: Sequence[ListedSample], learned: set[str], earlier: Assignments
+    listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
 ) -> dict[str, set[str]]:
-    """Return the part of the patients whom the earlier study locked, and didn't learn from."""
-    ids_of = earlier.earlier_ids(listed)
+    """Return the part of the patients whom an earlier study locked, and none has learned from."""
+    trained = _learned_before(listed, learned, ancestors)
     return {
         patient_id: {TEST_PART}
+        for earlier in ancestors
         for patient_id, parts in earlier.binding_under(earlier.config).parts_of(listed).items()
-        if parts == {TEST_PART} and learned.isdisjoint(map(patient_digest, ids_of[patient_id]))
+        if parts == {TEST_PART} and patient_id not in trained
     }
 
 
 def _report_earlier_test_set(
-    part_of: Mapping[str, str], earlier_parts: Mapping[str, set[str]]
+    part_of: Mapping[str, str], listed: Sequence[ListedSample], ancestors: Sequence[Assignments]
 ) -> None:
-    """Say what becomes of the test patients of the study that is fine-tuned."""
-    locked = [patient_id for patient_id, parts in earlier_parts.items() if TEST_PART in parts]
+    """Say what becomes of the test patients of the studies that are fine-tuned."""
+    locked = {
+        patient_id
+        for earlier in ancestors
+        for patient_id, parts in earlier.parts_of(listed).items()
+        if TEST_PART in parts
+    }
     if not locked:
         return
     num_kept = sum(part_of[patient_id] == TEST_PART for patient_id in locked)
@@ -338,8 +358,10 @@ def _check_test_fraction(part_of: Mapping[str, str], earlier: float, wanted: flo
         )
 
 
-def _warn_of_moves(part_of: Mapping[str, str], earlier_parts: Mapping[str, set[str]]) -> None:
-    """Warn of the patients who have another part than before, unless they get their first fold."""
+def _warn_of_moves(
+    part_of: Mapping[str, str], earlier_parts: Mapping[str, set[str]], origin: str
+) -> None:
+    """Warn of the patients who had another part in `origin`, unless they get their first fold."""
     moves = [
         (patient_id, earlier, part_of[patient_id])
         for patient_id, parts in sorted(earlier_parts.items())
@@ -351,10 +373,11 @@ def _warn_of_moves(part_of: Mapping[str, str], earlier_parts: Mapping[str, set[s
     LOG.warning(
         "warning: changed settings, names, copies or removed cases move %d patients to another "
         "part of the split, such as %s from %s to %s; %d leave the test set. "
-        "Scores can't be compared with those of earlier runs",
+        "Scores can't be compared with those of %s",
         len({patient_id for patient_id, _, _ in moves}),
         *moves[0],
         sum(earlier == TEST_PART for _, earlier, _ in moves),
+        origin,
     )
 
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from labelled_folders import save_pairs
+from labelled_folders import ORGAN, SLICE, follow_advice, photo, save, save_pairs
 from sample_steps import make_data_set, split
 
 from quorum.core.errors import InputError
@@ -108,6 +108,29 @@ def test_empty_slices_between_drawn_ones_stop_the_run_until_they_are_explained(t
     assert samples.coverage(1).all()
 
 
+def test_scribbles_without_a_declared_label_are_offered_the_line_that_ignores_it(tmp_path):
+    save_pairs(tmp_path, [scribbles()] * 2, noisy_ball)
+    follow_advice(tmp_path, "9 in all their corners")
+    assert describe_folder(tmp_path).sparse_cases == {"c0", "c1"}
+
+
+@pytest.mark.parametrize(
+    "labels",
+    [np.where(X < 2, UNDRAWN, every_fourth_slice(0)), BALL & (Z % 6 < 2)],
+    ids=["beside an ignored margin", "in pairs"],
+)
+def test_other_ways_of_skipping_slices_stop_the_run_too(tmp_path, labels):
+    save_pairs(tmp_path, [labels.astype(np.uint8)], noisy_ball)
+    with pytest.raises(InputError, match="empty_slices: not_drawn"):
+        describe_folder(tmp_path, FolderSettings(ignore=UNDRAWN))
+
+
+def test_one_slice_of_each_volume_is_warned_of(tmp_path):
+    save_pairs(tmp_path, [(BALL & (Z == 12)).astype(np.uint8)] * 3, noisy_ball)
+    (warning,) = describe_folder(tmp_path).warnings
+    assert "one slice of each volume" in warning
+
+
 def test_a_single_case_that_skips_slices_is_named(tmp_path):
     save_pairs(tmp_path, [BALL.astype(np.uint8)] * 9 + [every_fourth_slice(0)], noisy_ball)
     (warning,) = describe_folder(tmp_path).warnings
@@ -148,6 +171,16 @@ def test_sparse_masks_do_not_count_towards_a_scored_first_run(
     save_pairs(tmp_path / "data", [labels.astype(np.uint8)] * 2, noisy_ball)
     source = FolderSource(kind="folder", root=str(tmp_path / "data"), ignore=UNDRAWN)
     assert source.study_defaults().get("run_folds") == run_folds
+
+
+def test_a_class_without_a_mask_does_not_count_towards_a_scored_first_run(tmp_path, monkeypatch):
+    monkeypatch.setattr("quorum.data.datasets.folder.study._MIN_PATIENTS_TO_HOLD_OUT", 3)
+    for number in range(6):
+        folder = tmp_path / ("benign", "malignant")[number % 2]
+        save(folder / f"c{number}.png", photo(number))
+        if number < 2:
+            save(folder / f"c{number}_mask.png", np.uint8(255) * ORGAN[SLICE])
+    assert FolderSource(kind="folder", root=str(tmp_path)).study_defaults()["run_folds"] == []
 
 
 def test_skipped_slices_are_found_along_any_axis():

@@ -145,6 +145,16 @@ def test_a_colleague_with_other_pseudonyms_gets_the_same_split_from_the_file(tmp
     assert parts_in(tmp_path / "without", range(30)) != mine
 
 
+def test_a_handed_split_says_whom_it_lacks_and_who_moves(tmp_path, caplog):
+    theirs = split(tmp_path / "theirs", cases(range(10)), test_fraction=0)
+    kept = [k for k in range(10) if theirs[f"p{k}"] != "fold0"]
+    settings = {"from_file": str(tmp_path / "theirs/assignments.json"), "test_fraction": 0}
+    split(tmp_path / "fewer", cases(kept), **settings)
+    assert "can't be compared with those of split_patients.from_file" in caplog.text
+    split(tmp_path / "more", cases(range(12)), **settings)
+    assert "doesn't have 2 of these patients" in caplog.text
+
+
 def renumbered(images) -> list[ListedSample]:
     """Return cases that are numbered from 0, and have the images of these earlier numbers."""
     pairs = zip(cases(range(len(images))), images, strict=True)
@@ -186,6 +196,16 @@ def test_fine_tuning_keeps_the_earlier_test_set_locked(tmp_path, earlier):
     folder, parts = earlier
     tuned = split(tmp_path, cases(range(20)), needs_folds=False, earlier=folder, test_fraction=0)
     assert locked(tuned) == locked(parts)
+
+
+def test_a_chain_of_fine_tunings_remembers_the_first_studys_images(tmp_path, earlier):
+    folder, parts = earlier
+    split(tmp_path / "second", cases(range(30, 33)), needs_folds=False, earlier=folder)
+    (tmp_path / "second/record.json").touch()
+    renamed = [ListedSample(f"n{k}", f"new_p{k}", {}, image_digest=f"digest{k}") for k in range(20)]
+    third = split(tmp_path, renamed, needs_folds=False, earlier=tmp_path / "second")
+    expected = {patient: "test" if part == "test" else "train" for patient, part in parts.items()}
+    assert third == {f"new_{patient}": part for patient, part in expected.items()}
 
 
 @pytest.mark.parametrize("part", ["test", "fold0"])

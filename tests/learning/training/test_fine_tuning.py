@@ -2,10 +2,11 @@
 
 import shutil
 
+import numpy as np
 import pytest
 import torch
 from few_cases import study_of, train_on_all
-from labelled_folders import LABELS, ct, save, save_pairs
+from labelled_folders import CORE, LABELS, ct, save, save_pairs
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -14,6 +15,7 @@ from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.task import create_task
+from quorum.learning.training.transfer import check_unseen
 
 NETWORK = {"name": "compact_unet", "channels": [4, 8]}
 SPACING_MM = (1.0, 1.5, 1.5)
@@ -51,6 +53,36 @@ def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(fi
     splits = read_table(tmp_path / "results/split_patients/splits.csv", "splits")
     assert set(splits.query("part == 'train'")["patient_id"]) == {"c0", "renamed"}
     assert len(model.patients) == 8, "the seven patients here, and c1 under its earlier name"
+
+
+def test_a_label_that_the_earlier_cases_lack_is_warned_of(first, tmp_path, caplog):
+    data = shutil.copytree(first / "data", tmp_path / "data")
+    (data / "quorum.yaml").write_text("structures: {organ: 1, lesion: 2, core: 3}")
+    save(data / "images/c2.nii.gz", ct(2))
+    save(data / "masks/c2.nii.gz", np.where(CORE, 3, LABELS).astype(np.uint8))
+    model = train_on_all(study_of(data, train_model=tuning(first)), tmp_path / "results")
+    assert model.run.structures == ("organ", "lesion", "core")
+    assert "none of the earlier model's 2 cases has core" in caplog.text
+
+
+def test_held_out_patients_are_checked_against_the_earlier_models_own(first, caplog):
+    seen = load_model(first / "results/train_model/unet/fold5_seed0/model.pt").patients
+    check_unseen(["c7"], seen)
+    assert not caplog.text
+    with pytest.raises(InputError, match="1 of 2 held-out patients, such as c0"):
+        check_unseen(["c0", "c7"], seen)
+
+
+def test_the_patients_are_those_of_the_run_whose_weights_are_chosen(first, tmp_path):
+    results = shutil.copytree(first / "results", tmp_path / "results")
+    runs = [results / f"train_model/unet/fold5_seed{seed}" for seed in range(2)]
+    shutil.copytree(*runs)
+    with open(results / "list_runs/runs.csv", "w") as table:
+        table.write("experiment,method,fold,seed\nunet,network,5,0\nunet,network,5,1\n")
+    for weights, run in ((None, runs[0]), (str(runs[1] / "model.pt"), runs[1])):
+        start_from = {"study": str(results), "weights": weights}
+        study = study_of(first / "data", train_model={"start_from": start_from})
+        assert study.earlier.records == [run / "record.json"]
 
 
 def test_only_new_patients_count_towards_a_scored_run(first, monkeypatch):
@@ -98,6 +130,20 @@ def started(first, **changes):
 
 def test_labels_keep_their_outputs_when_one_is_added_and_their_order_changes(first):
     earlier, network = started(first, structures=("lesion", "cyst", "Organ"))
+    image = torch.randn(1, 1, 8, 16, 16)
+    torch.testing.assert_close(network(image)[:, [2, 0]], earlier(image))
+
+
+def test_a_warning_says_if_no_label_keeps_its_output(first, caplog):
+    started(first, structures=("liver", "kidney"))
+    assert "no label has the name of one of the earlier model's (organ, lesion)" in caplog.text
+
+
+def test_labels_without_names_are_matched_by_their_values(first):
+    structures = [{"name": f"label {label}", "label": label} for label in (2, 3, 1)]
+    names = tuple(structure["name"] for structure in structures)
+    legend = {"channels": [{"name": "image", "unit": HU}], "structures": structures}
+    earlier, network = started(first, structures=names, legend=legend)
     image = torch.randn(1, 1, 8, 16, 16)
     torch.testing.assert_close(network(image)[:, [2, 0]], earlier(image))
 

@@ -31,12 +31,19 @@ class Assignments(BaseModel):
         parts: The part of every patient so far. Removed patients stay, since they may return.
         published_test: The patients who are in the test set because the data set says so.
         cases: The samples from the user's own files, by their IDs.
+        ancestors: The records of the studies whose models this one's start from, the latest first.
     """
 
     config: SplitConfig
     parts: dict[str, _Part] = {}
     published_test: list[str] = []
     cases: dict[str, RecordedCase] = {}
+    ancestors: list["Assignments"] = []
+
+    @property
+    def lineage(self) -> list["Assignments"]:
+        """This record and its ancestors, each without ancestors of its own."""
+        return [self.model_copy(update={"ancestors": []}), *self.ancestors]
 
     @classmethod
     def read(cls, path: Path) -> "Assignments":
@@ -105,9 +112,12 @@ class Assignments(BaseModel):
         return Assignments(config=config, parts=parts, cases=self.cases)
 
     def with_split(
-        self, samples: Sequence[ListedSample], part_of: Mapping[str, str]
+        self,
+        samples: Sequence[ListedSample],
+        part_of: Mapping[str, str],
+        ancestors: Sequence["Assignments"],
     ) -> "Assignments":
-        """Return the record with the samples' patients in these parts."""
+        """Return the record with the samples' patients in these parts, and these ancestors."""
         cases = {
             sample.sample_id: RecordedCase(sample.patient_id, sample.image_digest)
             for sample in samples
@@ -129,4 +139,5 @@ class Assignments(BaseModel):
             parts=dict(sorted(parts.items())),
             published_test=sorted(published),
             cases=dict(sorted((self.cases | cases).items())),
+            ancestors=list(ancestors),
         )

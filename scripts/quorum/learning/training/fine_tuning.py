@@ -1,10 +1,12 @@
 """Start a network from the model of an earlier study, whose channels and labels may differ.
 
-Channels and labels are matched by name. A new label starts from random weights, and a new channel
-has no effect at first. If no channel has a known name, the channels are taken in their order; if
-their number differs too, each gets an equal share of the earlier weights.
+Channels and labels are matched by name; labels without a name by their value. A new label starts
+from random weights, and a new channel has no effect at first. If no channel has a known name, the
+channels are taken in their order; if their number differs too, each gets an equal share of the
+earlier weights.
 """
 
+import itertools
 from collections.abc import Sequence
 
 import torch
@@ -12,6 +14,7 @@ from torch import Tensor, nn
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
+from quorum.images.legend import Legend
 from quorum.learning.training.model_files import TrainedModel, Weights, load_model
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import create_task
@@ -67,11 +70,17 @@ def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> W
     field = "classes" if run.classes or earlier.run.classes else "structures"
     old_labels, labels = getattr(earlier.run, field), getattr(run, field)
     if labels != old_labels:
-        mixing = _match(old_labels, labels)
+        mixing = _match(old_labels, _earlier_names(labels, run.legend, earlier.run.legend))
         if len(labels) == len(old_labels) == 1:
             mixing.fill_(1)
         new_labels = [label for label, row in zip(labels, mixing, strict=True) if not row.any()]
         LOG.info("new labels: %s", ", ".join(new_labels) or "none")
+        if old_labels and not mixing.any():
+            LOG.warning(
+                "warning: no label has the name of one of the earlier model's (%s), so all outputs "
+                "start from random weights",
+                ", ".join(old_labels),
+            )
         # A single output has no names.
         longer = run.replace(**{field: (*(labels or ("first",)), "one more")})
         for name, (axis, width) in _growing_axes(initial, longer).items():
@@ -79,6 +88,19 @@ def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> W
                 weights[name] = _mix(weights[name], initial[name], mixing, axis, width)
 
     return {name: one for name, one in weights.items() if one.shape == initial[name].shape}
+
+
+def _earlier_names(names: Sequence[str], legend: Legend, earlier: Legend) -> list[str]:
+    """Return structures' earlier names. The value decides, unless the user named both."""
+    known = {one.name.casefold() for one in earlier.structures if one.has_own_name}
+    renamed = {
+        new.name: old.name
+        for new, old in itertools.product(legend.structures, earlier.structures)
+        if new.label == old.label
+        and new.name.casefold() not in known
+        and not (new.has_own_name and old.has_own_name)
+    }
+    return [renamed.get(name, name) for name in names]
 
 
 def _channel_names(run: RunSpec) -> list[str]:

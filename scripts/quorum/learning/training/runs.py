@@ -1,16 +1,18 @@
 """What comes before and after the training of a run: choose its samples, and write its files."""
 
 import dataclasses
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
 
+import numpy as np
 import pandas as pd
 from pydantic import JsonValue
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.core.paths import PROJECT
 from quorum.core.provenance import current_provenance
 from quorum.core.pseudonyms import patient_digest
@@ -87,11 +89,31 @@ def prepare_run(
     if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
+    if settings.start_from.study and run.structures:
+        _warn_of_undrawn_labels(samples, parts.train, start.patients)
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
     task.run = task.run.replace(clinical=clinical, domain=_measure_domain(samples, parts.train))
     return task, TrainingData(samples, parts, start.patients)
+
+
+def _warn_of_undrawn_labels(
+    samples: SampleSet, training: Sequence[int], earlier_patients: Collection[str]
+) -> None:
+    """Warn of structures that only new patients have, and that count as absent in the others."""
+    earlier = [i for i in training if patient_digest(samples.patient_id[i]) in earlier_patients]
+    sizes_vox = samples.columns["structure_vox"]
+    is_added = sizes_vox[training].any(axis=0) & ~sizes_vox[earlier].any(axis=0)
+    is_taken_as_absent = samples.drawn_by[earlier].any(axis=0)
+    if names := [samples.structures[k] for k in np.flatnonzero(is_added & is_taken_as_absent)]:
+        LOG.warning(
+            "warning: none of the earlier model's %d cases has %s, so the model learns that it is "
+            "absent there. If it wasn't drawn, add the line `missing: not_drawn` to quorum.yaml in "
+            "the folder",
+            len(earlier),
+            ", ".join(names),
+        )
 
 
 def write_run(

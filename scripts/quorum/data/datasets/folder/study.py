@@ -124,20 +124,22 @@ def _remembered(
 def _count_patients_without_sparse(query: FolderQuery, known: frozenset[str]) -> int:
     """Return `_count_patients`, but without those who have only sparse masks."""
     description = describe_folder(query.root, query.settings)
-    cases = [case for case in description.cases if case.masks or case.category]
+    drawn = [case for case in description.cases if case.masks]
+    cases = drawn or [case for case in description.cases if case.category]
     training = [case for case in cases if case.published_part != "test"] or cases
     patients = (case.patient for case in training if case.name not in description.sparse_cases)
     return _count_new(patients, known, is_private=description.is_private)
 
 
 def _count_patients(query: FolderQuery, known: frozenset[str]) -> int:
-    """Return how many new patients outside the folder's own test set have a mask or a class."""
+    """Return how many new patients outside the folder's test set have a mask, or else a class."""
     try:
         table = listing.list_files(query)
     except InputError:
         # This raises the same error, with lines to paste.
         table = describe_folder(query.root, query.settings).files
-    labelled = [row for row in table.rows if row.role != "unused" and not row.reason]
+    used = [row for row in table.rows if row.role != "unused" and not row.reason]
+    labelled = [row for row in used if row.role == "mask"] or used
     training = [row for row in labelled if published_part(row.part) != "test"]
     patients = (row.patient for row in training or labelled)
     return _count_new(patients, known, is_private=table.has_dicom)

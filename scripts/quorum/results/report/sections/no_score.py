@@ -2,7 +2,7 @@
 
 from quorum.core import advice
 from quorum.core.bootstrap import MIN_PATIENTS
-from quorum.data.splits.split import TEST_PART
+from quorum.data.splits.split import TEST_PART, TRAINING_PART
 from quorum.pages.formatting import format_count
 from quorum.results.report import RESULT_LINES, SECTIONS
 from quorum.results.report.section import Content, File, Section
@@ -28,21 +28,24 @@ class NoScore(Section):
             f"The model learned from every {self.terms.patient} ({num_patients}) outside any test "
             "set, so it has no score."
         )
-        drawn = "drawn"
+        # The part `train` has those who can't be held out, and all if they are too few for folds.
+        scorable = set(splits["patient_id"][~splits["part"].isin([TEST_PART, TRAINING_PART])])
         samples = self.inputs.samples
+        if samples is not None and samples.num_readers.any():
+            scorable &= set(samples.patient_id[(samples.num_readers > 0) & ~samples.is_sparse])
+        drawn = "drawn"
         if samples is not None and samples.is_sparse.any():
             outcome += " Sparse masks can't give one: on the drawn voxels, any model looks good."
-            is_fully_drawn = (samples.num_readers > 0) & ~samples.is_sparse
-            num_patients = len(set(samples.patient_id[is_fully_drawn]))
             drawn = "fully drawn"
-        elif num_patients < MIN_PATIENTS * num_folds:
+        elif len(scorable) < MIN_PATIENTS * num_folds:
             outcome += (
                 f" One of {num_folds} folds would have had fewer than the "
                 f"{format_count(MIN_PATIENTS, self.terms.patient)} that an interval needs."
             )
         lead = "For a cross-validated score"
-        if num_patients < MIN_PATIENTS:
-            lead += f", once {MIN_PATIENTS} {self.terms.patients} are {drawn}"
+        if len(scorable) < MIN_PATIENTS:
+            new = "new " if study.train_model.start_from.study else ""
+            lead += f", once {MIN_PATIENTS} {new}{self.terms.patients} are {drawn}"
         remedy = f"{lead}, add this to the same command:"
         flags = advice.flags(f"--config 'run_folds={list(range(num_folds))}'")
         return Content(
