@@ -17,6 +17,8 @@ has Valvano's scribbles (doi 10.1109/TMI.2021.3069634) on all of them, and needs
     acdc_scribbles  patient001_frame01.h5, .. of data/ACDC/ACDC_training_volumes in
                     https://github.com/HiLab-git/WSL4MIS
 
+With `--drawn`, Quorum gets only so many of any set's training images, and no split.
+
 Quorum gets no setting but the layout, the split and the budget. The held-out images then go through
 `quorum predict`, and are scored here, without Quorum's code, on the masks' own grids. A figure is
 the mean over cases of the mean Dice over structures.
@@ -43,7 +45,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import h5py
@@ -241,6 +243,20 @@ def write_few_labels(name: str, sets_folder: Path, fold: int, data: Path) -> lis
     return held_out
 
 
+def write_drawn_cases(cases: Sequence[Case], data: Path) -> None:
+    """Write some cases into the folders `images` and `masks`."""
+    for case in cases:
+        image = data / "images" / case.image.name
+        mask = data / "masks" / case.image.name
+        for path in (image, mask):
+            path.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(case.image, image)
+        if ".nii" in case.image.suffixes:
+            shutil.copyfile(case.masks[0], mask)
+        else:
+            Image.fromarray(np.uint8(255) * read_truth(case)).save(mask.with_suffix(".png"))
+
+
 def read_scribbles(case: Case, sets_folder: Path) -> np.ndarray:
     patient, phase = case.name.split("_")
     diastole, systole = sorted((sets_folder / SCRIBBLES).glob(f"patient{patient}_*.h5"))
@@ -334,12 +350,22 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     if has_other_headers:
         folder = folder.with_name(f"{folder.name}_{options.headers}")
         root = copy_with_headers(root, options.headers, folder / name)
+    if options.drawn:
+        folder = folder.with_name(f"{folder.name}_drawn{options.drawn}")
     results = folder / "results" / "studies" / name
     is_resumed = results.exists()
     folder.mkdir(parents=True, exist_ok=True)
     if name in FEW_LABELS:
         root = folder / name
         held_out = write_few_labels(name, sets_folder, options.fold, root)
+        settings = []
+    elif options.drawn:
+        cases = SETS[name].list_cases(root)
+        held_out = SETS[name].hold_out(cases, options.fold)
+        training = [case for case in cases if case not in held_out and not is_drive_test(case)]
+        root = folder / name
+        write_drawn_cases(training[:: len(training) // options.drawn][: options.drawn], root)
+        held_out = [replace(case, category=None) for case in held_out]
         settings = []
     else:
         splits = work / f"{name}_fold{options.fold}.json"
@@ -372,6 +398,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument(
         "--headers", choices=["own", "sagittal", "oblique", "random"], default="own", help="ACDC's"
     )
+    parser.add_argument("--drawn", type=int, help="how many training images Quorum gets")
     parser.add_argument("--cores", default="1")
     parser.add_argument("--work", type=Path, help="keep the runs here; one that exists is resumed")
     parser.add_argument("--config", nargs="+", default=[], help="more settings, for experiments")

@@ -91,14 +91,18 @@ def test_few_or_sparse_labels_get_strong_augmentation_and_only_mr_a_bias_field()
         return plan(data, **changes).settings
 
     for few in (planned(0), planned(3)):
-        assert few.elastic.max_displacement_vox > 0
+        assert few.intensity.max_scale > 0.5
         assert few.bias_field.probability > 0
-    ct = planned(3, is_mr=False)
-    assert ct.elastic.max_displacement_vox > 0
-    assert ct.bias_field.probability == 0
-    for mild in (planned(20), planned(3, max_steps=50)):
-        assert mild.elastic.max_displacement_vox == 0
-        assert mild.occasional_augmentations() == [mild.rotation, mild.scaling]
+    for other in (planned(3, is_mr=False), planned(20), planned(3, max_steps=50)):
+        assert other.intensity.max_scale <= 0.2
+        assert other.occasional_augmentations() == [other.rotation, other.scaling]
+    angles_deg = [planned(count, flip_axes=[]).rotation.max_angle_deg[0] for count in (3, 20)]
+    assert angles_deg == [30, 15]
+
+
+def test_three_small_volumes_get_the_whole_budget():
+    few = data((36, 50, 35), num_cases=3, num_fully_drawn_patients=3)
+    assert plan(few).plan.work_tflop * 1e12 > 0.7 * WORK_PER_BUDGET
 
 
 def test_sparse_masks_leave_the_postprocessing_to_the_predictions():

@@ -39,16 +39,10 @@ _NNUNET_DEGRADATIONS = {
 _MIN_PATIENTS_FOR_MILD_AUGMENTATION = 16
 # ASSUME: a shorter trial ends before it overfits (choice).
 _MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
-# ASSUME: these strengths follow a trial on three and seven patients of ACDC, and its scribbles.
+# ASSUME: these strengths follow trials on a few patients, in which elastic deformation, blur, gamma
+# and wider scaling gained nothing. docs/explanations/planner.md has their results.
 _STRONG_ANGLE_DEG = 30.0
-_STRONG_AUGMENTATION = {
-    "scaling.field_of_view": (0.74, 1.35),
-    "blur.probability": 0.3,
-    "gamma.probability": 0.8,
-}
-_ELASTIC_CELLS = 5
-_MIN_ELASTIC_GRID_VOX = 4
-_DISPLACEMENT_SHARE_OF_CELL = 0.13
+_STRONG_CONTRAST_CHANGE = 0.6
 
 
 def choose_intensities(draft: Draft) -> None:
@@ -65,6 +59,11 @@ def choose_intensities(draft: Draft) -> None:
     else:
         draft.choose({"intensity_window": data.window}, "the intensities inside every structure")
 
+    if data.is_scaled_per_image and (why_scarce := why_labels_are_scarce(draft)):
+        draft.choose(
+            {"intensity.max_scale": _STRONG_CONTRAST_CHANGE},
+            f"{why_scarce}, and without a unit, a tissue's brightness differs between patients",
+        )
     lower, upper = draft.settings.intensity_window
     has_unit = not (is_picture or data.is_scaled_per_image)
     draft.choose(
@@ -80,15 +79,21 @@ def choose_intensities(draft: Draft) -> None:
 def choose_spatial_augmentation(draft: Draft) -> None:
     """Choose flips, rotation, scaling and translation, and more for few labels or long runs."""
     _choose_flips(draft)
-    why_scarce = _why_labels_are_scarce(draft)
-    if why_scarce:
-        _choose_strong_augmentation(draft, why_scarce)
+    why_scarce = why_labels_are_scarce(draft)
+    if why_scarce and draft.data.is_scaled_per_image:
+        draft.choose(
+            {"bias_field.probability": 1.0},
+            f"{why_scarce}, and the brightness of images without a unit, as in MR, is uneven",
+        )
     is_isotropic = {"y", "x"} <= set(draft.settings.flip_axes)
     if draft.settings.train_crop_vox[0] == 1 and is_isotropic:
         angle_deg = _ANY_ANGLE_DEG
         reason = "the images may be flipped both ways, so any angle is plausible"
+    elif why_scarce:
+        angle_deg = _STRONG_ANGLE_DEG
+        reason = f"the images have an upright position, but {why_scarce}, so they are tilted more"
     else:
-        angle_deg = _STRONG_ANGLE_DEG if why_scarce else _SMALL_ANGLE_DEG
+        angle_deg = _SMALL_ANGLE_DEG
         reason = "the images have an upright position, so they are only tilted"
     draft.choose({"rotation.probability": 1.0, "rotation.max_angle_deg": [angle_deg] * 3}, reason)
     draft.choose(
@@ -113,7 +118,7 @@ def choose_spatial_augmentation(draft: Draft) -> None:
     )
 
 
-def _why_labels_are_scarce(draft: Draft) -> str | None:
+def why_labels_are_scarce(draft: Draft) -> str | None:
     """Return why a segmenter would learn its few labels by heart, if it would."""
     settings = draft.settings
     num_patients = draft.data.num_fully_drawn_patients
@@ -125,20 +130,6 @@ def _why_labels_are_scarce(draft: Draft) -> str | None:
     if num_patients < _MIN_PATIENTS_FOR_MILD_AUGMENTATION:
         return f"fewer than {_MIN_PATIENTS_FOR_MILD_AUGMENTATION} patients are fully drawn"
     return None
-
-
-def _choose_strong_augmentation(draft: Draft, why_scarce: str) -> None:
-    reason = f"{why_scarce}, so augmentation has to supply the variety"
-    side_vox = max(draft.settings.train_crop_vox)
-    grid_vox = max(side_vox // _ELASTIC_CELLS, _MIN_ELASTIC_GRID_VOX)
-    draft.choose({**_STRONG_AUGMENTATION, "elastic.grid_vox": grid_vox}, reason)
-    displacement_vox = _DISPLACEMENT_SHARE_OF_CELL * draft.settings.elastic.grid_vox
-    draft.choose({"elastic.max_displacement_vox": round(displacement_vox, 1)}, reason)
-    if draft.data.is_scaled_per_image:
-        draft.choose(
-            {"bias_field.probability": 1.0},
-            f"{why_scarce}, and the brightness of images without a unit, as in MR, is uneven",
-        )
 
 
 def _choose_flips(draft: Draft) -> None:

@@ -5,7 +5,11 @@ import math
 from quorum.config.experiment import Plan
 from quorum.config.training import GPU_BUDGET, TrainingConfig
 from quorum.learning.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
-from quorum.learning.planning.augmentation import choose_intensities, choose_spatial_augmentation
+from quorum.learning.planning.augmentation import (
+    choose_intensities,
+    choose_spatial_augmentation,
+    why_labels_are_scarce,
+)
 from quorum.learning.planning.costs import GROWTH_EXPONENT, NetworkCost
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
@@ -23,6 +27,9 @@ _MAX_STEPS = 250_000
 # ASSUME: at a budget of 1, nothing is gained by seeing each voxel more often than this.
 _MAX_EPOCHS = 100
 _MIN_STEPS = 150
+# ASSUME: at a budget of 1, strongly augmented images are worth this many steps, however few they
+# are. Three hippocampi gave a Dice of 0.79 after 150 steps, and 0.84 after 800.
+_STEPS_FOR_FEW_LABELS = 2000
 _NUM_VALIDATIONS = 8
 _NUM_CHECKPOINTS = 4
 _MAX_CHECKPOINT_STEPS = 1000
@@ -115,16 +122,10 @@ def _crops_per_epoch(draft: Draft) -> float:
 def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
     settings = draft.settings
     step_work = cost.work(settings.batch_size) * settings.accumulate_batches
-    crops_per_step = settings.batch_size * settings.accumulate_batches
-    num_epochs = _MAX_EPOCHS * draft.budget
-    if settings.start_from.weights or not settings.task.predicts_masks:
-        # A pretrained network forgets, and a classifier overfits, whatever the budget.
-        num_epochs = min(num_epochs, _MAX_EPOCHS)
+    why_useful, num_useful_steps = _useful_steps(draft)
     limits = {
         f"what a budget of {draft.budget:g} affords": draft.total_work / step_work,
-        f"enough to see every image {num_epochs:g} times": (
-            num_epochs * _crops_per_epoch(draft) / crops_per_step
-        ),
+        why_useful: num_useful_steps,
         "as many as nnU-Net takes": _MAX_STEPS,
     }
     reason = min(limits, key=limits.__getitem__)
@@ -145,6 +146,22 @@ def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
         },
         "in proportion to the number of steps",
     )
+
+
+def _useful_steps(draft: Draft) -> tuple[str, float]:
+    """Return a reason, and the number of steps after which the data have nothing more to teach."""
+    settings = draft.settings
+    num_epochs = _MAX_EPOCHS * draft.budget
+    if settings.start_from.weights or not settings.task.predicts_masks:
+        # A pretrained network forgets, and a classifier overfits, whatever the budget.
+        num_epochs = min(num_epochs, _MAX_EPOCHS)
+    crops_per_step = settings.batch_size * settings.accumulate_batches
+    num_steps = num_epochs * _crops_per_epoch(draft) / crops_per_step
+    num_augmented_steps = _STEPS_FOR_FEW_LABELS * draft.budget
+    is_augmented = why_labels_are_scarce(draft) and not settings.start_from.weights
+    if is_augmented and num_augmented_steps > num_steps:
+        return "strong augmentation makes a few images worth many steps", num_augmented_steps
+    return f"enough to see every image {num_epochs:g} times", num_steps
 
 
 def _choose_optimizer(draft: Draft) -> None:
