@@ -39,8 +39,9 @@ def test_other_networks_baselines_and_tasks_do_not_get_the_recipe(experiment):
 
 def test_no_default_changes_what_a_paper_trains():
     resolved = {}
-    # A comparison trains whatever a first run does.
-    papers = [paper for paper in map(find_paper, paper_paths()) if paper.kind != "comparison"]
+    # A comparison trains whatever a first run does. So does recipe2021_cubes, beside the original.
+    names = paper_paths().keys() - {"recipe2021_cubes"}
+    papers = [paper for paper in map(find_paper, names) if paper.kind != "comparison"]
     for path in filter(None, (paper.study for paper in papers)):
         study = StudyConfig.read(PROJECT / path)
         grid = {"spacing_mm": list(study.make_samples.spacing_mm)}
@@ -49,3 +50,12 @@ def test_no_default_changes_what_a_paper_trains():
             if settings.method == "network":
                 resolved[f"{Path(path).stem}/{name}"] = grid | settings.to_dict()
     assert resolved == load_yaml(Path(__file__).with_name("paper_settings.yaml"))
+
+
+@pytest.mark.parametrize("target", ["majority", "staple"])
+def test_the_original_recipe_differs_on_a_cpu_only_in_its_schedule_and_its_truth(target):
+    short = StudyConfig.read(PROJECT / "config/studies/recipe2021_cubes.yaml")
+    settings = short.experiment(f"recipe2021_short~target={target}").settings
+    assert settings.target == target
+    original = settings.replace(target="majority", batch_size=8, max_steps=20000)
+    assert original == settings_of("recipe2021")

@@ -1,0 +1,23 @@
+# Quorum's original recipe beside today's, on a CPU: fold 0 of the study nodules, a download of 0.2 GB.
+# The original trains twice, with the level 0.5 and with STAPLE as its truth, for an estimated half hour each.
+#   quorum train --study recipe2021_cubes
+pathvars:
+  results: results/studies/recipe2021_cubes
+
+source:
+  kind: node21
+  published_split: true
+
+select_nodules:
+  num_patients: null
+
+# Today's recipe, as in nodules.yaml. The original's file replaces these.
+train_model:
+  target: soft
+  max_steps: 2000
+  validate_every_steps: 500
+
+predict_samples:
+  flips: false
+
+experiments: [unet, recipe2021_short]
