@@ -4,14 +4,16 @@
 #                   The CT series that have a selected nodule, one shard at a time.
 #   2. filter       read_annotations, group_annotations, select_nodules
 #                   Keeps the 897 nodules that all four readers marked; it needs no image.
-#                   scripts/quorum/data/splits/criteria.py
+#                   select_cohort in scripts/quorum/data/splits/criteria.py
 #   3. consensus    make_samples
 #                   Keeps each reader's mask as one bit of an array, and adds their STAPLE. Majority
-#                   and soft masks are counted from these bits when they are needed.
-#                   scripts/quorum/agreement/consensus.py
+#                   and soft masks are counted from these bits later: `consensus` chooses the one
+#                   to score against, and `train_model.target` the one to learn.
+#                   consensus_mask in scripts/quorum/agreement/consensus.py
+#                   make_targets in scripts/quorum/learning/tasks/segmentation/targets.py
 #   4. 1 mm cubes   make_samples
 #                   Resamples the image and the masks to a cube around each nodule.
-#                   scripts/quorum/data/samples/cubes.py
+#                   cut_cube in scripts/quorum/data/samples/cubes.py
 #   5. shards       make_samples, check_samples
 #                   HDF5 files. Stages 3 to 5 are one job, so that its CTs can be deleted at once.
 #   6. train        split_patients, plan_experiment, train_model

@@ -200,9 +200,9 @@ class Measure:
     """Its name in the report."""
     function: Callable[[MaskPair], float]
     example: float
-    """Its value for a cube of 6 mm against one half of it, 3 mm along x, on a grid of 1 mm.
+    """Its value for a cube of 6 mm (the subject) against one half of it, 3 mm along x.
 
-    The readers' distance is 0.5 mm.
+    The grid has 1 mm, and the readers' distance is 0.5 mm.
     """
     larger_is_better: bool | None
     """None for a measure with a sign, whose mean is a bias."""

@@ -2,7 +2,7 @@
 
 
 rule make_samples:
-    """Resample one shard's images and readers' masks, add the consensus, and write them as HDF5."""
+    """Resample one shard's images and readers' masks, add their STAPLE, and write them as HDF5."""
     input:
         needed_input(STUDY, NEEDED_FOLDERS),
         folder=IMAGE_FOLDER,
