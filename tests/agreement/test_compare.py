@@ -172,7 +172,7 @@ def test_the_observers_of_chase_db1_are_compared_in_pixels(real_data, tmp_path):
     assert np.array_equal(majority, 255 * (first | second))
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_nine_real_segs_are_three_readers_with_repeats_and_their_majority_reads_back(
     real_data, tmp_path
 ):

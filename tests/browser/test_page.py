@@ -55,7 +55,10 @@ LEFT_LUNG_MM = ((95, 100, 180), (80, 60, 42))
 """Its centre and its radii, along z, y and x."""
 MAX_PAGE_BYTES = 40e6
 # A nodule, and a tumour.
-REAL_SCANS = ("lidc-dicom/LIDC-IDRI-0001", "qin-lung-ct/QIN-LSC-0064.tar.xz")
+REAL_SCANS = (
+    "lidc-dicom/LIDC-IDRI-0001",
+    pytest.param("qin-lung-ct/QIN-LSC-0064.tar.xz", marks=pytest.mark.release),
+)
 
 
 def ellipsoid(center_mm: Sequence[float], radii_mm: Sequence[float]) -> NDArray[np.bool_]:

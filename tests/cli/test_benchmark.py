@@ -257,7 +257,7 @@ def test_the_benchmark_has_the_default_shape_of_samples():
     assert Benchmark.read(LIDC_BENCHMARK).settings.shape_vox == SamplesConfig().shape_vox
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_study_lidc_has_the_frozen_split_and_the_readers_scores(project):
     results = project / "results/studies/lidc"
     reuse_annotations(results)

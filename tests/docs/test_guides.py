@@ -120,7 +120,7 @@ def test_the_tutorials_network_learns_and_joins_the_report(finished_clone):
     assert "slow_learner" in report_text(finished_clone / "results")
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_guide_to_runs_works(finished_clone):
     # The tiny run was plain Snakemake's, which records no progress for `quorum status`.
     shutil.rmtree(finished_clone / "results/write_report")

@@ -19,7 +19,7 @@ from quorum.data.datasets.medmnist.sets import SETS
 IMAGES_PER_PART = 36
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_classifier_learns_from_downloaded_images_that_are_streamed_to_the_gpu(project, tmp_path):
     md5 = write_medmnist(tmp_path, "pneumoniamnist", IMAGES_PER_PART)
     # The project's copy is made to expect the checksum of the generated file.

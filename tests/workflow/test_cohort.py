@@ -155,6 +155,7 @@ def index_row(folder: Path, patient_id: str) -> dict[str, object]:
     }
 
 
+@pytest.mark.release
 def test_a_collection_is_streamed_and_a_series_missing_on_the_server_is_listed_as_failed(
     public_source, project
 ):

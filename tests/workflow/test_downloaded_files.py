@@ -1,7 +1,9 @@
 """Papers that download files and train, from a local server to their results."""
 
+import hashlib
 from pathlib import Path
 
+import numpy as np
 import pytest
 from publisher import kohl_pictures, serve_folder, write_medmnist, write_png_archive
 from workflow_copy import (
@@ -50,7 +52,12 @@ def run_to_page(project: Path, paper_path: Path) -> dict[str, float]:
 def test_nodulemnist3d_runs_from_its_download_to_its_figures(project, tmp_path_factory):
     """With the first network alone, for one epoch."""
     published = tmp_path_factory.mktemp("published")
-    md5 = write_medmnist(published, "nodulemnist3d", images_per_part=2)
+    write_medmnist(published, "nodulemnist3d", images_per_part=2)
+    (file,) = published.glob("*.npz")
+    arrays = dict(np.load(file))
+    arrays["test_images"][1] = arrays["test_images"][0]
+    np.savez(file, **arrays)
+    md5 = hashlib.md5(file.read_bytes()).hexdigest()
     path = project / "config/papers/yang2023_nodule.yaml"
     paper = load_yaml(path)
     protocol = {"networks": paper["protocol"]["networks"][:1], "num_epochs": 1, "seeds": [0]}
@@ -58,8 +65,8 @@ def test_nodulemnist3d_runs_from_its_download_to_its_figures(project, tmp_path_f
     with serve_folder(published) as url:
         use_local_server(path, url, {"md5": md5})
         ours = run_to_page(project, path)
-    # Two test images allow no other values.
-    assert {ours["ResNet-18, 3D: AUC"], ours["ResNet-18, 3D: accuracy"]} <= {0, 0.5, 1}
+    # The test set has one image twice, with either class. So any model is right exactly once.
+    assert ours["ResNet-18, 3D: accuracy"] == 0.5
 
 
 @pytest.mark.slow

@@ -119,6 +119,8 @@ class _Simplifier(ast.NodeTransformer):
         """Also remove the wording from the variables that only messages used."""
         self._names_in_messages = set()
         self.generic_visit(node)
+        if not self._names_in_messages:
+            return node
         still_used = {name.partition(".")[0] for name in _used_names(node)}
         only_in_messages = self._names_in_messages - still_used
         for inner in ast.walk(node):
@@ -148,6 +150,8 @@ def _find_imports(tree: ast.Module) -> dict[str, list[str]]:
                 for alias in aliases:
                     parts = [part for part in (module, alias.name) if part and part != "*"]
                     imports[alias.asname or alias.name].append("." * level + ".".join(parts))
+            case ast.expr():
+                pass  # It can't contain a statement.
             case _ if not _is_for_type_checkers(node):
                 pending += ast.iter_child_nodes(node)
     return dict(imports)

@@ -263,10 +263,13 @@ class Geometry:
     def axial_order(self) -> tuple[int, ...]:
         """Return which array axes run closest to z, y and x of LPS: 0, 1, 2 for an axial scan."""
         # Row: the patient's axis; column: the array's. Both are reversed, from x, y, z to z, y, x.
-        closeness = np.abs(self.direction[::-1, ::-1])
-        # The trace sums how close each of the patient's axes is to the one that `order` gives it.
-        # It is rounded, so that a tie at 45 degrees leaves the axes as they are.
-        return max(permutations(range(3)), key=lambda order: closeness[:, order].trace().round(4))
+        z, y, x = np.abs(self.direction[::-1, ::-1]).tolist()
+
+        def closeness(order: tuple[int, ...]) -> float:
+            # It is rounded, so that a tie at 45 degrees leaves the axes as they are.
+            return round(float(z[order[0]] + y[order[1]] + x[order[2]]), 4)
+
+        return max(permutations(range(3)), key=closeness)
 
     def canonical_flips(self) -> tuple[bool, bool, bool]:
         """Return which axes of an axial array to reverse, to run towards +z, +y, +x of LPS.

@@ -169,9 +169,7 @@ def run_means(rows: pd.DataFrame, measure: str) -> pd.DataFrame:
     Returns:
         The columns fold, seed, sample_id, patient_id, is_truncated and value.
     """
-    keys = [rows[name] for name in (*_RUN_AND_SAMPLE, "structure")]
-    by_structure = rows[measure].astype(float).groupby(keys, sort=False).mean()
-    return by_structure.groupby(_RUN_AND_SAMPLE, sort=False).mean().reset_index(name="value")
+    return _run_means_by_measure(rows, [measure])[measure]
 
 
 def average_seeds(means: pd.DataFrame, columns: Sequence[str] = ("value",)) -> pd.DataFrame:
@@ -207,16 +205,15 @@ def pair_with_readers(
     Returns:
         Tables like `run_means`, with the columns model, reader and difference instead of value.
     """
-    paired = {}
+    paired: dict[MeasureKey, pd.DataFrame] = {}
     model, readers = _split_by_subject(against_others(scores))
     if len(readers):
-        for measure in measures:
-            complete_model, complete_readers = _drop_incomplete_pairs(model, readers, measure)
-            key = MeasureKey(measure, "others")
-            paired[key] = _paired_means(complete_model, complete_readers, measure)
+        names = list(measures)
+        means = _paired_means(*_blank_incomplete_pairs(model, readers, names), names)
+        paired |= {MeasureKey(name, "others"): means[name] for name in names}
     model, readers = _split_by_subject(against_single_readers(scores))
     if len(readers):
-        paired[MeasureKey("dice", "readers")] = _paired_means(model, readers, "dice")
+        paired[MeasureKey("dice", "readers")] = _paired_means(model, readers, ["dice"])["dice"]
     return paired
 
 
@@ -244,8 +241,8 @@ def _model_values(rows: pd.DataFrame) -> SampleValues:
     for reference in (CONSENSUS, LATENT):
         model = model_against(rows, reference)
         if len(model):
-            for measure in (*MEASURES, *_RATES):
-                values[MeasureKey(measure, reference)] = run_means(model, measure)
+            for measure, means in _run_means_by_measure(model, [*MEASURES, *_RATES]).items():
+                values[MeasureKey(measure, reference)] = means
             for measure in _OF_SOME_SAMPLES:
                 if len(known := model.dropna(subset=measure)):
                     values[MeasureKey(measure, reference)] = run_means(known, measure)
@@ -268,10 +265,21 @@ def _paired_values(rows: pd.DataFrame) -> SampleValues:
 
 def _distribution_values(distributions: pd.DataFrame) -> SampleValues:
     """Return the `run_means` against all readers at once."""
-    return {
-        MeasureKey(measure, "readers"): run_means(distributions, measure)
-        for measure in _AGAINST_ALL_READERS
-    }
+    by_measure = _run_means_by_measure(distributions, list(_AGAINST_ALL_READERS))
+    return {MeasureKey(measure, "readers"): means for measure, means in by_measure.items()}
+
+
+def _run_means_by_measure(rows: pd.DataFrame, measures: list[str]) -> dict[str, pd.DataFrame]:
+    """Return the `run_means` of several columns."""
+    means = _means_per_run_and_sample(rows, measures)
+    return {measure: means[measure].reset_index(name="value") for measure in measures}
+
+
+def _means_per_run_and_sample(rows: pd.DataFrame, measures: list[str]) -> pd.DataFrame:
+    """Return the means of `run_means` side by side, with the run and the sample as the index."""
+    keys = [rows[name] for name in (*_RUN_AND_SAMPLE, "structure")]
+    by_structure = rows[measures].astype(float).groupby(keys, sort=False).mean()
+    return by_structure.groupby(_RUN_AND_SAMPLE, sort=False).mean()
 
 
 def _scored_samples(rows: pd.DataFrame) -> set[tuple[object, ...]]:
@@ -285,21 +293,30 @@ def _split_by_subject(scores: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]
     return scores[is_model], scores[~is_model]
 
 
-def _drop_incomplete_pairs(
-    model: pd.DataFrame, readers: pd.DataFrame, measure: str
+def _blank_incomplete_pairs(
+    model: pd.DataFrame, readers: pd.DataFrame, measures: list[str]
 ) -> tuple[pd.DataFrame, pd.DataFrame]:
-    """Return the model's and the readers' scores where both have a value against one reference.
+    """Return the model's and the readers' scores row by row, missing wherever either one's is.
 
-    A value is missing if a mask and the reference are both empty.
+    Both have one row for each reference. A value is missing if both masks are empty.
     """
-    key = ["fold", "seed", "sample_id", "structure", "reference"]
-    complete = model[[*key, measure]].merge(readers[[*key, measure]], on=key).dropna()[key]
-    return model.merge(complete, on=key), readers.merge(complete, on=key)
+    key = [*_RUN_AND_SAMPLE, "structure", "reference"]
+    model_values, reader_values = model.set_index(key)[measures].align(
+        readers.set_index(key)[measures], join="left", axis="index"
+    )
+    is_complete = model_values.notna() & reader_values.notna()
+    return model_values[is_complete].reset_index(), reader_values[is_complete].reset_index()
 
 
-def _paired_means(model: pd.DataFrame, readers: pd.DataFrame, measure: str) -> pd.DataFrame:
+def _paired_means(
+    model: pd.DataFrame, readers: pd.DataFrame, measures: list[str]
+) -> dict[str, pd.DataFrame]:
     """Return `model`, `reader` and their `difference` for each run and sample that has both."""
-    model_means = run_means(model, measure).rename(columns={"value": "model"})
-    reader_means = run_means(readers, measure).rename(columns={"value": "reader"})
-    paired = model_means.merge(reader_means, on=_RUN_AND_SAMPLE).dropna()
-    return paired.assign(difference=paired["model"] - paired["reader"])
+    model_means = _means_per_run_and_sample(model, measures)
+    reader_means = _means_per_run_and_sample(readers, measures).reindex(model_means.index)
+    paired = {}
+    for measure in measures:
+        sides = pd.DataFrame({"model": model_means[measure], "reader": reader_means[measure]})
+        sides["difference"] = sides["model"] - sides["reader"]
+        paired[measure] = sides.dropna().reset_index()
+    return paired

@@ -2,7 +2,6 @@
 
 import numpy as np
 import pytest
-from needs import quick_only
 
 from quorum.core.errors import InputError
 from quorum.data.datasets.phantom_lungs.simulation import NOISE_HU
@@ -59,7 +58,9 @@ def test_known_discs_are_reconstructed(kernel):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("kernel", quick_only(KERNELS, "sharp"))
+@pytest.mark.parametrize(
+    "kernel", ["sharp", "soft", pytest.param("iterative", marks=pytest.mark.release)]
+)
 def test_a_quarter_of_the_dose_has_twice_the_noise(phantom_hu, kernel):
     low = simulate_dose(
         phantom_hu,

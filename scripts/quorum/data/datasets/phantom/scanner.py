@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import fft, ndimage
 
-from quorum.core.arrays import FloatArray, paste
+from quorum.core.arrays import BoolArray, FloatArray, paste
 from quorum.data.datasets.phantom.chest import Chest, Surfaces, surfaces_at_nodes
 from quorum.data.datasets.phantom.nodules import Body
 from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
@@ -175,32 +175,36 @@ def _render_nodules(
 def _filtered_noise(window: tuple[slice, slice], rng: np.random.Generator) -> FloatArray:
     """Return one slice's noise with unit variance: the window's (rows, columns).
 
-    White noise is filtered by `_noise_filter`. To save time, the frequencies that the filter
-    removes and the rows outside the window aren't transformed.
+    Its spectrum is drawn directly, and only where `_noise_amplitudes` isn't 0. That takes a quarter
+    of the random numbers that white noise would.
     """
     rows, columns = window
-    num_frequencies = int(_NOISE_CUTOFF * AXIAL_PIXELS / 2) + 1
-    white_noise = rng.standard_normal((AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
-    spectrum = fft.fft(fft.rfft(white_noise)[:, :num_frequencies], axis=0)
-    spectrum *= _noise_filter()[:, :num_frequencies]
-    row_spectra = fft.ifft(spectrum, axis=0, overwrite_x=True)[rows]
-    noise: FloatArray = fft.irfft(row_spectra, AXIAL_PIXELS)[:, columns]
+    is_in_band, amplitudes = _noise_amplitudes()
+    # Pairs of real and imaginary parts.
+    white_spectrum = rng.standard_normal(2 * len(amplitudes), np.float32).view(np.complex64)
+    spectrum = np.zeros(is_in_band.shape, np.complex64)
+    spectrum[is_in_band] = amplitudes * white_spectrum
+    row_spectra = fft.ifft(spectrum, axis=0, norm="forward", overwrite_x=True)[rows]
+    noise: FloatArray = fft.irfft(row_spectra, AXIAL_PIXELS, norm="forward")[:, columns]
     return noise
 
 
 @functools.cache
-def _noise_filter() -> FloatArray:
-    """Return noise amplitude by spatial frequency, for unit variance: (rows, columns / 2 + 1)."""
+def _noise_amplitudes() -> tuple[BoolArray, FloatArray]:
+    """Return the spatial frequencies that the noise has, and their amplitudes for unit variance.
+
+    The first is a mask of `rfft2`'s rows and first columns; the second has a value for each True.
+    """
     # In units of the Nyquist frequency.
-    vertical = fft.fftfreq(AXIAL_PIXELS)[:, None] * 2
-    horizontal = fft.rfftfreq(AXIAL_PIXELS)[None, :] * 2
-    frequency = np.hypot(vertical, horizontal)
+    vertical = fft.fftfreq(AXIAL_PIXELS) * 2
+    horizontal = fft.rfftfreq(AXIAL_PIXELS) * 2
+    frequency = np.hypot(vertical[:, None], horizontal[horizontal < _NOISE_CUTOFF])
+    is_in_band = frequency < _NOISE_CUTOFF
     # Power ~ frequency, so amplitude ~ its root; the offset leaves some low-frequency noise.
-    apodisation = np.cos(np.pi / 2 * np.clip(frequency / _NOISE_CUTOFF, 0, 1))
-    amplitude = np.sqrt(frequency + 0.02) * apodisation
-    # Each column but the first and the last stands for two frequencies.
-    multiplicity = np.full(amplitude.shape[1], 2.0)
-    multiplicity[[0, -1]] = 1.0
-    variance = (amplitude**2 * multiplicity).sum() / AXIAL_PIXELS**2
-    normalized: FloatArray = (amplitude / np.sqrt(variance)).astype(np.float32)
-    return normalized
+    apodisation = np.cos(np.pi / 2 * frequency / _NOISE_CUTOFF)
+    amplitude = np.sqrt(frequency + 0.02) * apodisation * is_in_band
+    # Each column but the first stands for two frequencies, with a real and an imaginary part. The
+    # first keeps only the real part, so it is raised to have the power of one frequency.
+    variance = 2 * (amplitude[:, 0] ** 2).sum() + 4 * (amplitude[:, 1:] ** 2).sum()
+    amplitude[:, 0] *= np.sqrt(2)
+    return is_in_band, (amplitude[is_in_band] / np.sqrt(variance)).astype(np.float32)
