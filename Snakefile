@@ -6,9 +6,9 @@
 #                   Keeps the 897 nodules that all four readers marked; it needs no image.
 #                   select_cohort in scripts/quorum/data/splits/criteria.py
 #   3. consensus    make_samples
-#                   Keeps each reader's mask as one bit of an array, and adds their STAPLE. Majority
-#                   and soft masks are counted from these bits later: `consensus` chooses the one
-#                   to score against, and `train_model.target` the one to learn.
+#                   Keeps each reader's mask as one bit of an array, and adds their STAPLE. From these
+#                   bits, train_model counts the consensus that it learns (`train_model.target`), and
+#                   score_segmentations the one that it scores against (`consensus`).
 #                   consensus_mask in scripts/quorum/agreement/consensus.py
 #                   make_targets in scripts/quorum/learning/tasks/segmentation/targets.py
 #   4. 1 mm cubes   make_samples

@@ -63,6 +63,7 @@ def test_a_measure_has_the_values_that_it_declares(measure):
     swapped_value = measure.value(MaskPair(half, cube, readers_distance_mm=0.5))
     is_same_if_swapped = swapped_value == pytest.approx(measure.example)
     assert is_same_if_swapped == measure.is_symmetric
+    assert measure.larger_is_better or not measure.is_overlap, "an empty mask would score best"
     # With one empty mask, an overlap is 0 and a distance is the penalty; with two, undefined.
     if measure.is_overlap or measure.is_distance:
         for pair in (

@@ -1,7 +1,7 @@
 """Measures that compare two masks.
 
 To add one, write a function of a `MaskPair`, list it in `_COMMON_MEASURES`, and declare its column
-in workflow/schemas/columns.yaml. All tables, the pages and the tests follow from that.
+in workflow/schemas/columns.yaml. The tables of scores, their pages and the tests follow from that.
 
 Surface voxels are mask voxels with at least one of their 6 neighbours outside the mask, and
 distances are measured between voxel centres, as in MONAI. Only the surface Dice has its own
@@ -207,7 +207,7 @@ class Measure:
     larger_is_better: bool | None
     """None for a measure with a sign, whose mean is a bias."""
     is_overlap: bool = False
-    """Whether it is 0 if one mask is empty, and missing if both are."""
+    """Whether it is 0, its worst value, if one mask is empty, and missing if both are."""
     is_distance: bool = False
     """Whether it is a penalty if one mask is empty, and missing if both are."""
     is_symmetric: bool = True
@@ -418,7 +418,7 @@ _COMMON_MEASURES = (
     HD95,
     ASSD,
 )
-# Variants of those, and measures that need a reference. Only a study's scores have them.
+# Only a study's scores have these. The tables of readers' agreement are clearer without them.
 _FURTHER_MEASURES = (
     Measure(
         name="hd95_pooled_mm",
