@@ -246,3 +246,17 @@ def test_a_label_that_a_model_invents_is_scored_but_stays_out_of_the_consensus(t
         "p0.nii.gz",
         "p1.nii.gz",
     ]
+
+
+def test_scribbles_score_no_model_and_a_models_own_mask_excuses_no_case(tmp_path):
+    undrawn = 4
+    scribbles = np.full_like(bar(0), undrawn)
+    scribbles[3, 5, 4:14] = 1
+    scribbles[3, 12, 4:14] = 0
+    in_view = np.where(np.arange(40) < 18, bar(10), undrawn).astype(np.uint8)
+    readers = write(tmp_path / "readers", {"ann/p1": scribbles, "ann/p2": in_view})
+    (readers / "quorum.yaml").write_text("masks: '{reader}/{case}.nii.gz'\nignore: 4")
+    model = write(tmp_path / "model", {"p1": bar(30), "p2": np.ones_like(in_view)})
+    result = quorum.compare(readers, models={"net": model})
+    assert result.skipped[["name", "reason"]].values.tolist() == [["p1", "sparse masks"]]
+    assert result.pairs["dice"].tolist() == pytest.approx([2 * 200 / (200 + 8 * 16 * 18)])

@@ -160,6 +160,8 @@ class ComparedFolder:
         if all(mask.reader in self.models for mask in case.masks):
             raise Dropped("no mask", "no reader annotated it")
         masks = read_masks(case, self.root)
+        if masks.without(self.models).is_sparse:
+            raise Dropped("sparse masks", "on the drawn voxels alone, any two masks seem to agree")
         for file in masks.unusable:
             detail = None if self.letters else file.detail
             yield "skipped", {"name": case.name, "reason": file.reason, "detail": detail}

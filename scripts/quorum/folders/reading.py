@@ -82,6 +82,14 @@ class CaseMasks:
         is_segmented = Mask.merge(self.geometry.shape, everything).to_array()
         return is_sparse(is_segmented & ~self.ignored, self.ignored)
 
+    def without(self, readers: Collection[str]) -> "CaseMasks":
+        """Return the masks of all but some readers or models."""
+        drawn = {
+            structure: {reader: mask for reader, mask in masks.items() if reader not in readers}
+            for structure, masks in self.drawn.items()
+        }
+        return replace(self, drawn=drawn)
+
     def structures_of(self, reader: str) -> list[Mask]:
         """Return a reader's mask of each structure that they drew."""
         return [masks[reader] for masks in self.drawn.values() if reader in masks]
