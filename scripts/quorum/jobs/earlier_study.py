@@ -112,9 +112,11 @@ class EarlierStudy:
         earlier = run.settings.to_dict()
         given = merge(given, experiment.changes)
         keys = ["intensity_window"]
-        if "network" not in given:
-            keys.append("network")
         inherited: Block = {}
+        changes = given.get("network", {})
+        name = run.settings.network.name
+        if isinstance(changes, dict) and changes.get("name", name) == name:
+            inherited["network"] = merge(earlier["network"], changes)
         if not given.keys() & {"network", "crop_vox", "training_crop_vox"}:
             keys += ["crop_vox", "training_crop_vox"]
             if isinstance(run.settings.task, ImageLevelTaskConfig):

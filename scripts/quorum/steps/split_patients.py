@@ -88,7 +88,7 @@ def split_patients(
     sample_table = read_table(samples, "listed_samples")
     counts = count_strata(sample_table)
     part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
-    _refuse_held_out(part_of, seen, learned, needs_folds=needs_folds)
+    _refuse_held_out(part_of, seen, learned)
     _refuse_trained_in_test_set(part_of, recorded.parts_of(listed))
     if needs_folds:
         _require_full_masks(listed, part_of, config.num_folds)
@@ -183,7 +183,7 @@ def _inherited_test_set(
 def _report_earlier_test_set(
     part_of: Mapping[str, str], listed: Sequence[ListedSample], ancestors: Sequence[Assignments]
 ) -> None:
-    """Say what becomes of the test patients of the studies that are fine-tuned."""
+    """Say what becomes of the earlier studies' test patients; raise if there are no others."""
     locked = {
         patient_id
         for earlier in ancestors
@@ -193,6 +193,12 @@ def _report_earlier_test_set(
     if not locked:
         return
     num_kept = sum(part_of[patient_id] == TEST_PART for patient_id in locked)
+    if num_kept == len(part_of):
+        raise InputError(
+            f"all {num_kept} patients, such as {min(locked)}, are in the earlier study's test set",
+            "patients to train on",
+            "rename them if they only share their names, or add others",
+        )
     LOG.warning(
         "warning: %d patients were in the earlier study's test set, such as %s: %d stay locked, "
         "and %d are used for training. If they only share their names, rename them",
@@ -200,14 +206,12 @@ def _report_earlier_test_set(
     )
 
 
-def _refuse_held_out(
-    part_of: Mapping[str, str], seen: set[str], learned: set[str], *, needs_folds: bool
-) -> None:
+def _refuse_held_out(part_of: Mapping[str, str], seen: set[str], learned: set[str]) -> None:
     """Raise an `InputError` if the data set's own split would score `seen` patients as new."""
     for patient_id in sorted(seen):
         part = part_of[patient_id]
         # A training checks its own fold, which may be free of them, but it only knows the IDs.
-        is_hidden = needs_folds and patient_digest(patient_id) not in learned
+        is_hidden = patient_digest(patient_id) not in learned
         if part == TEST_PART or (part != TRAINING_PART and is_hidden):
             raise InputError(
                 f"the earlier model has learned from {patient_id}, whom the data set's own split "

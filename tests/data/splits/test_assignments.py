@@ -213,8 +213,17 @@ def test_a_renamed_patient_of_the_earlier_model_is_not_scored(tmp_path, earlier,
     folder, parts = earlier
     digest = f"digest{number_in(parts, 'fold0')}"
     renamed = ListedSample("new", "new", {}, image_digest=digest, published_part=part)
+    samples = [renamed, *cases(range(30, 40))]
+    # A later run may ask for the folds without splitting again.
     with pytest.raises(InputError, match="has learned from new"):
-        split(tmp_path, [renamed, *cases(range(30, 40))], earlier=folder, num_folds=1)
+        split(tmp_path, samples, needs_folds=False, earlier=folder, num_folds=1)
+
+
+def test_fine_tuning_stops_if_all_patients_are_locked(tmp_path, earlier):
+    folder, parts = earlier
+    samples = [sample for sample in cases(range(20)) if sample.patient_id in locked(parts)]
+    with pytest.raises(InputError, match="patients to train on"):
+        split(tmp_path, samples, needs_folds=False, earlier=folder)
 
 
 def test_names_that_the_earlier_model_knows_do_not_unlock_the_test_set(tmp_path, earlier):

@@ -100,6 +100,12 @@ def test_what_the_user_sets_is_not_inherited(first):
     assert {"intensity_window", "crop_vox"} <= set(settings.auto)
 
 
+def test_one_changed_key_of_the_network_leaves_the_others_inherited(first):
+    study = study_of(first / "data", train_model=tuning(first, network={"dimensions": 2}))
+    network = study.experiment("unet").settings.network
+    assert (list(network.channels), network.dimensions) == (NETWORK["channels"], 2)
+
+
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
@@ -113,7 +119,7 @@ def test_an_unusable_earlier_study_is_refused(first, settings, message):
         study_of(first / "data", **{"train_model": tuning(first)} | settings(first))
 
 
-def started(first, **changes):
+def started(first, network=NETWORK, **changes):
     """Return the earlier network, and one that starts from it in a run with these changes."""
     path = first / "results/train_model/unet/fold5_seed0/model.pt"
     model = load_model(path)
@@ -122,10 +128,19 @@ def started(first, **changes):
     run = model.run.with_settings(activation="sigmoid")
     earlier = create_task(run).build_network(seed=0)
     earlier.load_state_dict(model.weights)
-    run = run.with_settings(start_from=start_from).replace(**changes)
-    network = create_task(run).build_network(seed=1)
-    load_start(network, run)
-    return earlier.eval(), network.eval()
+    run = run.with_settings(start_from=start_from, network=network).replace(**changes)
+    tuned = create_task(run).build_network(seed=1)
+    load_start(tuned, run)
+    return earlier.eval(), tuned.eval()
+
+
+def test_a_changed_network_gets_the_layers_that_still_fit(first, caplog):
+    wider = NETWORK | {"channels": [*NETWORK["channels"][:-1], 24]}
+    earlier, tuned = started(first, wider)
+    assert torch.equal(next(tuned.parameters()), next(earlier.parameters()))
+    assert "weights start from random values" in caplog.text
+    with pytest.raises(InputError, match=r"remove train_model\.network"):
+        started(first, {"name": "strided_unet", "channels": [4, 8], "strides": [2]})
 
 
 def test_labels_keep_their_outputs_when_one_is_added_and_their_order_changes(first):

@@ -24,20 +24,37 @@ from quorum.learning.training.transfer import backbone_names, find_start, load_p
 def load_start(network: nn.Module, run: RunSpec) -> None:
     """Load the weights of `start_from` into a run's network, if its settings name any.
 
+    If the user has changed an earlier study's network, the layers that still fit are loaded.
+
     Raises:
         InputError: If the weights don't fit the network, or the images have another unit than the
             inherited window.
     """
-    if run.settings.start_from.study:
-        earlier = load_model(find_start(run.settings))
-        _require_same_units(earlier.run, run)
-        initial = network.state_dict()
-        weights = _matched_weights(earlier, run, initial)
-        if weights.keys() >= set(backbone_names(initial)):
-            network.load_state_dict(weights, strict=False)
-            LOG.info("starting from %d of %d weights", len(weights), len(initial))
-            return
-    load_pretrained(network, run.settings, run.num_channels)
+    if not run.settings.start_from.study:
+        load_pretrained(network, run.settings, run.num_channels)
+        return
+    earlier = load_model(find_start(run.settings))
+    _require_same_units(earlier.run, run)
+    initial = network.state_dict()
+    weights = _matched_weights(earlier, run, initial)
+    backbone = set(backbone_names(initial))
+    fitting = backbone & weights.keys()
+    if not fitting:
+        raise InputError(
+            f"no weight of the earlier {earlier.settings.network.name} fits this run's "
+            f"{run.settings.network.name}",
+            "a network that shares layers with the earlier one",
+            "remove train_model.network to inherit it, or start_from.study to train from nothing",
+        )
+    if fitting != backbone:
+        LOG.warning(
+            "warning: the network differs from the earlier one, so %d of its %d weights start from "
+            "random values",
+            len(backbone - fitting),
+            len(backbone),
+        )
+    network.load_state_dict(weights, strict=False)
+    LOG.info("starting from %d of %d weights", len(weights), len(initial))
 
 
 def _require_same_units(earlier: RunSpec, run: RunSpec) -> None:
