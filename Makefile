@@ -46,7 +46,8 @@ run: env  ## run the pipeline and print the report's path; DATA=folder for your 
 	@$(QUORUM) train $(OWN) $(ARGS)
 
 test: test-env  ## run the quick tests, with a whole tiny study
-	$(PYTEST) -m "not (slow or integration or release)" $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
+	$(PYTEST) -m "not (slow or integration or release)" --no-integration-files \
+	  $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
 
 test-integration: test-env  ## run the rest of test-full: whole runs, servers, browsers and real data
 	$(PYTEST) -m "(slow or integration) and not release" $(WORKERS) $(ARGS)

@@ -35,6 +35,28 @@ hypothesis.settings.register_profile("patient", deadline=None)
 hypothesis.settings.load_profile("patient")
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the flag of `make test`."""
+    parser.addoption(
+        "--no-integration-files",
+        action="store_true",
+        help="save the time to import the files that have only integration tests",
+    )
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Apply `--no-integration-files`. None leaves the decision to pytest."""
+    is_unwanted = config.getoption("--no-integration-files") and is_integration(collection_path)
+    return True if is_unwanted and collection_path.is_file() else None
+
+
+def is_integration(path: Path) -> bool:
+    """Return whether all tests of a file are integration tests."""
+    is_in_folder = path.parent.name in INTEGRATION_FOLDERS
+    is_of_extension = path.is_relative_to(ROOT / "workflow" / "extensions")
+    return (is_in_folder or is_of_extension) and path.stem != "test_tiny_run"
+
+
 def pytest_configure(config: pytest.Config) -> None:
     """Make the folder of `made_once` before the parallel workers start, unless one is given."""
     is_worker = hasattr(config, "workerinput")
@@ -54,10 +76,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     One worker makes the tiny run; tests that need it come later, so that no other worker waits.
     """
     for item in items:
-        is_in_folder = item.path.parent.name in INTEGRATION_FOLDERS
-        is_of_extension = item.path.is_relative_to(ROOT / "workflow" / "extensions")
-        is_integration = is_in_folder or is_of_extension or "real_data" in item.fixturenames
-        if is_integration and item.path.stem != "test_tiny_run":
+        if is_integration(item.path) or "real_data" in item.fixturenames:
             item.add_marker(pytest.mark.integration)
 
     files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}

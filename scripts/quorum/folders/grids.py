@@ -110,9 +110,11 @@ def enclosing_grid(path: str, headers: Mapping[str, Geometry]) -> CaseGrid:
     first = headers[path]
     grid = CaseGrid(path, first, first)
     crops = [geometry for other, geometry in headers.items() if _is_crop(other, geometry, grid)]
+    if not crops:
+        return grid
     indices = np.rint(np.vstack([_corners(one, first) for one in (first, *crops)])).astype(int)
     shape = np.ptp(indices, axis=0) + 1
-    if not crops or np.prod(shape, dtype=float) > MAX_VALUES:
+    if np.prod(shape, dtype=float) > MAX_VALUES:
         return grid
     return grid._replace(geometry=first.continued(indices.min(axis=0), shape))
 
@@ -144,11 +146,23 @@ def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
         return False
     if _has_no_position(path) or _has_no_position(grid.path):
         return True
-    return _share_a_transform(Path(path), Path(grid.path))
+    return _are_identical(geometry, grid.stored) or _share_a_transform(Path(path), Path(grid.path))
+
+
+def _are_identical(geometry: Geometry, other: Geometry) -> bool:
+    """Return whether two headers are the very same, as most are. That is quick to tell."""
+    pairs = zip(geometry.axes, other.axes, strict=True)
+    return (
+        all(np.array_equal(axis.centers_mm, its.centers_mm) for axis, its in pairs)
+        and np.array_equal(geometry.origin_lps_mm, other.origin_lps_mm)
+        and np.array_equal(geometry.direction, other.direction)
+    )
 
 
 def _find_placement(path: str, geometry: Geometry, grid: CaseGrid) -> Placement:
     """Return how a mask's header relates to its grid's; raises `Dropped` if it can't be true."""
+    if _are_identical(geometry, grid.stored):
+        return "as stored"
     own, wanted = _canonical(geometry), _canonical(grid.stored)
     is_segmentation = path.lower().endswith(".seg.nrrd")
     if _has_no_position(path) or _has_no_position(grid.path):
