@@ -23,7 +23,7 @@ from quorum.folders.reading import read_masks
 from quorum.folders.settings import open_question
 from quorum.folders.survey import CaseSurvey
 from quorum.images.mask import Mask
-from quorum.images.sparse_masks import skipped_in_structures
+from quorum.images.sparse_masks import are_strokes, skipped_in_structures
 
 # ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
 _MIN_READERS_DICE = 0.3
@@ -52,23 +52,25 @@ _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 _Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
 """A case's masks that aren't empty, by reader and structure."""
 _Pairs: TypeAlias = Sequence[tuple[Mask, Mask]]
-_Read: TypeAlias = Callable[[Case], _Drawn]
+ReadDrawn: TypeAlias = Callable[[Case], _Drawn]
 
 
-def check_masks(cases: Sequence[Case], table: FileTable, root: Path) -> list[str]:
-    """Return a sentence for each sign that masks aren't what they were taken for.
-
-    Only a few cases are read for this.
-    """
+def cached_reader(cases: Sequence[Case], root: Path) -> ReadDrawn:
+    """Return a function that reads the masks of these cases, and keeps a few for the next check."""
     case_by_name = {case.name: case for case in cases}
 
     @functools.lru_cache(maxsize=4 * _CASES_PER_SOURCE)
     def read_by_name(name: str) -> _Drawn:
         return _read_drawn(case_by_name[name], root)
 
-    def read(case: Case) -> _Drawn:
-        return read_by_name(case.name)
+    return lambda case: read_by_name(case.name)
 
+
+def check_masks(cases: Sequence[Case], table: FileTable, root: Path, read: ReadDrawn) -> list[str]:
+    """Return a sentence for each sign that masks aren't what they were taken for.
+
+    Only a few cases are read for this.
+    """
     compared = [read(case) for case in _cases_to_compare(cases)]
     warnings = [
         *_unread_annotations(table, root),
@@ -122,13 +124,11 @@ def check_skipped_slices(
 
 
 def check_key_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path, read: ReadDrawn
 ) -> list[str]:
     """Return a sentence if readers seem to draw one slice of each volume. Only a few are read."""
     sampled = _spread(_volumes(cases, surveys))
-    if len(sampled) < _MIN_CASES_OF_HABIT:
-        return []
-    if not all(_has_single_slice(case, root) for case in sampled):
+    if not _holds_for_most(sampled, lambda case: _has_single_slice(case, root, read)):
         return []
     return [
         "a structure seems to be drawn on one slice of each volume, and counts as absent from the "
@@ -136,11 +136,24 @@ def check_key_slices(
     ]
 
 
+def check_strokes(cases: Sequence[Case], read: ReadDrawn) -> list[str]:
+    """Return a sentence if masks look like scribbles on an undrawn 0. Only a few are read."""
+    drawn = [case for case in cases if case.masks and len(case.legend.structures) > 1]
+    sampled = _spread([case for case in drawn if not case.legend.ignored])
+    if not _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
+        return []
+    return [
+        "the masks look like scribbles, but everything around the strokes counts as background; if "
+        "0 wasn't drawn, add the lines `ignore: 0` and `background: N`, where N is the label of "
+        "your strokes on the background"
+    ]
+
+
 def check_single_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path, read: ReadDrawn
 ) -> list[str]:
     """Return a sentence if `empty_slices: not_drawn` can't apply, for want of a second slice."""
-    single = [case for case in _volumes(cases, surveys) if _has_single_slice(case, root)]
+    single = [case for case in _volumes(cases, surveys) if _has_single_slice(case, root, read)]
     if not single:
         return []
     return [
@@ -208,15 +221,19 @@ def _count_and_name(cases: Sequence[Case]) -> str:
     return f"{len(cases)} of the cases, such as {names}"
 
 
-def _has_single_slice(case: Case, root: Path) -> bool:
+def _holds_for_most(cases: Sequence[Case], condition: Callable[[Case], bool]) -> bool:
+    return 2 * sum(map(condition, cases)) > len(cases)
+
+
+def _has_only_strokes(drawn: _Drawn) -> bool:
+    return any(are_strokes(list(masks.values())) for masks in drawn.values())
+
+
+def _has_single_slice(case: Case, root: Path, read: ReadDrawn) -> bool:
     """Return whether a structure is on one slice, in a case that counts as fully drawn."""
-    try:
-        masks = read_masks(case, root)
-    except Dropped:
-        return False
-    everything = (mask for drawn in masks.drawn.values() for mask in drawn.values())
-    is_flat = any(mask.num_voxels and min(mask.inside.shape) == 1 for mask in everything)
-    return is_flat and not masks.is_sparse
+    everything = (mask for masks in read(case).values() for mask in masks.values())
+    is_flat = any(min(mask.inside.shape) == 1 for mask in everything)
+    return is_flat and not has_sparse_masks(case, root)
 
 
 def _skips_slices(case: Case, root: Path) -> bool:
@@ -253,20 +270,11 @@ def _cases_to_compare(cases: Sequence[Case]) -> list[Case]:
     return list({case.name: case for case in chosen}.values())
 
 
-def empty_readers(cases: Sequence[Case], root: Path) -> Iterator[str]:
+def empty_readers(cases: Sequence[Case], read: ReadDrawn) -> Iterator[str]:
     """Yield a sentence for each reader whose masks are all empty."""
     by_reader = _cases_by_reader(cases)
-    # A case holds all readers' masks, so reading it once can clear several readers.
-    cleared: set[str] = set()
     for reader, own in by_reader.items():
-        for case in own:
-            if reader in cleared:
-                break
-            drawn = _read_drawn(case, root)
-            cleared |= {name for name, masks in drawn.items() if masks}
-            if reader not in drawn:
-                cleared.add(reader)  # Their masks are unreadable here, so they may not be empty.
-        if reader not in cleared:
+        if all(read(case).get(reader) == {} for case in own):
             whose = f" of {reader}" if len(by_reader) > 1 else ""
             yield f"the masks{whose} are empty in all {len(own)} cases"
 
@@ -338,7 +346,7 @@ def _match(structure: str, mask: Mask, others: Mapping[str, Mask]) -> str:
     return next((name for name in others if mask.dice(others[name]) >= _SAME_DICE), structure)
 
 
-def _swapped_between_sites(cases: Sequence[Case], read: _Read) -> Iterator[str]:
+def _swapped_between_sites(cases: Sequence[Case], read: ReadDrawn) -> Iterator[str]:
     """Yield two structures whose order of size is reversed between two sites, or two parts."""
     by_source = defaultdict(list)
     for case in cases:

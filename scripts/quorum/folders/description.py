@@ -200,19 +200,22 @@ def _describe(query: FolderQuery, threads: int) -> FolderDescription:
         annotations.refuse_foreign_format(query)
     draft.decide(threads)
     table = draft.table
+    cases = draft.described_cases()
+    read = checks.cached_reader(cases, query.root)
     warnings = [
         *checks.unread_masks(table, query.root),
-        *checks.empty_readers(draft.described_cases(), query.root),
-        *checks.check_masks(draft.described_cases(), table, query.root),
+        *checks.empty_readers(cases, read),
+        *checks.check_masks(cases, table, query.root, read),
     ]
     if warnings and table.is_guessed:
         guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
         raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
     if draft.needs_images and not query.settings.empty_slices:
-        warnings += checks.check_skipped_slices(draft.described_cases(), draft.surveys, query.root)
-        warnings += checks.check_key_slices(draft.described_cases(), draft.surveys, query.root)
+        warnings += checks.check_skipped_slices(cases, draft.surveys, query.root)
+        warnings += checks.check_key_slices(cases, draft.surveys, query.root, read)
     elif draft.needs_images and draft.legend.has_skipped_slices:
-        warnings += checks.check_single_slices(draft.described_cases(), draft.surveys, query.root)
+        warnings += checks.check_single_slices(cases, draft.surveys, query.root, read)
+    warnings += checks.check_strokes(cases, read)
     warnings += doubts_about_classes({case.category for case in draft.cases if case.category})
     return draft.finish([*warnings, *checks.shared_patients(table)])
 
@@ -232,7 +235,9 @@ def _trial(query: FolderQuery, message: str) -> trials.Trial:
         fullest = sorted(some, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
         draft.cases = list({case.name: case for case in named + fullest}.values())
         draft.decide(threads=1)
-        warnings = checks.check_masks(draft.described_cases(), draft.table, query.root)
+        cases = draft.described_cases()
+        read = checks.cached_reader(cases, query.root)
+        warnings = checks.check_masks(cases, draft.table, query.root, read)
         if not draft.cases and draft.excluded:
             reason = Dropped(*draft.excluded[-1].dropped or ("", ""))
             warnings = [f"the cases that were tried can't be used: {reason}"]

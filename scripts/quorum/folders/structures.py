@@ -43,7 +43,8 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
     """Check that 0 surrounds the structures, given the mask files by path.
 
     Raises:
-        InputError: If most masks have another label in all their corners, or one seems inverted.
+        InputError: If most masks have another label in all their corners, one seems inverted, or
+            a label seems to mark the slices that weren't drawn.
     """
     files = {path: file for path, file in files.items() if file.corner_label not in ignored}
     # A tile can be wholly inside a structure, so it only counts if all are like that.
@@ -69,12 +70,22 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
                     *_ignore_line_if_scribbled(file.corner_label, [file]),
                     "background: 0",
                 )
+    for label in {label for file in files.values() for label in file.filling_labels} - set(ignored):
+        with_label = [file for file in files.values() if label in file.labels]
+        always_fills = all(label in file.filling_labels for file in with_label)
+        if always_fills and (ignore_line := _ignore_line_if_scribbled(label, with_label)):
+            raise open_question(
+                f"{format_label(label)} fills whole slices in {len(with_label)} masks",
+                "to be told whether it marks the slices that weren't drawn",
+                *ignore_line,
+                "background: 0",
+            )
 
 
-def _ignore_line_if_scribbled(corner_label: int, files: Iterable[MaskValues]) -> list[str]:
+def _ignore_line_if_scribbled(label: int, files: Iterable[MaskValues]) -> list[str]:
     """Return the line that marks a label as not drawn, if 0 and a structure are drawn in it."""
-    may_be_scribbles = any({0, corner_label} < set(file.labels) for file in files)
-    return [f"ignore: {yaml_label(corner_label)}"] if may_be_scribbles else []
+    may_be_scribbles = any({0, label} < set(file.labels) for file in files)
+    return [f"ignore: {yaml_label(label)}"] if may_be_scribbles else []
 
 
 def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[Structure, ...]:

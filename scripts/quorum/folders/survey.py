@@ -5,7 +5,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
-from itertools import pairwise
+from itertools import groupby, pairwise
 from pathlib import Path
 from typing import Self, TypeVar
 
@@ -102,6 +102,8 @@ class MaskValues:
     labels: tuple[int, ...]
     corner_label: int | None
     """The label in all corners, if they have the same."""
+    filling_labels: frozenset[int]
+    """The labels other than 0 that fill whole slices of a volume, with other slices in between."""
     segments: tuple[NamedLabel, ...]
     palette: dict[int, int]
     placement: Placement
@@ -120,6 +122,7 @@ class MaskValues:
         return cls(
             labels=tuple(label for label in labels if label not in file.ignored) or (0,),
             corner_label=corners.pop() if len(corners) == 1 else None,
+            filling_labels=_filling_labels(placed[0]),
             segments=file.segments,
             palette=file.palette,
             placement=placement,
@@ -414,6 +417,23 @@ def _lacks_intercept(values: Array) -> bool:
         return False
     # Padding has one value, unlike the air around dense bone.
     return not np.ptp(values[values < _AIR_HU])
+
+
+def _filling_labels(labels: Array) -> frozenset[int]:
+    if min(labels.shape) == 1:
+        return frozenset()
+    found = set()
+    for axis in range(3):
+        fillings = map(_only_label, np.moveaxis(labels, axis, 0))
+        num_runs = Counter(label for label, _ in groupby(fillings))
+        found |= {label for label, count in num_runs.items() if label and count > 1}
+    return frozenset(found)
+
+
+def _only_label(plane: Array) -> int:
+    """Return the label that a slice has everywhere, or else 0."""
+    label = int(plane[0, 0])
+    return label if label and (plane == label).all() else 0
 
 
 def _skips_slices(labels: Array, background: int) -> bool:

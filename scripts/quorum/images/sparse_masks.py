@@ -27,6 +27,8 @@ _MARGIN_SHARE = 0.25
 # ASSUME: so many dots of background per drawn voxel are enough to learn from, and few enough for
 # the strokes to prevail where an unmarked structure looks like a marked one (choice).
 _DOTS_PER_DRAWN_VOXEL = 0.5
+# ASSUME: a brush stroke is at least this many times as long as it is wide (choice).
+_MIN_STROKE_ELONGATION = 3
 _UNDRAWN = -1
 
 
@@ -110,6 +112,25 @@ def is_sparse(is_segmented: BoolArray, is_undrawn: BoolArray) -> bool:
     return bool(is_outline_open and is_more_than_rim)
 
 
+def are_strokes(masks: Sequence[Mask]) -> bool:
+    """Return whether several masks look like scribbles: thin lines that don't touch each other.
+
+    They are judged in the slice that has most of their voxels. One mask alone could be vessels.
+    """
+    if len(masks) < 2:
+        return False
+    union = Mask.merge(masks[0].shape, masks)
+    counts = [np.count_nonzero(union.inside, axis=axes) for axes in ((1, 2), (0, 2), (0, 1))]
+    axis = int(np.argmax([count.max() for count in counts]))
+    planes = [mask.within(union.box).take(counts[axis].argmax(), axis) for mask in masks]
+    planes = [plane for plane in planes if plane.any()]
+    are_touching = any(
+        (scipy.ndimage.binary_dilation(first) & second).any()
+        for first, second in itertools.combinations(planes, 2)
+    )
+    return len(planes) > 1 and not are_touching and all(map(_is_stroke, planes))
+
+
 def skipped_slices(mask: Mask) -> Mask | None:
     """Return the empty slices that a reader skipped, who drew only every few; None if none.
 
@@ -148,6 +169,15 @@ def with_touched_components(drawn: Mask, predicted: Mask) -> Mask:
         drawn.within(predicted.box) & predicted.inside, np.ones((3, 3, 3)), predicted.inside
     )
     return Mask.merge(drawn.shape, [drawn, Mask(predicted.shape, predicted.box, confirmed)])
+
+
+def _is_stroke(plane: BoolArray) -> bool:
+    """Return whether the largest piece of a 2D mask is much longer than it is wide."""
+    pieces, _ = scipy.ndimage.label(plane, np.ones((3, 3)))
+    largest = pieces == np.bincount(pieces[plane]).argmax()
+    width = 2 * scipy.ndimage.distance_transform_edt(np.pad(largest, 1)).max() - 1
+    length = np.count_nonzero(largest) / width
+    return bool(length >= _MIN_STROKE_ELONGATION * max(width, 2))
 
 
 def _are_every_few(slices: BoolArray, drawn: IntArray) -> bool:

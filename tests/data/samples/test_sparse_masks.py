@@ -10,7 +10,12 @@ from quorum.data.datasets.folder import FolderSource
 from quorum.folders.description import describe_folder
 from quorum.folders.settings import FolderSettings
 from quorum.images.mask import Mask
-from quorum.images.sparse_masks import is_sparse, skipped_slices, with_touched_components
+from quorum.images.sparse_masks import (
+    are_strokes,
+    is_sparse,
+    skipped_slices,
+    with_touched_components,
+)
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
 SHAPE = (24, 40, 40)
@@ -125,8 +130,38 @@ def test_other_ways_of_skipping_slices_stop_the_run_too(tmp_path, labels):
         describe_folder(tmp_path, FolderSettings(ignore=UNDRAWN))
 
 
-def test_one_slice_of_each_volume_is_warned_of(tmp_path):
-    save_pairs(tmp_path, [(BALL & (Z == 12)).astype(np.uint8)] * 3, noisy_ball)
+def test_an_undeclared_label_on_whole_slices_is_offered_the_line_that_ignores_it(tmp_path):
+    # The first slice is drawn, so the corners differ.
+    labels = np.where(Z % 4 == 0, BALL, UNDRAWN).astype(np.uint8)
+    save_pairs(tmp_path, [labels, BALL.astype(np.uint8)], noisy_ball)
+    follow_advice(tmp_path, "9 fills whole slices")
+    assert describe_folder(tmp_path).sparse_cases == {"c0"}
+
+
+def test_strokes_on_an_unpainted_zero_are_warned_of_until_it_is_ignored(tmp_path):
+    strokes = [(X == Y) & (RADIUS < 8), np.abs(RADIUS - 11) < 0.5]
+    painted = np.select(strokes, [1, 2]).astype(np.uint8)
+    save_pairs(tmp_path, [painted] * 2, noisy_ball)
+    (warning,) = describe_folder(tmp_path).warnings
+    assert "`ignore: 0` and `background: N`" in warning
+    description = describe_folder(tmp_path, FolderSettings(ignore=0, background=2))
+    assert description.sparse_cases == {"c0", "c1"}
+    assert not description.warnings
+
+
+@pytest.mark.parametrize(
+    "masks",
+    [[BALL, np.abs(RADIUS - 11) < 0.5], [(Z == 5) & (X == 9), (Z == 5) & (Y == 9) & (X != 9)]],
+    ids=["an organ in a shell", "vessels that cross"],
+)
+def test_thin_structures_are_no_strokes(masks):
+    assert not are_strokes([Mask.of(mask) for mask in masks])
+
+
+@pytest.mark.parametrize("others", [[], [BALL], [BALL & False]], ids=["alone", "full", "empty"])
+def test_one_slice_of_most_volumes_is_warned_of(tmp_path, others):
+    masks = [BALL & (Z == 12)] * 2 + others
+    save_pairs(tmp_path, [mask.astype(np.uint8) for mask in masks], noisy_ball)
     (warning,) = describe_folder(tmp_path).warnings
     assert "one slice of each volume" in warning
 
