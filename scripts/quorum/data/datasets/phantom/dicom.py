@@ -6,9 +6,10 @@ from pathlib import Path
 from typing import NamedTuple, SupportsFloat
 
 import numpy as np
-import pydicom
 from numpy.typing import NDArray
 from pydicom.dataset import Dataset, FileMetaDataset
+from pydicom.filebase import DicomBytesIO
+from pydicom.filewriter import write_data_element, write_file_meta_info
 from pydicom.uid import UID, CTImageStorage, ExplicitVRLittleEndian
 from pydicom.valuerep import format_number_as_ds
 
@@ -20,6 +21,8 @@ _INTERCEPT_HU = -1024
 _DATE = "20000101"
 _TIME = "000000"
 _IMPLEMENTATION_UID = UID("2.25.284270817463095013047012936021471385094")
+# PS3.10 section 7.1: a preamble, and a prefix.
+_FILE_START = bytes(128) + b"DICM"
 
 
 class SliceFile(NamedTuple):
@@ -41,6 +44,7 @@ def series_header(
     """
     header = Dataset()
     header.file_meta = FileMetaDataset()
+    header.file_meta.MediaStorageSOPClassUID = CTImageStorage
     header.file_meta.TransferSyntaxUID = ExplicitVRLittleEndian
     header.file_meta.ImplementationClassUID = _IMPLEMENTATION_UID
     header.SpecificCharacterSet = "ISO_IR 100"
@@ -63,22 +67,15 @@ def write_slices(
     `header` is from `series_header`; `planes_hu` has (rows, columns) for each of the slab's slices.
     """
     images_uid = str(header.SeriesInstanceUID)
-    corner_x = _decimal_string(slab.x_of(0))
-    corner_y = _decimal_string(slab.y_of(0))
+    # `save_as` would encode these again for every slice, which takes most of its time.
+    shared_elements = _encode_elements(header)
     files = []
     for number, (z_mm, plane_hu) in enumerate(zip(slab.z_mm, planes_hu, strict=True), start=1):
         instance_uid = phantom_uid("slice", images_uid, number)
-        header.SOPInstanceUID = instance_uid
-        header.InstanceNumber = number
-        header.ImagePositionPatient = [corner_x, corner_y, _decimal_string(z_mm)]
-        header.SliceLocation = _decimal_string(z_mm)
-        pixels = (plane_hu - np.int16(_INTERCEPT_HU)).astype("<i2")
-        header.add_new("PixelData", "OW", pixels.tobytes())
+        header.file_meta.MediaStorageSOPInstanceUID = instance_uid
+        own_elements = _encode_elements(_slice_elements(instance_uid, number, slab, z_mm, plane_hu))
         path = folder / f"{number:04d}.dcm"
-        header.save_as(path, enforce_file_format=True)
-        if number == 1:
-            # Faster: pydicom writes elements that it has read without encoding them again.
-            header = pydicom.dcmread(path)
+        _write_file(path, header.file_meta, shared_elements | own_elements)
         relative_path = f"{folder.name}/{path.name}"
         files.append(SliceFile(images_uid, relative_path, instance_uid, path.stat().st_size))
     return files
@@ -91,6 +88,44 @@ def phantom_uid(*parts: str | int) -> str:
     """
     text = "\n".join(["quorum-phantom", *map(str, parts)])
     return f"2.25.{uuid.uuid5(uuid.NAMESPACE_OID, text).int}"
+
+
+def _slice_elements(
+    instance_uid: str, number: int, slab: Slab, z_mm: float, plane_hu: NDArray[np.int16]
+) -> Dataset:
+    """Return the elements in which a slice differs from the others of its series."""
+    elements = Dataset()
+    elements.SOPInstanceUID = instance_uid
+    elements.InstanceNumber = number
+    corner_mm = (float(slab.x_of(0)), float(slab.y_of(0)), z_mm)
+    elements.ImagePositionPatient = [_decimal_string(value) for value in corner_mm]
+    elements.SliceLocation = _decimal_string(z_mm)
+    pixels = (plane_hu - np.int16(_INTERCEPT_HU)).astype("<i2", copy=False)
+    elements.add_new("PixelData", "OW", pixels.tobytes())
+    return elements
+
+
+def _encode_elements(dataset: Dataset) -> dict[int, bytes]:
+    """Return each element by its tag, in explicit VR little endian."""
+    character_set = dataset.get("SpecificCharacterSet")
+    encoded: dict[int, bytes] = {}
+    for element in dataset:
+        buffer = DicomBytesIO()
+        buffer.is_implicit_VR = False
+        buffer.is_little_endian = True
+        write_data_element(buffer, element, character_set)
+        encoded[int(element.tag)] = buffer.getvalue()
+    return encoded
+
+
+def _write_file(path: Path, file_meta: FileMetaDataset, elements: dict[int, bytes]) -> None:
+    """Write a DICOM file with the results of `_encode_elements`, in the order of their tags."""
+    start = DicomBytesIO()
+    start.write(_FILE_START)
+    write_file_meta_info(start, file_meta)
+    with open(path, "wb") as stream:
+        stream.write(start.getvalue())
+        stream.writelines(elements[tag] for tag in sorted(elements))
 
 
 def _decimal_string(value: SupportsFloat) -> str:

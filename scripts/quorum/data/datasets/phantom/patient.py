@@ -19,7 +19,9 @@ from quorum.data.datasets.phantom.vessels import Tubes, grow_vessels
 # A cube is 40 mm high.
 _CUBE_HALF_HEIGHT_MM = 20.0
 # For the blur, and for interpolation between pixels.
-_WINDOW_MARGIN_MM = 8.0
+_WINDOW_MARGIN_MM = 5.0
+# For interpolation between slices, which may be thick.
+_HEIGHT_MARGIN_MM = 8.0
 # Rendering this many takes about 150 MB.
 _SLICES_PER_CHUNK = 16
 _MAX_NOISE_CORRELATION = 0.9
@@ -146,7 +148,7 @@ def _nodules_near(
     """Return the nodules whose cubes need some of these ascending slices; without cubes, all."""
     if cube_mm is None:
         return nodules
-    reach_mm = cube_mm[0] / 2 + _WINDOW_MARGIN_MM
+    reach_mm = cube_mm[0] / 2 + _HEIGHT_MARGIN_MM
     return [one for one in nodules if z_mm[0] - reach_mm <= one.center_z_mm <= z_mm[-1] + reach_mm]
 
 

@@ -1,6 +1,7 @@
 """The phantom scanner: from a chest, its vessels and nodules to noisy, blurred slices in HU."""
 
 import functools
+import math
 from collections.abc import Sequence
 
 import numpy as np
@@ -30,6 +31,7 @@ _BLUR_SIGMA_MM = 0.6
 # ASSUME: noise power rises with frequency and ends at 0.6 of the Nyquist frequency (filtered back
 # projection: ramp times a smooth apodisation)
 _NOISE_CUTOFF = 0.6
+_NOISE_PHASES = np.exp(2j * np.pi * np.arange(256) / 256).astype(np.complex64)
 _HU_RANGE = (-1024, 3071)
 
 
@@ -53,7 +55,7 @@ def render_slices(
     """
     step = slab.node_step_px
     vessel_share = draw_tubes(tubes, slab)
-    surfaces = surfaces_at_nodes(chest, slab)
+    surfaces = np.stack(surfaces_at_nodes(chest, slab), axis=1)
     y_mm = slab.y_of(slab.rows).astype(np.float32)
     plain_lung_hu = _LUNG_HU + (_LUNG_GRADIENT_HU * y_mm / chest.half_depth_mm)[:, None]
     # `texture` has the nodes of whole slices; only those of the window are needed.
@@ -63,30 +65,24 @@ def render_slices(
 
     image = np.empty_like(vessel_share)
     for index in range(len(image)):
-        slice_surfaces = Surfaces(*(interpolate_nodes(nodes[index], step) for nodes in surfaces))
+        slice_surfaces = Surfaces(*interpolate_nodes(surfaces[index], step))
         lung_hu = plain_lung_hu + _LUNG_TEXTURE_HU * interpolate_nodes(window_texture[index], step)
         plane = _render_tissues(slice_surfaces, lung_hu, vessel_share[index])
         _render_nodules(plane, first_slice + index, bodies, corner)
-        image[index] = ndimage.gaussian_filter(plane, sigma_px, mode="nearest", truncate=3)
+        image[index] = plane
+    ndimage.gaussian_filter(image, sigma_px, output=image, mode="nearest", truncate=3, axes=(1, 2))
     return image
 
 
 def interpolate_nodes(nodes: FloatArray, step_px: int = NODE_STEP_PX) -> FloatArray:
     """Return float32 values at every pixel, interpolated linearly between a slice's nodes.
 
-    `nodes` is (rows, columns), `step_px` apart. The pixels end before the last node of each axis.
+    `nodes` is (..., rows, columns), `step_px` apart. The pixels end before the last node of each
+    axis.
     """
-    num_rows, num_columns = ((num_nodes - 1) * step_px for num_nodes in nodes.shape)
     # First fill in the columns of those rows that have nodes, then the rows between them.
-    node_rows = np.empty((len(nodes), num_columns), np.float32)
-    increments = np.diff(nodes, axis=1)
-    for offset in range(step_px):
-        node_rows[:, offset::step_px] = nodes[:, :-1] + np.float32(offset / step_px) * increments
-    pixels = np.empty((num_rows, num_columns), np.float32)
-    increments = np.diff(node_rows, axis=0)
-    for offset in range(step_px):
-        pixels[offset::step_px] = node_rows[:-1] + np.float32(offset / step_px) * increments
-    return pixels
+    node_rows = _interpolate_rows(nodes.swapaxes(-1, -2), step_px).swapaxes(-1, -2)
+    return _interpolate_rows(node_rows, step_px)
 
 
 def lung_texture(slab: Slab, rng: np.random.Generator) -> FloatArray:
@@ -125,8 +121,8 @@ def noise_slices(
     for _ in range(num_slices):
         noise = _filtered_noise(window, rng) * sigma_hu
         if previous is not None and correlation > 0:
-            noise = correlation * previous + np.sqrt(1 - correlation**2) * noise
-        previous = noise.astype(np.float32)
+            noise = correlation * previous + math.sqrt(1 - correlation**2) * noise
+        previous = noise.astype(np.float32, copy=False)
         planes.append(previous)
     return np.stack(planes)
 
@@ -135,6 +131,16 @@ def to_pixels(image_hu: FloatArray) -> NDArray[np.int16]:
     """Return HU as integers within a CT scanner's range."""
     pixels: NDArray[np.int16] = np.clip(np.rint(image_hu), *_HU_RANGE).astype(np.int16)
     return pixels
+
+
+def _interpolate_rows(nodes: FloatArray, step_px: int) -> FloatArray:
+    """Return `step_px` rows for each row of (..., rows, columns) but the last, as float32."""
+    nodes = np.ascontiguousarray(nodes, np.float32)
+    fractions = np.arange(step_px, dtype=np.float32)[:, None] / step_px
+    # (..., rows - 1, step_px, columns)
+    rows: FloatArray = fractions * np.diff(nodes, axis=-2)[..., None, :]
+    rows += nodes[..., :-1, None, :]
+    return rows.reshape(*nodes.shape[:-2], -1, nodes.shape[-1])
 
 
 def _render_tissues(
@@ -153,7 +159,7 @@ def _render_tissues(
     plane += shares.lung * (lung_hu - plane)
     plane += shares.airway * (AIR_HU - plane)
     plane += vessel_share * np.maximum(_VESSEL_HU - plane, 0)
-    return plane.astype(np.float32)
+    return plane.astype(np.float32, copy=False)
 
 
 def _render_nodules(
@@ -175,15 +181,14 @@ def _render_nodules(
 def _filtered_noise(window: tuple[slice, slice], rng: np.random.Generator) -> FloatArray:
     """Return one slice's noise with unit variance: the window's (rows, columns).
 
-    Its spectrum is drawn directly, and only where `_noise_amplitudes` isn't 0. That takes a quarter
-    of the random numbers that white noise would.
+    Each frequency of `_noise_amplitudes` gets a random phase. A pixel is the sum of 37,000 such
+    waves, so it is normally distributed, although no costly normal numbers are drawn.
     """
     rows, columns = window
     is_in_band, amplitudes = _noise_amplitudes()
-    # Pairs of real and imaginary parts.
-    white_spectrum = rng.standard_normal(2 * len(amplitudes), np.float32).view(np.complex64)
+    choices = rng.integers(len(_NOISE_PHASES), size=len(amplitudes), dtype=np.uint8)
     spectrum = np.zeros(is_in_band.shape, np.complex64)
-    spectrum[is_in_band] = amplitudes * white_spectrum
+    spectrum[is_in_band] = amplitudes * _NOISE_PHASES.take(choices)
     row_spectra = fft.ifft(spectrum, axis=0, norm="forward", overwrite_x=True)[rows]
     noise: FloatArray = fft.irfft(row_spectra, AXIAL_PIXELS, norm="forward")[:, columns]
     return noise
@@ -205,6 +210,6 @@ def _noise_amplitudes() -> tuple[BoolArray, FloatArray]:
     amplitude = np.sqrt(frequency + 0.02) * apodisation * is_in_band
     # Each column but the first stands for two frequencies, with a real and an imaginary part. The
     # first keeps only the real part, so it is raised to have the power of one frequency.
-    variance = 2 * (amplitude[:, 0] ** 2).sum() + 4 * (amplitude[:, 1:] ** 2).sum()
+    variance = (amplitude[:, 0] ** 2).sum() + 2 * (amplitude[:, 1:] ** 2).sum()
     amplitude[:, 0] *= np.sqrt(2)
     return is_in_band, (amplitude[is_in_band] / np.sqrt(variance)).astype(np.float32)

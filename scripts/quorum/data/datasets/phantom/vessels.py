@@ -74,13 +74,13 @@ def draw_tubes(tubes: Tubes, slab: Slab) -> FloatArray:
     z_mm = (slab.z_mm[:, None] + plane_offsets_mm).astype(np.float32)
     y_mm = slab.y_of(slab.rows).astype(np.float32)
     x_mm = slab.x_of(slab.columns).astype(np.float32)
-    pixel_mm = np.float32(slab.pixel_mm)
 
     share = np.zeros((len(z_mm), len(y_mm), len(x_mm)), np.float32)
     for tube, box in _visible_tubes(tubes, slab):
         slices, rows, columns = box
-        tube_share = _tube_share(tube, z_mm[slices], y_mm[rows], x_mm[columns], pixel_mm)
-        np.maximum(share[box], tube_share, out=share[box])
+        tube_share = _tube_share(tube, z_mm[slices], y_mm[rows], x_mm[columns], slab.pixel_mm)
+        in_box = share[box]
+        np.maximum(in_box, tube_share, out=in_box)
     return share
 
 
@@ -193,8 +193,8 @@ def _distance_to_axes(tubes: Tubes, point: FloatArray) -> FloatArray:
     return distances
 
 
-def _visible_tubes(tubes: Tubes, slab: Slab) -> Iterator[tuple[FloatArray, tuple[slice, ...]]]:
-    """Yield each tube that the slab shows, as float32, with its slices, rows and columns."""
+def _visible_tubes(tubes: Tubes, slab: Slab) -> Iterator[tuple[list[float], tuple[slice, ...]]]:
+    """Yield each tube that the slab shows, with its slices, rows and columns."""
     margins = tubes[:, _RADII].max(axis=1, keepdims=True) + slab.pixel_mm
     low_x, low_y, low_z = (np.minimum(tubes[:, _START], tubes[:, _END]) - margins).T
     high_x, high_y, high_z = (np.maximum(tubes[:, _START], tubes[:, _END]) + margins).T
@@ -204,9 +204,10 @@ def _visible_tubes(tubes: Tubes, slab: Slab) -> Iterator[tuple[FloatArray, tuple
     first_columns, stop_columns = _window_ranges(slab.column_of([low_x, high_x]), slab.columns)
     starts = np.column_stack([first_slices, first_rows, first_columns])
     stops = np.column_stack([stop_slices, stop_rows, stop_columns])
-    for index in np.flatnonzero((starts < stops).all(axis=1)):
-        box = tuple(map(slice, starts[index].tolist(), stops[index].tolist()))
-        yield tubes[index].astype(np.float32), box
+    is_visible = (starts < stops).all(axis=1)
+    visible = (array[is_visible].tolist() for array in (tubes, starts, stops))
+    for tube, start, stop in zip(*visible, strict=True):
+        yield tube, tuple(map(slice, start, stop))
 
 
 def _window_ranges(ends_px: FloatArray, rendered: IntArray) -> tuple[IntArray, IntArray]:
@@ -222,41 +223,35 @@ def _window_ranges(ends_px: FloatArray, rendered: IntArray) -> tuple[IntArray, I
 
 
 def _tube_share(
-    tube: FloatArray, z_mm: FloatArray, y_mm: FloatArray, x_mm: FloatArray, pixel_mm: np.float32
+    tube: list[float], z_mm: FloatArray, y_mm: FloatArray, x_mm: FloatArray, pixel_mm: float
 ) -> FloatArray:
     """Return the share of each voxel that one row of `Tubes` fills, (slices, rows, columns).
 
     `z_mm` is (slices, sub-planes), `y_mm` (rows,) and `x_mm` (columns,). This is the scanner's
-    inner loop, so it reuses its temporary arrays. The arguments stay unchanged.
+    inner loop, and its arrays are small, so it calls NumPy as seldom as it can.
     """
-    start_radius, end_radius = tube[_RADII]
-    axis = tube[_END] - tube[_START]
-    x = x_mm[None, :] - tube[0]
-    y = y_mm[:, None] - tube[1]
-    z = z_mm[:, :, None, None] - tube[2]
+    start_x, start_y, start_z, end_x, end_y, end_z, start_radius, end_radius = tube
+    axis_x = end_x - start_x
+    axis_y = end_y - start_y
+    axis_z = end_z - start_z
+    squared_length = max(axis_x**2 + axis_y**2 + axis_z**2, 1e-6)
+    x = x_mm - start_x
+    y = y_mm[:, None] - start_y
+    z = z_mm[:, :, None, None] - start_z
 
     # The nearest point of the axis, from 0 at its start to 1 at its end.
-    along = x * axis[0] + y * axis[1] + z * axis[2]
-    along /= max(float((axis**2).sum()), 1e-6)
-    _clip_to_unit(along)
-    squared_distance = (x - along * axis[0]) ** 2
-    squared_distance += (y - along * axis[1]) ** 2
-    squared_distance += (z - along * axis[2]) ** 2
+    projection = x * axis_x + y * axis_y + z * axis_z
+    along = (projection / squared_length).clip(0, 1)
+    # The law of cosines. Rounding can make the result slightly negative.
+    squared_distance = x * x + y * y + z * z
+    squared_distance += along * (along * squared_length - 2 * projection)
+    distance = np.sqrt(np.abs(squared_distance))
 
     # The radius there, minus the distance, is the depth inside the tube. Its edge is a pixel wide.
-    share: FloatArray = along
-    share *= end_radius - start_radius
-    share += start_radius
-    share -= np.sqrt(squared_distance, out=squared_distance)
-    share /= pixel_mm
-    share += 0.5
-    _clip_to_unit(share)
+    filled_mm = along * (end_radius - start_radius) + (start_radius + pixel_mm / 2) - distance
+    filled_mm.clip(0, pixel_mm, out=filled_mm)
     # A tube that is thinner than a pixel fills no more than its cross-section.
-    share *= np.minimum(2 * start_radius / pixel_mm, 1) ** 2
-    return share[:, 0] if share.shape[1] == 1 else share.mean(axis=1)
-
-
-def _clip_to_unit(values: FloatArray) -> None:
-    # Faster than np.clip on small arrays.
-    np.maximum(values, 0, out=values)
-    np.minimum(values, 1, out=values)
+    max_share = min(2 * start_radius / pixel_mm, 1) ** 2
+    num_planes = z_mm.shape[1]
+    share: FloatArray = filled_mm.sum(axis=1) * (max_share / pixel_mm / num_planes)
+    return share
