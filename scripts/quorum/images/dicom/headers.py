@@ -124,8 +124,7 @@ def _pop_independent_elements(dataset: Dataset) -> Block:
     character_set = dataset.original_character_set
     encodings = (character_set,) if isinstance(character_set, str) else tuple(character_set)
     content: Block = {}
-    for tag in list(dataset.keys()):
-        element = dataset.get_item(tag)
+    for tag, element in list(dataset.items()):
         # A private element, or one without a VR, can only be understood with its data set.
         is_independent = not tag.is_private and getattr(element, "VR", None) not in (None, "UN")
         if isinstance(element, RawDataElement) and is_independent:

@@ -7,7 +7,7 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import BinaryIO, Protocol, TypeVar
 
 import numpy as np
 import pandas as pd
@@ -15,8 +15,8 @@ import scipy  # Loads its parts on first use.
 from numpy.typing import NDArray
 from pydicom.dataset import Dataset
 from pydicom.pixels.decoders.base import get_decoder
-from pydicom.pixels.utils import iter_pixels, pixel_array
-from pydicom.uid import DeflatedExplicitVRLittleEndian
+from pydicom.pixels.utils import as_pixel_options, iter_pixels, pixel_array
+from pydicom.uid import DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError, reading
@@ -28,18 +28,24 @@ from quorum.images.dicom.files import (
     read_headers,
 )
 from quorum.images.geometry import Geometry, Range
-from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, unreadable
+from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, check_pixel_bytes, unreadable
 from quorum.images.padding import OUTSIDE_HU, PADDING_BELOW_HU, whole_hu
 
 # An interpolated pixel is measured if all of it is, but for rounding.
 MIN_MEASURED_SHARE = 1 - 1e-3
-_SIZE_KEYWORDS = (
+# What pydicom needs to decode pixels.
+_PIXEL_KEYWORDS = (
     "Rows",
     "Columns",
     "NumberOfFrames",
     "BitsAllocated",
     "BitsStored",
     "PixelRepresentation",
+    "SamplesPerPixel",
+    "PhotometricInterpretation",
+    "PlanarConfiguration",
+    "ExtendedOffsetTable",
+    "ExtendedOffsetTableLengths",
 )
 
 
@@ -316,23 +322,36 @@ def _read_file(path: Path, rows: list[_Slice]) -> Iterator[tuple[_Slice, Array, 
     """Yield each slice of a file: its row, its stored pixels, and which of them are padding."""
     with (
         reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile),
-        open_header(path, _SIZE_KEYWORDS) as (_, header),
+        open_header(path, _PIXEL_KEYWORDS) as (stream, header),
     ):
         check_bounds(header)
         shape = (header.Rows, header.Columns)
         if shape != (rows[0].num_rows, rows[0].num_columns):
             raise BadFile("changed", f"now {header.Rows} x {header.Columns} pixels")
 
-        # Only a file with a preamble and without deflation can be read frame by frame.
-        is_deflated = header.file_meta.TransferSyntaxUID == DeflatedExplicitVRLittleEndian
-        source = path if header.preamble and not is_deflated else read_dicom(path)
         frame_indices = [row.frame_index for row in rows]
-        frames = None if pd.isna(frame_indices[0]) else np.array(frame_indices, int).tolist()
-        for row, stored in zip(rows, iter_pixels(source, indices=frames, raw=True), strict=True):
+        indices = None if pd.isna(frame_indices[0]) else np.array(frame_indices, int).tolist()
+        for row, stored in zip(rows, _read_frames(path, stream, header, indices), strict=True):
             if stored.shape != shape:
                 raise ValueError(f"its pixels have the shape {stored.shape}")
             is_padding = _find_padding(stored, row.padding_value, row.padding_limit)
             yield row, _drop_unused_bits(stored, _bits_stored(header)), is_padding
+
+
+def _read_frames(
+    path: Path, stream: BinaryIO, header: Dataset, indices: list[int] | None
+) -> Iterator[Array]:
+    """Yield some or all frames of a file, given what `open_header` yields for it."""
+    syntax = header.file_meta.TransferSyntaxUID
+    # A deflated file can't be read frame by frame, and big-endian pixels depend on their VR.
+    if syntax in (DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian):
+        yield from iter_pixels(read_dicom(path), indices=indices, raw=True)
+        return
+    # `iter_pixels` would parse the header again, which takes longer than reading the pixels.
+    check_pixel_bytes(stream, header)
+    options = as_pixel_options(header, pixel_keyword="PixelData")
+    for frame, _ in get_decoder(syntax).iter_array(stream, indices=indices, raw=True, **options):
+        yield frame
 
 
 def _find_padding(stored: Array, value: int | None, range_limit: int | None) -> BoolArray:
