@@ -21,7 +21,7 @@ from quorum.core.files import atomic_file
 from quorum.data.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
 from quorum.data.samples.sample import MAX_READERS, Sample
 from quorum.data.samples.shard_writer import ShardWriter
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.label_map import LabelMap
 
@@ -345,7 +345,9 @@ def test_opened_shards_can_be_pickled_and_read_in_other_processes(tmp_path):
     assert checksum(pickle.loads(pickle.dumps(cubes)), 1) == expected
     for method in ("fork", "spawn"):
         with multiprocessing.get_context(method).Pool(2) as pool:
-            assert pool.starmap(checksum, [(cubes, 1)] * 4) == [expected] * 4
+            # Not `checksum`: each new process would import this module for it.
+            images = pool.starmap(SampleSet.image, [(cubes, 1)] * 4)
+        np.testing.assert_array_equal(images, [cubes.image(1)] * 4)
 
 
 def test_closed_shards_reopen_when_they_are_read(tmp_path):

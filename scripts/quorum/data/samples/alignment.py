@@ -66,7 +66,11 @@ def judge_alignment(
         within 2.5 standard errors. `flip_z`, `flip_y`, `flip_x`: mirrored masks fit worse.
         `exchange`: the masks of the next five nodules fit worse.
     """
-    nodules = [_Nodule(*arrays) for arrays in zip(images, masks, coverages, strict=True)]
+    box = _reach_of(masks)
+    nodules = [
+        _Nodule(image[box], mask[box], None if coverage is None else coverage[box])
+        for image, mask, coverage in zip(images, masks, coverages, strict=True)
+    ]
     stored_contrasts = [nodule.contrast(nodule.mask) for nodule in nodules]
 
     checks = []
@@ -132,6 +136,14 @@ def peak_offset(curve: Sequence[float] | FloatArray) -> float:
     curvature = left - 2 * middle + right
     correction = 0.5 * (left - right) / curvature if curvature else 0.0
     return float(SHIFTS_VOX[peak] + correction)
+
+
+def _reach_of(masks: Sequence[Array]) -> tuple[slice, ...]:
+    """Return the middle of the cubes that holds all masks and their shells, shifted or mirrored."""
+    if not len(masks):
+        return ()
+    union = np.logical_or.reduce(masks)
+    return tight_box(union, np.flip(union), margin=max(SHIFTS_VOX) + 1)
 
 
 def _contrast_by_shift(nodule: _Nodule, axis: int, stored_contrast: float) -> list[float]:
