@@ -39,13 +39,17 @@ _FLAG_STYLE = (
 _SAFE_PATH = "PYTHONSAFEPATH"
 _Result = TypeVar("_Result")
 
-# Importing torch or pandas creates a million objects, none of them garbage. A script imports this
-# module before its step, so that the collector doesn't search them again and again.
-gc.set_threshold(100_000)
+# The numbers of new objects after which Python searches for garbage.
+_GC_THRESHOLD_IMPORTING = 1_000_000
+_GC_THRESHOLD_WORKING = 100_000
+
+# Importing torch and pandas creates half a million objects, none of them garbage. A script imports
+# this module before its step, so that the collector doesn't search them.
+gc.set_threshold(_GC_THRESHOLD_IMPORTING)
 
 
 def run_step(step: Callable[..., object]) -> NoReturn:
-    """Call a step with the flags of this process, and exit. This is all that a script does."""
+    """Call a step with the flags of this process, and exit. Every script ends with this."""
     # A job's output is its log.
     LIBRARY_LOG.setLevel(logging.DEBUG)
     if not sys.flags.safe_path:
@@ -130,6 +134,9 @@ def as_command() -> Iterator[None]:
     its own exit status, instead of a traceback. No Python that the block starts, however
     indirectly, imports from the working directory.
     """
+    # Garbage collections then skip all that has been imported.
+    gc.freeze()
+    gc.set_threshold(_GC_THRESHOLD_WORKING)
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(PrintableFormatter())
     logging.basicConfig(level=logging.INFO, handlers=[handler])

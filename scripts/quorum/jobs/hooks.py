@@ -41,6 +41,8 @@ JOB_VARIABLES = {
     # By default, glibc hands each large array back to the system, which clears it for the next.
     "MALLOC_MMAP_THRESHOLD_": str(32 << 20),
     "MALLOC_TRIM_THRESHOLD_": str(256 << 20),
+    # By default, pydantic searches all installed packages for plugins as each job starts.
+    "PYDANTIC_DISABLE_PLUGINS": "__all__",
 }
 
 
