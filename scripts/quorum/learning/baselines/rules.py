@@ -11,13 +11,14 @@ The last two measure how much the borders of cut-out volumes give away.
 """
 
 import abc
+import functools
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import ClassVar, Self
 
 import numpy as np
+import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike
-from scipy import ndimage
 
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
@@ -66,6 +67,11 @@ class TrainingCase(Case):
 
     reference: BoolArray
     """The mask to reproduce: (z, y, x), False where not covered."""
+
+    @functools.cached_property
+    def num_reference_voxels(self) -> int:
+        """The size of that mask."""
+        return int(np.count_nonzero(self.reference))
 
 
 def load_case(cubes: SampleSet, index: int, click: ArrayLike) -> Case:
@@ -129,11 +135,10 @@ class Baseline(Settings):
 
     def mean_dice(self, cases: Sequence[TrainingCase]) -> float:
         """Return the mean Dice with the references, within the covered voxels."""
-        scores = [
-            dice(self.segment(case) & case.coverage, case.reference, if_empty=np.nan)
-            for case in cases
-        ]
-        return float(np.nanmean(scores))
+        return float(np.nanmean([self._dice(case) for case in cases]))
+
+    def _dice(self, case: TrainingCase) -> float:
+        return dice(self.segment(case) & case.coverage, case.reference, if_empty=np.nan)
 
 
 class Threshold(Baseline):
@@ -161,10 +166,21 @@ class Threshold(Baseline):
         return max(rules, key=lambda rule: rule.mean_dice(cases))
 
     def segment(self, case: Case) -> BoolArray:
-        """Return the component at the click of the bright voxels within the radius: (z, y, x).
+        """Return the component at the click of the bright voxels within the radius: (z, y, x)."""
+        window, component = self._segment_window(case)
+        mask = np.zeros(case.image.shape, bool)
+        mask[window] = component
+        return mask
 
-        For speed, only a window around the click is searched.
-        """
+    def _dice(self, case: TrainingCase) -> float:
+        # `fit` tries thousands of masks, so this only looks at their windows.
+        window, component = self._segment_window(case)
+        num_shared = np.count_nonzero(component & case.reference[window])
+        num_total = np.count_nonzero(component) + case.num_reference_voxels
+        return float(dice_of_counts(num_shared, num_total, if_empty=np.nan))
+
+    def _segment_window(self, case: Case) -> tuple[tuple[slice, ...], BoolArray]:
+        """Return a window around the click that holds the whole mask, and the mask in it."""
         reach_vox = int(np.ceil(self.radius_mm / case.spacing_mm)) + 1
         clicked_voxel = np.floor(case.click + 0.5).astype(int)
         start = np.maximum(clicked_voxel - reach_vox, 0)
@@ -175,9 +191,7 @@ class Threshold(Baseline):
         voxels_per_mm = np.full(3, 1 / case.spacing_mm)
         squared_mm2 = _squared_distances(is_bright.shape, case.click - start, voxels_per_mm)
         is_near_and_bright = is_bright & (squared_mm2 <= self.radius_mm**2)
-        mask = np.zeros(case.image.shape, bool)
-        mask[window] = _component_at(is_near_and_bright, clicked_voxel - start, squared_mm2)
-        return mask
+        return window, _component_at(is_near_and_bright, clicked_voxel - start, squared_mm2)
 
 
 class Ball(Baseline):
@@ -322,7 +336,7 @@ def _component_at(mask: BoolArray, voxel: IntArray, squared_mm2: FloatArray) -> 
         voxel: The clicked voxel (z, y, x).
         squared_mm2: Each voxel's squared distance from the click, in the mask's shape.
     """
-    labels, _ = ndimage.label(mask)
+    labels, _ = scipy.ndimage.label(mask)
     seed_voxel = tuple(np.clip(voxel, 0, np.array(labels.shape) - 1))
     if not labels[seed_voxel]:
         to_components_mm2 = np.where(labels > 0, squared_mm2, np.inf)

@@ -49,8 +49,8 @@ def total_loss(
         counted: The same shape; 1 where a voxel is covered and its head has a reader, else 0.
     """
     is_counted = counted > 0
-    logits = torch.where(is_counted, logits, torch.full_like(logits, _IGNORED_LOGIT))
-    target = torch.where(is_counted, target, torch.zeros_like(target))
+    logits = torch.where(is_counted, logits, _IGNORED_LOGIT)
+    target = torch.where(is_counted, target, 0.0)
     terms = []
     for name, weight in sorted(weights.items()):
         if weight > 0:

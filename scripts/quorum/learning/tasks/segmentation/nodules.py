@@ -268,5 +268,6 @@ def _flipped_axes(flip: Sequence[bool], first_axis: int) -> list[int]:
 
 def _count_voxels(masks: Tensor) -> Tensor:
     """Return the number of voxels in each of the masks (.., z, y, x): float64 (..)."""
-    # Adding up Booleans as int64, torch's default, takes ten times as long.
-    return masks.flatten(-3).sum(-1, dtype=torch.int32).double()
+    # Mask by mask, because any sum along axes takes ten times as long.
+    counts = [np.count_nonzero(mask) for mask in masks.flatten(end_dim=-4).numpy()]
+    return torch.tensor(counts, dtype=torch.float64).reshape(masks.shape[:-3])
