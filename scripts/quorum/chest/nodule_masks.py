@@ -1,8 +1,8 @@
 """From a nodule's predicted probability to its mask: threshold, nearest component and holes."""
 
 import numpy as np
+import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike
-from scipy import ndimage
 
 from quorum.core.arrays import BoolArray, FloatArray
 
@@ -43,7 +43,7 @@ def clean_mask(
     if not (keeps_nearest_component or fills_holes) or not mask.any():
         return mask
     # A nodule is a small part of its crop, so work in its bounding box.
-    box = ndimage.find_objects(mask.astype(np.uint8))[0]
+    box = scipy.ndimage.find_objects(mask.astype(np.uint8))[0]
     inner_mask = mask[box]
     if keeps_nearest_component:
         corner = [side.start for side in box]
@@ -67,7 +67,7 @@ def conform_to_mask(probability: FloatArray, mask: BoolArray, threshold: float) 
 
 def nearest_component(mask: BoolArray, point: ArrayLike) -> BoolArray:
     """Return the 6-connected component of a mask that is nearest to a point (z, y, x), if any."""
-    labels, num_components = ndimage.label(mask)
+    labels, num_components = scipy.ndimage.label(mask)
     if num_components < 2:
         return np.asarray(mask, bool)
     voxels = np.argwhere(labels)
@@ -80,7 +80,7 @@ def nearest_component(mask: BoolArray, point: ArrayLike) -> BoolArray:
 def fill_holes(mask: BoolArray) -> BoolArray:
     """Return a mask (z, y, x) with all enclosed holes filled."""
     # A border of background joins all that is outside into the component at the corner.
-    background_labels, _ = ndimage.label(np.pad(~mask, 1, constant_values=True))
+    background_labels, _ = scipy.ndimage.label(np.pad(~mask, 1, constant_values=True))
     is_mask_or_hole: BoolArray = background_labels != background_labels[0, 0, 0]
     return is_mask_or_hole[1:-1, 1:-1, 1:-1]
 

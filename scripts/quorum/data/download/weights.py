@@ -10,7 +10,6 @@ from safetensors import SafetensorError, safe_open
 from quorum import __version__
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file, sha256_file
-from quorum.data.download.cache import read_published
 
 # ASSUME: no network here has weights of more than 2 GB (ResNet-200 in 3D: 0.5 GB).
 MAX_FILE_BYTES = 2 << 30
@@ -69,6 +68,8 @@ def fetch_weights(url: str, sha256: str | None, path: Path) -> None:
     Raises:
         InputError: If the transfer fails, or the file doesn't pass `check_weights_file`.
     """
+    # Imported here, because every training imports this module, and downloads nothing.
+    from quorum.data.download.cache import read_published
 
     def check_and_copy(download: Path) -> None:
         check_weights_file(download, sha256, url)

@@ -5,7 +5,6 @@ from pathlib import Path
 from quorum.core.errors import Dropped, InputError
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
-from quorum.images.usable_files import read_usable_geometry
 
 
 def measure_listed(source: SourceConfig, listed: ListedSample) -> ImageSize:
@@ -36,5 +35,8 @@ def measure_file(path: str | Path) -> ImageSize:
     Raises:
         Dropped: If the file can't be used.
     """
+    # Imported here, because pydicom and SimpleITK load slowly, and not all samples are files.
+    from quorum.images.usable_files import read_usable_geometry
+
     geometry = read_usable_geometry(path)
     return ImageSize(geometry.shape, geometry.spacing_mm)

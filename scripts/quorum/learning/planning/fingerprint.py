@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import combinations
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias, TypeVar
 
 import numpy as np
 import scipy  # Loads its parts on first use.
@@ -11,12 +11,15 @@ from numpy.typing import ArrayLike
 from quorum.config.types import Axis, Shape, Spacing
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
-from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, Plane
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
 from quorum.images.sparse_masks import SparseMasks
+
+if TYPE_CHECKING:
+    # It imports pandas and h5py, which planning from a fingerprint doesn't need.
+    from quorum.data.samples.shards import SampleSet
 
 Triple: TypeAlias = tuple[float, float, float]
 """Values along z, y and x."""
@@ -138,7 +141,7 @@ class _Measurement(NamedTuple):
 
 
 def extract_fingerprint(
-    samples: SampleSet, indices: Sequence[int], window: ArrayLike
+    samples: "SampleSet", indices: Sequence[int], window: ArrayLike
 ) -> Fingerprint:
     """Return the fingerprint of some samples.
 
@@ -208,7 +211,7 @@ def measure_structures(
     return tuple(_summarize(name, rows) for name, rows in measurements.items() if rows)
 
 
-def _find_left_right_pair(samples: SampleSet, indices: Sequence[int]) -> tuple[str, str] | None:
+def _find_left_right_pair(samples: "SampleSet", indices: Sequence[int]) -> tuple[str, str] | None:
     """Return the first two structures that only their side of the patient may tell apart."""
     if not indices:
         return None
@@ -253,7 +256,7 @@ def _are_mirrored(boxes_mm: FloatArray, leftwards: FloatArray) -> bool:
     return bool((are_alike & are_level & are_apart).mean() > 0.5)
 
 
-def _filled_in(samples: SampleSet, index: int) -> LabelMap:
+def _filled_in(samples: "SampleSet", index: int) -> LabelMap:
     """Return a sample's masks. Sparse ones are completed, or they would seem thin and in pieces."""
     label_map = samples.label_map(index)
     if not samples.is_sparse[index]:

@@ -16,7 +16,6 @@ from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
-from quorum.inference.clinical import clinical_constants
 from quorum.inference.crops import NetworkImage
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
@@ -42,7 +41,6 @@ from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import load_store
 from quorum.results.prediction.loading import load_predictor_for
-from quorum.results.prediction.networks import load_segmenter
 from quorum.results.prediction.quality import dice_between_runs
 
 # ASSUME: probabilities are kept for up to 4 million voxels and structures a sample, 8 MB (choice).
@@ -150,6 +148,9 @@ class WholeImageSegmenter:
     postprocess = NONE
 
     def __init__(self, models: Sequence[TrainedModel], samples: SampleSet) -> None:
+        # Imported here, because it brings the readers of image files, which nodules don't need.
+        from quorum.results.prediction.networks import load_segmenter
+
         self._first_model = models[0]
         self._segmenter = load_segmenter(models)
         self._samples = samples
@@ -165,6 +166,8 @@ class WholeImageSegmenter:
 
         What post-processing removes is logged with its size.
         """
+        from quorum.inference.clinical import clinical_constants
+
         image = self._read(index)
         clinical = _clinical_columns(self._samples, index, self._first_model)
         masks, maps, agreements, removals = self._segmenter.segment(

@@ -20,7 +20,7 @@ from itertools import combinations, pairwise, permutations, product
 from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
-from scipy.cluster.hierarchy import DisjointSet
+import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.errors import InputError
@@ -141,7 +141,7 @@ def _connected_components(
     nodes: Iterable[int], edges: Iterable[tuple[int, int]]
 ) -> list[tuple[int, ...]]:
     """Return the sorted nodes of each connected component of a graph."""
-    components = DisjointSet(nodes)
+    components = scipy.cluster.hierarchy.DisjointSet(nodes)
     for i, j in edges:
         components.merge(i, j)
     return [tuple(sorted(component)) for component in components.subsets()]

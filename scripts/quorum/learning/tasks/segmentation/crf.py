@@ -10,7 +10,7 @@ Source: Kraehenbuhl and Koltun 2011, arXiv 1210.5644; the grid: Paris and Durand
 """
 
 import numpy as np
-from scipy import ndimage
+import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import FloatArray
 
@@ -42,7 +42,7 @@ def crf_probability(probability: FloatArray, image: FloatArray) -> FloatArray:
     for _ in range(_NUM_ITERATIONS):
         # With two labels, a voxel's message is its vote for inside minus that for outside.
         votes = 2 * belief - 1
-        smoothness = ndimage.gaussian_filter(votes, _SMOOTHNESS_SIGMA_VOX, mode="nearest")
+        smoothness = scipy.ndimage.gaussian_filter(votes, _SMOOTHNESS_SIGMA_VOX, mode="nearest")
         logits = unary + _SMOOTHNESS_WEIGHT * smoothness + _APPEARANCE_WEIGHT * grid.average(votes)
         belief = 1 / (1 + np.exp(-logits))
     return belief.astype(np.float32)
@@ -67,13 +67,13 @@ class _BilateralGrid:
     def average(self, values: FloatArray) -> FloatArray:
         """Return values (z, y, x), each replaced by the weighted mean over similar voxels."""
         means = self._splat_and_blur(values) / self._weights
-        averages: FloatArray = ndimage.map_coordinates(means, self._coordinates, order=1)
+        averages: FloatArray = scipy.ndimage.map_coordinates(means, self._coordinates, order=1)
         return averages.reshape(values.shape)
 
     def _splat_and_blur(self, values: FloatArray) -> FloatArray:
         """Return values (z, y, x) summed in the grid's cells and blurred: (z, y, x, intensity)."""
         sums = np.bincount(self._cell_indices, values.ravel(), int(np.prod(self._shape)))
-        blurred: FloatArray = ndimage.gaussian_filter(
+        blurred: FloatArray = scipy.ndimage.gaussian_filter(
             sums.reshape(self._shape), sigma=1.0, mode="constant"
         )
         return blurred

@@ -1,7 +1,7 @@
 """Recognise the nodules that are hard to segment, from their image and the readers' mask."""
 
 import numpy as np
-from scipy import ndimage
+import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import Array, BoolArray
 
@@ -24,7 +24,7 @@ def has_hard_shape(image_hu: Array, mask: BoolArray) -> bool:
 
 def is_at_wall(image_hu: Array, mask: BoolArray) -> bool:
     """Return whether a nodule touches the chest wall or as much other tissue; both (z, y, x)."""
-    shell = ndimage.binary_dilation(mask, iterations=_SHELL_VOX) & ~mask
+    shell = scipy.ndimage.binary_dilation(mask, iterations=_SHELL_VOX) & ~mask
     return bool((image_hu[shell] > _TISSUE_HU).mean() >= _MIN_WALL_SHARE)
 
 
@@ -32,7 +32,7 @@ def has_cavity(image_hu: Array, mask: BoolArray) -> bool:
     """Return whether a nodule's tissue encloses air; both arrays are (z, y, x)."""
     tissue = mask & (image_hu > _TISSUE_HU)
     num_air_vox = sum(
-        (image_hu[z][ndimage.binary_fill_holes(tissue[z])] < _AIR_HU).sum()
+        (image_hu[z][scipy.ndimage.binary_fill_holes(tissue[z])] < _AIR_HU).sum()
         for z in np.flatnonzero(tissue.any(axis=(1, 2)))
     )
     return bool(num_air_vox >= _MIN_CAVITY_VOX)
