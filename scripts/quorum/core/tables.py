@@ -83,16 +83,18 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
     ]
     with reading(f"the table {path}", expected, f"make it with the rule {schema.made_by}"):
         if path.suffix == ".parquet":
-            return check_table(pd.read_parquet(path), table, path.name)
-        frame = _read_csv(path, dtype=dict.fromkeys(stored_as_text, "string"))
+            return check_table(_read_parquet(path), table, path.name)
+        frame = _read_csv(path, dtype=dict.fromkeys(stored_as_text, pd.StringDtype()))
 
     # The rest is for CSV only: it undoes how `_write_csv` stored strings and lists.
     for column in schema.columns_for(frame.columns):
         if column.name not in frame:
             continue
         if column.dtype in _TEXT_TYPES:
+            if column.name not in stored_as_text:  # it matches a wildcard
+                frame[column.name] = frame[column.name].astype("string")
             # Removes the quote that `_write_csv` put before texts that look like formulas.
-            frame[column.name] = _replace_at_start(frame[column.name], _QUOTED_FORMULA, "")
+            _replace_at_start(frame, column.name, _QUOTED_FORMULA, "")
         if column.dtype in _ITEM_TYPES:
             frame[column.name] = _split_lists(frame[column.name], column, path.name)
     return check_table(frame, table, path.name)
@@ -237,6 +239,15 @@ def _read_csv(path: str | Path, **options: object) -> pd.DataFrame:
     return pd.read_csv(path, keep_default_na=False, na_values=[""], **options)
 
 
+def _read_parquet(path: Path) -> pd.DataFrame:
+    import pyarrow.parquet as pq
+
+    # pandas would open it as a data set of many files, which takes longer than reading most tables.
+    with pq.ParquetFile(path) as file:
+        frame: pd.DataFrame = file.read(use_threads=False).to_pandas(use_threads=False)
+    return frame
+
+
 def _write_csv(frame: pd.DataFrame, path: Path, columns: list[Column], table: str) -> None:
     """Write a CSV file, and its metadata beside it.
 
@@ -247,7 +258,7 @@ def _write_csv(frame: pd.DataFrame, path: Path, columns: list[Column], table: st
         if column.dtype in _ITEM_TYPES:
             frame[column.name] = [_join_list(value) for value in frame[column.name]]
         if column.dtype in _TEXT_TYPES:
-            frame[column.name] = _replace_at_start(frame[column.name], _BARE_FORMULA, "'")
+            _replace_at_start(frame, column.name, _BARE_FORMULA, "'")
     metadata = {"url": path.name, "table": table, **_metadata(columns)}
     write_text(_metadata_path(path), json.dumps(metadata, indent=1, sort_keys=True) + "\n")
     write_text(path, _to_csv(frame))
@@ -275,14 +286,15 @@ def _metadata_path(csv_path: Path) -> Path:
     return csv_path.with_name(f"{csv_path.name}-metadata.json")
 
 
-def _replace_at_start(texts: pd.Series, pattern: re.Pattern[str], replacement: str) -> pd.Series:
-    """Return the texts with a pattern's match replaced; the pattern starts with `^`."""
-    texts = texts.astype("string")
+def _replace_at_start(
+    frame: pd.DataFrame, name: str, pattern: re.Pattern[str], replacement: str
+) -> None:
+    """Replace a pattern's match in a column of texts, in place; the pattern starts with `^`."""
+    texts = frame[name]
     # Few columns have a match, and searching their distinct values is much faster than replacing.
-    distinct_texts = set(texts.to_numpy(object, na_value=""))
-    if not any(pattern.match(text) for text in distinct_texts):
-        return texts
-    return texts.str.replace(pattern, replacement, regex=True)
+    distinct_values = set(texts.to_numpy(object))
+    if any(isinstance(value, str) and pattern.match(value) for value in distinct_values):
+        frame[name] = texts.astype("string").str.replace(pattern, replacement, regex=True)
 
 
 def _join_list(value: object) -> str:

@@ -58,13 +58,11 @@ def read_first_release() -> set[str]:
 
 def read_slices() -> pd.DataFrame:
     """Return the table `slices`: series_uid, z_mm, and slice_index (0 is the lowest)."""
-    slices = _query(
-        """
-        SELECT series_instance_uid AS series_uid, val AS z_mm
-        FROM zvals JOIN scans ON scans.id = zvals.scan_id
-        ORDER BY series_uid, z_mm
-        """
-    )
+    # Joined here, because SQLite would return a new copy of a long UID for each of 240,000 slices.
+    scans = _query("SELECT id AS scan_id, series_instance_uid AS series_uid FROM scans")
+    positions = _query("SELECT scan_id, val AS z_mm FROM zvals")
+    slices = scans.merge(positions, on="scan_id").drop(columns="scan_id")
+    slices = slices.sort_values(["series_uid", "z_mm"], ignore_index=True)
     slices["slice_index"] = slices.groupby("series_uid", sort=False).cumcount()
     return slices
 
