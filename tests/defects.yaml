@@ -183,8 +183,8 @@
 
 - name: Everything below the threshold is scored as nodule
   file: scripts/quorum/results/prediction/prediction_files.py
-  old: return self.probability(sample_id, which) >= self.thresholds
-  new: return self.probability(sample_id, which) < self.thresholds
+  old: return probability >= self.thresholds
+  new: return probability < self.thresholds
   tests:
     - tests/steps/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 

@@ -193,8 +193,14 @@ class _Scorer:
             central = np.argmin(run.offsets_mm[clicks])
             if predicted:
                 masks = predicted.readers(number, box)[None] > 0
+            elif probabilities is not None:
+                masks = run.thresholded(probabilities[clicks], clicks)
             else:
-                masks = run.masks(sample_id, clicks)
+                raise InputError(
+                    f"{run.path} has neither masks nor probabilities",
+                    "a complete file of predictions",
+                    "recreate it with predict_samples",
+                )
             references = reference_masks(
                 readers,
                 len(drawn_by),

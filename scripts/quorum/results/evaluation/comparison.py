@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
+import numpy as np
 import pandas as pd
 
 from quorum.agreement.measures import MEASURES
@@ -178,8 +179,10 @@ def average_seeds(means: pd.DataFrame, columns: Sequence[str] = ("value",)) -> p
     Returns:
         The columns patient_id, is_truncated and `columns`, with sample_id as the index.
     """
-    by_sample = means.groupby(_SAMPLE, as_index=False, sort=False)[list(columns)].mean()
-    return by_sample.set_index("sample_id")
+    has_one_run_per_sample = means["sample_id"].is_unique
+    if not has_one_run_per_sample:
+        means = means.groupby(_SAMPLE, as_index=False, sort=False)[list(columns)].mean()
+    return means[[*_SAMPLE, *columns]].set_index("sample_id")
 
 
 def estimate_mean(rows: pd.DataFrame, measure: str, bootstrap: Bootstrap) -> CohortEstimate:
@@ -189,7 +192,7 @@ def estimate_mean(rows: pd.DataFrame, measure: str, bootstrap: Bootstrap) -> Coh
 
 
 def pair_with_readers(
-    scores: pd.DataFrame, measures: Iterable[str] = ("dice",)
+    scores: pd.DataFrame, measures: Iterable[str]
 ) -> dict[MeasureKey, pd.DataFrame]:
     """Return the model's results beside the readers', on the same samples and references.
 
@@ -205,16 +208,22 @@ def pair_with_readers(
     Returns:
         Tables like `run_means`, with the columns model, reader and difference instead of value.
     """
-    paired: dict[MeasureKey, pd.DataFrame] = {}
-    model, readers = _split_by_subject(against_others(scores))
-    if len(readers):
-        names = list(measures)
-        means = _paired_means(*_blank_incomplete_pairs(model, readers, names), names)
-        paired |= {MeasureKey(name, "others"): means[name] for name in names}
+    by_measure = pair_with_left_out_readers(scores, list(measures))
+    paired = {MeasureKey(name, "others"): means for name, means in by_measure.items()}
     model, readers = _split_by_subject(against_single_readers(scores))
     if len(readers):
         paired[MeasureKey("dice", "readers")] = _paired_means(model, readers, ["dice"])["dice"]
     return paired
+
+
+def pair_with_left_out_readers(
+    scores: pd.DataFrame, measures: list[str]
+) -> dict[str, pd.DataFrame]:
+    """Return the tables of `pair_with_readers` against `others`, by measure, if there are any."""
+    model, readers = _split_by_subject(against_others(scores))
+    if readers.empty:
+        return {}
+    return _paired_means(*_blank_incomplete_pairs(model, readers, measures), measures)
 
 
 def sample_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleValues:
@@ -258,8 +267,9 @@ def _paired_values(rows: pd.DataFrame) -> SampleValues:
             "reader": f"reader_{measure}",
             "difference": f"{measure}_difference",
         }
+        keys = paired[_RUN_AND_SAMPLE]
         for side, name in names.items():
-            values[MeasureKey(name, reference)] = paired[_RUN_AND_SAMPLE].assign(value=paired[side])
+            values[MeasureKey(name, reference)] = keys.assign(value=paired[side])
     return values
 
 
@@ -272,7 +282,8 @@ def _distribution_values(distributions: pd.DataFrame) -> SampleValues:
 def _run_means_by_measure(rows: pd.DataFrame, measures: list[str]) -> dict[str, pd.DataFrame]:
     """Return the `run_means` of several columns."""
     means = _means_per_run_and_sample(rows, measures)
-    return {measure: means[measure].reset_index(name="value") for measure in measures}
+    keys = means.index.to_frame(index=False)
+    return {measure: keys.assign(value=means[measure].to_numpy()) for measure in measures}
 
 
 def _means_per_run_and_sample(rows: pd.DataFrame, measures: list[str]) -> pd.DataFrame:
@@ -314,9 +325,14 @@ def _paired_means(
     """Return `model`, `reader` and their `difference` for each run and sample that has both."""
     model_means = _means_per_run_and_sample(model, measures)
     reader_means = _means_per_run_and_sample(readers, measures).reindex(model_means.index)
+    keys = dict(model_means.index.to_frame(index=False).items())
     paired = {}
     for measure in measures:
-        sides = pd.DataFrame({"model": model_means[measure], "reader": reader_means[measure]})
-        sides["difference"] = sides["model"] - sides["reader"]
-        paired[measure] = sides.dropna().reset_index()
+        of_model = model_means[measure].to_numpy()
+        of_reader = reader_means[measure].to_numpy()
+        difference = of_model - of_reader
+        sides = pd.DataFrame(
+            keys | {"model": of_model, "reader": of_reader, "difference": difference}
+        )
+        paired[measure] = sides[~np.isnan(difference)].reset_index(drop=True)
     return paired

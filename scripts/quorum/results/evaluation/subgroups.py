@@ -12,12 +12,11 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.tables import Row
 from quorum.results.evaluation.analysis_plan import GroupEdges
 from quorum.results.evaluation.comparison import (
-    MeasureKey,
     against_single_readers,
     average_seeds,
     central_clicks,
     model_against,
-    pair_with_readers,
+    pair_with_left_out_readers,
     run_means,
     untruncated,
 )
@@ -116,7 +115,7 @@ def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
     if no sample has enough readers.
     """
     columns = ["model_dice", "reader_dice", "difference"]
-    paired = pair_with_readers(central).get(MeasureKey("dice", "others"))
+    paired = pair_with_left_out_readers(central, ["dice"]).get("dice")
     if paired is None:
         return pd.DataFrame(columns=columns, dtype=float)
     paired = paired.rename(columns={"model": "model_dice", "reader": "reader_dice"})

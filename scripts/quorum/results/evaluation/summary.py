@@ -172,10 +172,10 @@ def _subset_rows(
     rows: list[Row] = []
     for subset in subsets:
         for key, all_samples in by_sample.items():
-            is_truncated = all_samples["is_truncated"].astype(bool)
-            samples = all_samples[is_truncated if subset == _TRUNCATED else ~is_truncated]
-            if samples.empty:
+            is_in_subset = all_samples["is_truncated"].to_numpy(bool) == (subset == _TRUNCATED)
+            if not is_in_subset.any():
                 continue
+            samples = all_samples[is_in_subset]
             side, measure = split_measure(key.measure)
             resampling = planned if side == "difference" else bootstrap
             num_penalized = None

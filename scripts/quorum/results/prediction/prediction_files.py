@@ -290,7 +290,11 @@ class Predictions:
             masks = self.label_map(sample_id)
             is_inside: BoolArray = (masks.table.T[which] > 0)[..., masks.values]
             return is_inside
-        return self.probability(sample_id, which) >= self.thresholds[which, None, None, None]
+        return self.thresholded(self.probability(sample_id, which), which)
+
+    def thresholded(self, probability: FloatArray, which: MaskIndex) -> BoolArray:
+        """Return the masks `which` of a nodule, given their `probability`: (masks, z, y, x)."""
+        return probability >= self.thresholds[which, None, None, None]
 
     def label_map(self, sample_id: str) -> LabelMap:
         """Return a sample's masks of all structures; for a nodule, from the central click."""
