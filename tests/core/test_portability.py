@@ -4,6 +4,7 @@ These tests only read the code, or imitate another system. None has run on macOS
 """
 
 import ast
+import functools
 import os
 import re
 import sys
@@ -38,15 +39,17 @@ GNU_OR_BASH_4 = re.compile(
 )
 
 
-def _unguarded_nodes(node: ast.AST, lines: list[str]) -> Iterator[ast.AST]:
+def _unguarded_nodes(tree: ast.AST, lines: list[str]) -> Iterator[ast.AST]:
     """Yield all nodes, except those of functions that look at `sys.platform`."""
-    if isinstance(node, ast.FunctionDef):
-        body = lines[node.lineno - 1 : node.end_lineno]
-        if any("sys.platform" in line for line in body):
-            return
-    yield node
-    for child in ast.iter_child_nodes(node):
-        yield from _unguarded_nodes(child, lines)
+    pending = [tree]
+    while pending:
+        node = pending.pop()
+        if isinstance(node, ast.FunctionDef):
+            body = lines[node.lineno - 1 : node.end_lineno]
+            if any("sys.platform" in line for line in body):
+                continue
+        yield node
+        pending += ast.iter_child_nodes(node)
 
 
 def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
@@ -54,6 +57,12 @@ def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
 
     Those in a function that looks at `sys.platform` count as guarded, and are left out.
     """
+    return list(filter(pattern.fullmatch, _unguarded_names(source)))
+
+
+@functools.cache
+def _unguarded_names(source: str) -> tuple[str, ...]:
+    """Return the imports, attributes and absolute paths among the `_unguarded_nodes`."""
     names = []
     for node in _unguarded_nodes(ast.parse(source), source.splitlines()):
         match node:
@@ -65,7 +74,7 @@ def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
                 names += [f"{node.module}.{alias.name}" for alias in node.names]
             case ast.Constant(value=str(text)) if text.startswith("/"):
                 names.append(text)
-    return list(filter(pattern.fullmatch, names))
+    return tuple(names)
 
 
 def test_the_search_finds_a_system_specific_call_unless_its_function_checks_the_platform():
@@ -87,7 +96,10 @@ def test_the_code_that_reads_a_ct_uses_no_unix_only_feature():
 
 def test_the_code_that_reads_a_ct_gives_an_encoding_for_all_text_input_and_output():
     for path in import_closure(*CT_READING_STEPS).values():
-        for node in ast.walk(ast.parse(path.read_bytes())):
+        source = path.read_text(encoding="utf-8")
+        if not re.search(r"(read|write)_text|\bopen\b|text\s*=", source):
+            continue  # It can have none of the calls below.
+        for node in ast.walk(ast.parse(source)):
             if not isinstance(node, ast.Call):
                 continue
             call = ast.unparse(node)

@@ -1,6 +1,7 @@
 """Small valid tables of annotations, and the real ones, made once for all tests.
 
-    paths = make_tables(tmp_path)                       # three series, seven nodules
+    paths = default_tables()                            # three series, seven nodules
+    paths = make_tables(tmp_path, sizes=((4, 3),))      # one series, two nodules
     paths = write_tables(tmp_path, {"1": (SERIES, cube_contours(20, 100, 150, 4))})
     paths = real_tables()                               # LIDC-IDRI's own tables
 
@@ -168,6 +169,12 @@ def write_tables(
     for name, table in tables.items():
         write_table(table, paths[name], name)
     return paths
+
+
+def default_tables() -> dict[str, Path]:
+    """Return the paths of `make_tables` with its defaults, made once; treat them as read-only."""
+    folder = made_once("default_tables", make_tables)
+    return {name: folder / Path(file).name for name, file in REAL_TABLES.items()}
 
 
 def make_tables(

@@ -17,6 +17,7 @@ from quorum.steps.freeze_plan import freeze_plan
 ANALYSIS_PLAN = CONFIG / "analysis_plan.yaml"
 
 _RUN_COLUMNS = ["experiment", "fold", "seed", "part", "data_kind"]
+_DICE_COLUMNS = ["subject", "reference", "offset_mm", "dice"]
 
 
 def make_scores(
@@ -27,13 +28,12 @@ def make_scores(
     Against the other readers, the model's Dice exceeds each left-out reader's by `lift`. The level
     of Dice varies a little between nodules; all other measures but IoU are constants.
     """
-    tables = [
-        _dice_table(0.7 + 0.02 * (number % 4), lift).assign(
-            sample_id=f"nodule{fold}{number}", patient_id=f"patient{fold}{number // 2}"
-        )
+    rows = [
+        (*row, f"nodule{fold}{number}", f"patient{fold}{number // 2}")
         for number in range(nodules)
+        for row in _dice_rows(0.7 + 0.02 * (number % 4), lift)
     ]
-    scores = pd.concat(tables, ignore_index=True)
+    scores = pd.DataFrame(rows, columns=[*_DICE_COLUMNS, "sample_id", "patient_id"])
     return scores.assign(
         experiment=experiment,
         fold=fold,
@@ -125,12 +125,11 @@ def freeze(folder: Path, plan: Path = ANALYSIS_PLAN) -> Path:
     return frozen
 
 
-def _dice_table(base: float, lift: float) -> pd.DataFrame:
-    """Return a nodule's Dice rows, all near `base`; the model beats each reader by `lift`.
+def _dice_rows(base: float, lift: float) -> list[tuple[str, str, float, float]]:
+    """Return a nodule's `_DICE_COLUMNS`, all near `base`; the model beats each reader by `lift`.
 
     The reference `others2` stands for the readers other than `reader2`.
     """
-    columns = ["subject", "reference", "offset_mm", "dice"]
     rows = [("model", "consensus", 0.0, base + 0.15), ("model", "consensus", 8.0, base - 0.1)]
     for reader in range(1, 5):
         rows.append(("model", f"others{reader}", 0.0, base + lift + 0.01 * reader))
@@ -138,4 +137,4 @@ def _dice_table(base: float, lift: float) -> pd.DataFrame:
         rows.append(("model", f"reader{reader}", 0.0, base))
     for first, second in ((1, 2), (1, 3), (2, 3)):
         rows.append((f"reader{first}", f"reader{second}", 0.0, base - 0.05))
-    return pd.DataFrame(rows, columns=columns)
+    return rows

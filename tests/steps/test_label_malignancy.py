@@ -3,7 +3,7 @@
 import numpy as np
 import pandas as pd
 import pytest
-from annotation_factory import make_tables, real_tables
+from annotation_factory import default_tables, real_tables
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -49,7 +49,7 @@ def run_label_malignancy(nodules, folder, diagnosis=None) -> dict[str, pd.DataFr
 
 
 def test_each_rule_labels_and_counts_every_nodule_once(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     result = run_label_malignancy(tables["nodules"], tmp_path)
     num_nodules = len(read_table(tables["nodules"], "nodules"))
     assert result["labels"].groupby("rule").size().tolist() == [num_nodules] * len(RULES)
@@ -58,7 +58,7 @@ def test_each_rule_labels_and_counts_every_nodule_once(tmp_path):
 
 
 def test_the_table_of_diagnoses_is_empty_without_a_diagnosis_file(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     result = run_label_malignancy(tables["nodules"], tmp_path, diagnosis=None)
     assert len(result["diagnoses"]) == 0
 

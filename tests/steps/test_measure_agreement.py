@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from annotation_factory import cube_contours, make_tables, real_tables, ring
+from annotation_factory import cube_contours, default_tables, real_tables, ring
 
 from quorum.agreement.consensus import majorities_of_others
 from quorum.core.tables import read_table, write_table
@@ -75,7 +75,7 @@ def test_dice_is_zero_with_one_empty_mask_and_undefined_with_two():
 
 
 def test_a_nodule_has_a_row_per_pair_and_per_reader_unless_it_has_a_single_reader(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     agreement = run_measure_agreement(tables, tables["nodules"], tmp_path / "agreement.csv")
     nodules = read_table(tables["nodules"], "nodules")
     counts = agreement.groupby("sample_id").size().reindex(nodules["sample_id"]).fillna(0)
@@ -97,14 +97,14 @@ def test_uneven_slices_use_their_own_z():
 
 
 def test_the_output_does_not_depend_on_the_number_of_processes(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     for threads in (1, 2):
         run_measure_agreement(tables, tables["nodules"], tmp_path / f"{threads}.csv", threads)
     assert (tmp_path / "1.csv").read_bytes() == (tmp_path / "2.csv").read_bytes()
 
 
 def test_an_empty_cohort_gives_an_empty_table(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     nodules = read_table(tables["nodules"], "nodules").iloc[:0]
     write_table(nodules, tmp_path / "none.csv", "nodules")
     assert (

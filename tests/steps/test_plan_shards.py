@@ -3,7 +3,7 @@
 import filecmp
 
 import pytest
-from annotation_factory import make_tables, real_tables
+from annotation_factory import default_tables, make_tables, real_tables
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -55,7 +55,7 @@ def test_samples_are_divided_by_patient_into_shards_of_similar_size(tmp_path):
 
 
 def test_a_shards_disk_space_is_that_of_its_series_and_its_samples(tmp_path):
-    shards, summary = run_plan_shards(make_tables(tmp_path), tmp_path)
+    shards, summary = run_plan_shards(default_tables(), tmp_path)
     for shard, row in zip(shards, summary.itertuples(), strict=True):
         # Each series of the factory has 21 MB.
         assert row.num_bytes == 21_000_000 * len({sample.series_uids for sample in shard})
@@ -63,7 +63,7 @@ def test_a_shards_disk_space_is_that_of_its_series_and_its_samples(tmp_path):
 
 
 def test_masks_that_are_downloaded_count_too(tmp_path):
-    series = make_tables(tmp_path)["series"]
+    series = default_tables()["series"]
     image_uid, mask_uid = read_table(series, "series")["series_uid"][:2]
     sample = ListedSample("scan", "patient", series_uids=(image_uid,), mask_uids=(mask_uid,))
     write_listing([sample], tmp_path / "listed.parquet")
@@ -116,7 +116,7 @@ def test_a_shard_is_in_range(patient_id, num_shards):
 
 
 def test_a_shard_depends_on_the_patient_alone(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     nodules = read_table(tables["nodules"], "nodules")
     for cohort in (nodules, nodules.iloc[:1]):
         shards, _ = run_plan_shards(tables, tmp_path, num_shards=7, nodules=cohort)
@@ -133,4 +133,4 @@ def test_the_shard_is_the_ids_sha256_modulo_the_number_of_shards():
 @pytest.mark.parametrize("names", [["shard00"], ["shard01", "shard00"], ["a", "b"]])
 def test_missing_misordered_or_misnamed_output_files_are_refused(tmp_path, names):
     with pytest.raises(InputError, match="shard00 to shard01"):
-        run_plan_shards(make_tables(tmp_path), tmp_path, num_shards=2, names=names)
+        run_plan_shards(default_tables(), tmp_path, num_shards=2, names=names)

@@ -1,5 +1,6 @@
 """score_segmentations: a row for every nodule and pair, and no unlogged access to the test set."""
 
+import functools
 import shutil
 
 import h5py
@@ -64,30 +65,39 @@ def spoiled(of_fold, tmp_path):
     return shutil.copy(of_fold, tmp_path / "bad.h5")
 
 
+def run_step(cohort, folder, predictions, consensus="majority", **options) -> pd.DataFrame:
+    """Run the step on predictions, with its tables in a folder; return the table `scores`."""
+    score_segmentations(
+        predictions=predictions,
+        shards=cohort.shards,
+        splits=cohort.splits,
+        agreement=cohort.folder / "agreement.csv",
+        out_scores=folder / "scores.csv",
+        out_distributions=folder / "distributions.csv",
+        out_calibration=folder / "calibration.csv",
+        out_votes=folder / "votes.parquet",
+        consensus=consensus,
+        **options,
+    )
+    return read_table(folder / "scores.csv", "scores")
+
+
 @pytest.fixture
 def score(cohort, tmp_path):
-    """A function that runs the step on predictions, and returns the table `scores`."""
-
-    def run(predictions, consensus="majority", **options):
-        score_segmentations(
-            predictions=predictions,
-            shards=cohort.shards,
-            splits=cohort.splits,
-            agreement=cohort.folder / "agreement.csv",
-            out_scores=tmp_path / "scores.csv",
-            out_distributions=tmp_path / "distributions.csv",
-            out_calibration=tmp_path / "calibration.csv",
-            out_votes=tmp_path / "votes.parquet",
-            consensus=consensus,
-            **options,
-        )
-        return read_table(tmp_path / "scores.csv", "scores")
-
-    return run
+    """`run_step` with the test's own folder."""
+    return functools.partial(run_step, cohort, tmp_path)
 
 
-def test_there_is_a_row_for_every_nodule_and_pair(score, of_fold):
-    scores = score(of_fold)
+@pytest.fixture(scope="module")
+def scored_fold(cohort, of_fold, tmp_path_factory):
+    """The folder with the step's tables for fold 0."""
+    folder = tmp_path_factory.mktemp("scored_fold")
+    run_step(cohort, folder, of_fold)
+    return folder
+
+
+def test_there_is_a_row_for_every_nodule_and_pair(scored_fold):
+    scores = read_table(scored_fold / "scores.csv", "scores")
     # The model is compared with the consensus, the true surface, 4 readers and 4 sets of others.
     # Readers form 6 pairs, and each is compared with the others and with the consensus.
     model_rows = 1 + 1 + 4 + 4
@@ -193,10 +203,11 @@ def test_a_test_set_that_would_give_no_verdict_stays_locked_until_the_user_decid
     assert len(read_test_set_accesses(access_log)) == 1
 
 
-def test_the_votes_give_the_same_dice_as_the_scores(score, of_fold, tmp_path):
-    scores = score(of_fold).query("subject == 'model' and offset_mm == 0")
+def test_the_votes_give_the_same_dice_as_the_scores(scored_fold):
+    scores = read_table(scored_fold / "scores.csv", "scores")
+    scores = scores.query("subject == 'model' and offset_mm == 0")
     dice = scores.set_index(["sample_id", "reference"])["dice"]
-    rows = python_rows(read_table(tmp_path / "votes.parquet", "votes"))
+    rows = python_rows(read_table(scored_fold / "votes.parquet", "votes"))
     assert len(rows) == scores["sample_id"].nunique()
     for row in rows:
         of_model = Votes.from_row(row).against_others()[0][-1]
@@ -231,32 +242,29 @@ def test_predictions_under_another_plan_or_none_are_refused_before_any_access(
     assert not list(access_log.glob("*"))
 
 
-def test_without_sampled_masks_the_thresholded_mask_is_the_distribution(score, of_fold, tmp_path):
-    score(of_fold)
-    distributions = read_table(tmp_path / "distributions.csv", "distributions")
+def test_without_sampled_masks_the_thresholded_mask_is_the_distribution(scored_fold):
+    distributions = read_table(scored_fold / "distributions.csv", "distributions")
     assert set(distributions["sample_source"]) == {"threshold"}
     assert distributions["ged_squared_distinct"].isna().all()
     assert (distributions["readers_diversity"] > 0).all()
 
 
-def test_calibration_bins_count_every_voxel_of_the_band(score, of_fold, tmp_path):
-    score(of_fold)
-    distributions = read_table(tmp_path / "distributions.csv", "distributions")
-    bins = read_table(tmp_path / "calibration.csv", "calibration")
+def test_calibration_bins_count_every_voxel_of_the_band(scored_fold):
+    distributions = read_table(scored_fold / "distributions.csv", "distributions")
+    bins = read_table(scored_fold / "calibration.csv", "calibration")
     assert bins["num_voxels"].sum() == distributions["num_band_voxels"].sum()
     # A ball of 0 and 1 only fills the outermost bins.
     assert bins.loc[bins["num_voxels"] > 0, "bin"].tolist() == [0, 9]
 
 
 @pytest.mark.parametrize(("shift", "axis"), [(1, 0), (4, -1)], ids=["swapped", "shifted"])
-def test_masks_of_another_nodule_or_place_score_badly(score, of_fold, spoiled, shift, axis):
+def test_masks_of_another_nodule_or_place_score_badly(score, scored_fold, spoiled, shift, axis):
     """A negative control: masks are rolled to the next nodule, or by four voxels along x."""
 
-    def mean_dice(predictions):
-        return (
-            score(predictions).query("reference == 'consensus' and offset_mm == 0")["dice"].mean()
-        )
+    def mean_dice(scores):
+        return scores.query("reference == 'consensus' and offset_mm == 0")["dice"].mean()
 
     with h5py.File(spoiled, "r+") as file:
         file["probability"][...] = np.roll(file["probability"][()], shift, axis)
-    assert mean_dice(of_fold) > mean_dice(spoiled) + 0.05
+    unspoiled = read_table(scored_fold / "scores.csv", "scores")
+    assert mean_dice(unspoiled) > mean_dice(score(spoiled)) + 0.05

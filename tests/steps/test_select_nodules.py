@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from annotation_factory import LOWEST_Z_MM, SPACING_MM, make_tables, real_tables
+from annotation_factory import LOWEST_Z_MM, SPACING_MM, default_tables, real_tables
 from hypothesis import given
 from hypothesis import strategies as st
 from image_tables import fill_rows
@@ -139,7 +139,7 @@ def test_an_unknown_patient_is_named_with_the_nearest(tmp_path):
 
 
 def test_series_without_local_files_are_dropped_with_the_reason(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     write_table(local_files(["1.2.0"]), tmp_path / "files.csv", "files")
     selected, attrition = run_select_nodules(tables, tmp_path, tmp_path / "files.csv")
     assert list(selected["series_uid"]) == ["1.2.0", "1.2.0"]
@@ -151,7 +151,7 @@ def test_series_without_local_files_are_dropped_with_the_reason(tmp_path):
 
 
 def test_a_cut_out_volume_holds_only_the_nodules_whose_centre_is_in_it(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     box = {"row0": 90, "column0": 140, "slice0": 18}
     size = {"num_rows": 21, "num_columns": 21, "num_slices": 5}
     write_table(local_files(["1.2.0"], **box, **size), tmp_path / "files.csv", "files")
@@ -194,7 +194,7 @@ def test_the_real_volumes_hold_their_own_nodules_and_no_other(tmp_path, real_dat
 
 def test_max_annotations_limits_the_groups_and_is_four_by_default(tmp_path):
     """The factory's nodules have 1, 3, 4 or 5 annotations."""
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     by_default, _ = run_select_nodules(tables, tmp_path, min_annotations=1)
     assert by_default["num_annotations"].max() == 4
     many, _ = run_select_nodules(tables, tmp_path, min_annotations=1, max_annotations=8)
@@ -206,13 +206,13 @@ def test_max_annotations_limits_the_groups_and_is_four_by_default(tmp_path):
 
 def test_an_empty_cohort_names_the_criterion(tmp_path):
     with pytest.raises(InputError, match="mean diameter at least 500 mm"):
-        run_select_nodules(make_tables(tmp_path), tmp_path, min_diameter_mm=500)
+        run_select_nodules(default_tables(), tmp_path, min_diameter_mm=500)
     assert not (tmp_path / "selected.csv").exists()
 
 
 def test_an_unknown_criterion_is_refused(tmp_path):
     with pytest.raises(InputError, match="has the unknown key 'min_readers'"):
-        run_select_nodules(make_tables(tmp_path), tmp_path, min_readers=4)
+        run_select_nodules(default_tables(), tmp_path, min_readers=4)
 
 
 @given(st.lists(st.integers(1, 8)), st.integers(1, 8), st.integers(1, 8))

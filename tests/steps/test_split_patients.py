@@ -1,9 +1,12 @@
 """A locked test set and folds: disjoint by patient, balanced, seeded."""
 
+import functools
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 import pytest
-from annotation_factory import make_tables, real_tables
+from annotation_factory import default_tables, make_tables, real_tables
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from sample_steps import write_assignment
@@ -26,10 +29,15 @@ from quorum.data.splits.stratification import (
 from quorum.steps.split_patients import split_patients
 
 
+@functools.cache
+def listing_of(nodules: Path) -> Path:
+    """List the samples of a table `nodules` beside it, and return the list's path."""
+    return write_assignment(nodules.with_suffix(".parquet"), read_table(nodules, "nodules"))
+
+
 def run_split_patients(nodules, out, test_fraction=0.2, num_folds=5, seed=0) -> pd.DataFrame:
     config = SplitConfig(test_fraction=test_fraction, num_folds=num_folds, seed=seed)
-    samples = write_assignment(out.with_suffix(".parquet"), read_table(nodules, "nodules"))
-    split_patients(samples=samples, out_splits=out, config=config)
+    split_patients(samples=listing_of(nodules), out_splits=out, config=config)
     return read_table(out, "splits")
 
 
@@ -153,7 +161,7 @@ def test_as_many_patients_as_folds_leave_no_test_set(tmp_path, caplog):
 
 
 def test_too_few_patients_say_how_many_are_needed(tmp_path):
-    tables = make_tables(tmp_path)
+    tables = default_tables()
     with pytest.raises(InputError, match=r"3 patients.*at least 5 patients"):
         run_split_patients(tables["nodules"], tmp_path / "splits.csv")
     assert not (tmp_path / "splits.csv").exists()

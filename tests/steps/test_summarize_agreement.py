@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from annotation_factory import make_tables, real_tables
+from annotation_factory import default_tables, real_tables
 
 from quorum.config.cohort import CohortConfig
 from quorum.core.errors import InputError
@@ -40,7 +40,7 @@ def value_of(summary, measure: str) -> float:
 
 
 def test_a_tiny_cohort_gets_its_measures_by_stratum_and_its_extremes(tmp_path):
-    summary, extremes = run_summarize_agreement(make_tables(tmp_path), tmp_path)
+    summary, extremes = run_summarize_agreement(default_tables(), tmp_path)
     assert set(summary["stratum"]) >= {"all", "diameter_mm", "slice_spacing_mm"}
     assert value_of(summary, "diversity") == pytest.approx(1 - value_of(summary, "iou"))
     # In part of LIDC-IDRI, these two scales were reportedly used the wrong way round.

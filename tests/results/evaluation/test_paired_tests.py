@@ -1,5 +1,7 @@
 """Tests between experiments, ranks and volumes: same results as libraries, and known results."""
 
+import functools
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -80,16 +82,22 @@ def test_the_type_one_error_rate_is_near_five_percent():
     assert 0.02 <= (p < 0.05).mean() <= 0.09
 
 
-def values_with_lifts(lifts, data_kind="scan", nodules=40):
+def values_with_lifts(lifts, data_kind="scan"):
     """Return `sample_values` by experiment, from the invented scores of `make_scores`.
 
     `lifts` maps each experiment's name to how much its Dice exceeds the readers'.
     """
-    values = {}
-    for name, lift in lifts.items():
-        scores = make_scores(name, nodules=nodules, lift=lift).assign(data_kind=data_kind)
-        values[name] = sample_values(scores, make_distributions(scores))
-    return values
+    return {
+        name: {key: means.copy() for key, means in values_with_lift(lift, data_kind).items()}
+        for name, lift in lifts.items()
+    }
+
+
+@functools.cache
+def values_with_lift(lift, data_kind):
+    """Return one experiment's `sample_values` for 40 nodules. They don't hold its name."""
+    scores = make_scores(nodules=40, lift=lift).assign(data_kind=data_kind)
+    return sample_values(scores, make_distributions(scores))
 
 
 @pytest.mark.slow
