@@ -7,11 +7,11 @@ It calls `quorumCube(id, cube)`; workflow/report/viewer.js is its reader.
 import base64
 import json
 import math
-import zlib
 from collections.abc import Iterator, Sequence
 from typing import NotRequired, TypedDict
 
 import numpy as np
+from isal import isal_zlib
 
 from quorum.agreement.consensus import reader_indices
 from quorum.core import advice
@@ -149,5 +149,5 @@ def _layer(kind: str, label: str, voxels: Array) -> _Layer:
     bytes_by_voxel = np.ascontiguousarray(voxels, dtype).view(np.uint8).reshape(-1, dtype.itemsize)
     # All first bytes, then all second ones: that compresses better.
     shuffled = bytes_by_voxel.T
-    data = base64.b64encode(zlib.compress(shuffled.tobytes(), level=1)).decode()
+    data = base64.b64encode(isal_zlib.compress(shuffled.tobytes(), level=1)).decode()
     return {"kind": kind, "label": label, "dtype": dtype.name, "data": data}
