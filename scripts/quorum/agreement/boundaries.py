@@ -1,11 +1,10 @@
 """How far apart the boundaries of masks are, for the fifth-reader test."""
 
 from collections.abc import Sequence
-from itertools import combinations
 
 import numpy as np
 
-from quorum.agreement.measures import HD95, GridMask, MaskPair
+from quorum.agreement.measures import PERCENTILE, GridMask, GridPoints
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 
 
@@ -26,23 +25,26 @@ def hausdorff_distances(
     """
     is_2d = len(masks[0]) == 1
     on_grid = [GridMask(mask, spacing_mm, is_2d=is_2d) for mask in masks]
-    is_counted = [own[mask.surface] > 0 for own, mask in zip(lesions, on_grid, strict=True)]
+    drawn = [index for index, mask in enumerate(on_grid) if mask.num_voxels]
+    # One search per mask serves all of its pairs.
+    points = GridPoints(np.logical_or.reduce([mask.surface for mask in on_grid]), spacing_mm)
+    distances_mm = np.array([points.distances_mm(on_grid[index].surface_points) for index in drawn])
+
+    # From the surface of each row's mask to that of each column's.
     hd95_mm = np.zeros((len(masks), len(masks)))
     maximum_mm = np.zeros_like(hd95_mm)
-    for a, b in combinations(range(len(masks)), 2):
-        pair = MaskPair(on_grid[a], on_grid[b])
-        if pair.has_surfaces:
-            hd95_mm[a, b] = HD95.value(pair)
-            counted_mm = pair.pooled_distances_mm[np.concatenate([is_counted[a], is_counted[b]])]
-            maximum_mm[a, b] = counted_mm.max(initial=0)
-        else:
-            hd95_mm[a, b] = max(_diagonal_mm(on_grid[a]), _diagonal_mm(on_grid[b]))
+    for row in drawn:
+        is_own = points.values_in(on_grid[row].surface)
+        is_counted = is_own & (points.values_in(lesions[row]) > 0)
+        if len(drawn) < len(masks):
+            hd95_mm[row] = _diagonal_mm(on_grid[row])
+        hd95_mm[row, drawn] = np.percentile(distances_mm[:, is_own], PERCENTILE, axis=1)
+        maximum_mm[row, drawn] = distances_mm[:, is_counted].max(axis=1, initial=0)
+
     resolution_mm = spacing_mm[1:].min() if is_2d else spacing_mm.min()
-    hd95_mm = np.maximum(hd95_mm + hd95_mm.T, resolution_mm)
-    return hd95_mm, np.maximum(maximum_mm + maximum_mm.T, hd95_mm)
+    hd95_mm = np.maximum(hd95_mm, hd95_mm.T).clip(min=resolution_mm)
+    return hd95_mm, np.maximum(maximum_mm, maximum_mm.T).clip(min=hd95_mm)
 
 
 def _diagonal_mm(mask: GridMask) -> float:
-    if not mask.num_voxels:
-        return 0.0
     return float(np.linalg.norm(np.ptp(mask.surface_points_mm, axis=0)))

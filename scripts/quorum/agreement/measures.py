@@ -31,6 +31,49 @@ TOLERANCE_MM = 1.0
 _ROUNDING_MM = 1e-6
 
 
+class GridPoints:
+    """Some of a grid's points, such as those of a surface.
+
+    Args:
+        is_point: Which of them: (z, y, x) or (y, x).
+        spacing_mm: The grid's spacing along each axis.
+        slice_z_mm: The z of each slice, if they are unevenly spaced.
+    """
+
+    def __init__(
+        self, is_point: BoolArray, spacing_mm: FloatArray, slice_z_mm: FloatArray | None = None
+    ) -> None:
+        self._is_point = is_point.ravel()
+        self._flat_indices = np.flatnonzero(self._is_point)
+        indices = np.unravel_index(self._flat_indices, is_point.shape)
+        self.positions_mm: FloatArray = np.transpose(indices) * spacing_mm
+        if slice_z_mm is not None:
+            self.positions_mm[:, 0] = slice_z_mm[indices[0]]
+
+    def values_in(self, array: Array) -> Array:
+        """Return each point's value in an array of the grid's shape: (points,)."""
+        return array.take(self._flat_indices)
+
+    def distances_mm(self, other: "GridPoints", reach_mm: float = np.inf) -> FloatArray:
+        """Return each point's distance to the nearest of other points on its grid: (points,).
+
+        From `reach_mm` on, it is infinite.
+        """
+        # Similar surfaces share many points, and these need no search.
+        is_apart = ~self.values_in(other._is_point)
+        apart_mm = self.positions_mm[is_apart]
+        distances_mm = np.zeros(len(is_apart))
+        distances_mm[is_apart], _ = other._tree.query(apart_mm, distance_upper_bound=reach_mm)
+        return distances_mm
+
+    @functools.cached_property
+    def _tree(self) -> "cKDTree":
+        from scipy.spatial import cKDTree
+
+        # On a grid, a balanced tree takes longer to build and is no quicker to search.
+        return cKDTree(self.positions_mm, balanced_tree=False)
+
+
 class GridMask:
     """A mask on a grid. What the measures need of it is computed on first use.
 
@@ -95,19 +138,18 @@ class GridMask:
         return self._border(axes=(1, 2))
 
     @functools.cached_property
+    def surface_points(self) -> GridPoints:
+        """The centres of the surface voxels."""
+        return GridPoints(self.surface, self.spacing_mm, self.slice_z_mm)
+
+    @property
     def surface_points_mm(self) -> FloatArray:
-        """The centres of the surface voxels: (points, 3), along z, y, x."""
-        voxels = np.argwhere(self.surface)
-        points_mm: FloatArray = voxels * self.spacing_mm
-        if self.slice_z_mm is not None:
-            points_mm[:, 0] = self.slice_z_mm[voxels[:, 0]]
-        return points_mm
+        """Their positions: (points, 3), along z, y, x."""
+        return self.surface_points.positions_mm
 
     @functools.cached_property
     def surface_elements(self) -> "_SurfaceElements":
         """The pieces of its surface, or of its contour in 2D, at the corners between voxels."""
-        from scipy.spatial import cKDTree
-
         # Where nothing is known beyond the only slice, there is only a contour too.
         is_flat = self.is_2d or (self.coverage is not None and len(self.mask) == 1)
         plane = 0 if is_flat else slice(None)
@@ -118,12 +160,8 @@ class GridMask:
         is_surface = (codes > 0) & (codes < all_inside)
         if self.coverage is not None:
             is_surface &= _corner_codes(self.coverage[plane]) == all_inside
-        points_mm = np.argwhere(is_surface) * spacing_mm
-        return _SurfaceElements(points_mm, areas_by_code[codes[is_surface]], cKDTree(points_mm))
-
-    def distances_to_surface_mm(self, points_mm: FloatArray) -> FloatArray:
-        """Return each point's distance to the nearest surface voxel: (points,)."""
-        return self._query_surface(points_mm)[0]
+        corners = GridPoints(is_surface, spacing_mm)
+        return _SurfaceElements(corners, areas_by_code[corners.values_in(codes)])
 
     def _border(self, axes: tuple[int, ...]) -> BoolArray:
         """Return the voxels that have a neighbour outside the mask along one of some axes."""
@@ -131,25 +169,17 @@ class GridMask:
         is_solid = self.mask if self.coverage is None else self.mask | ~self.coverage
         interior = self.mask.copy()
         for axis in axes:
-            lines, solid_lines = np.moveaxis(interior, axis, 0), np.moveaxis(is_solid, axis, 0)
+            lines, solid_lines = interior.swapaxes(axis, 0), is_solid.swapaxes(axis, 0)
             lines[1:] &= solid_lines[:-1]
             lines[:-1] &= solid_lines[1:]
             if self.coverage is None:
-                lines[[0, -1]] = False
+                lines[0] = lines[-1] = False
         return self.mask & ~interior
-
-    @functools.cached_property
-    def _query_surface(self) -> Callable[[FloatArray], tuple[FloatArray, Array]]:
-        """A function from points (n, 3) [mm] to the nearest surface voxel's distance and index."""
-        from scipy.spatial import cKDTree
-
-        return cKDTree(self.surface_points_mm).query  # type: ignore[no-any-return]
 
 
 class _SurfaceElements(NamedTuple):
-    points_mm: FloatArray
+    corners: GridPoints
     areas_mm2: FloatArray
-    tree: "cKDTree"
 
 
 @dataclass(frozen=True)
@@ -179,10 +209,8 @@ class MaskPair:
     @functools.cached_property
     def distances_mm(self) -> tuple[FloatArray, FloatArray]:
         """Each surface voxel's distance to the other surface: from the subject, and back."""
-        return (
-            self.reference.distances_to_surface_mm(self.subject.surface_points_mm),
-            self.subject.distances_to_surface_mm(self.reference.surface_points_mm),
-        )
+        subject, reference = self.subject.surface_points, self.reference.surface_points
+        return subject.distances_mm(reference), reference.distances_mm(subject)
 
     @property
     def pooled_distances_mm(self) -> FloatArray:
@@ -277,7 +305,7 @@ def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
     reach_mm = tolerance_mm + _ROUNDING_MM
     near_mm2 = 0.0
     for own, other in (surfaces, surfaces[::-1]):
-        distances_mm, _ = other.tree.query(own.points_mm, distance_upper_bound=reach_mm)
+        distances_mm = own.corners.distances_mm(other.corners, reach_mm)
         near_mm2 += own.areas_mm2[np.isfinite(distances_mm)].sum()
     total_mm2 = sum(surface.areas_mm2.sum() for surface in surfaces)
     return float(near_mm2 / total_mm2) if total_mm2 else np.nan
@@ -291,24 +319,21 @@ def added_path_length_mm(pair: MaskPair, tolerance_mm: float) -> float:
 
     Source: Vaassen 2020, doi 10.1016/j.phro.2019.12.001.
     """
-    from scipy.spatial import cKDTree
-
     reach_mm = tolerance_mm + _ROUNDING_MM
     pixel_mm = pair.reference.spacing_mm[1:]
     # With the slices farther apart than the tolerance, one search serves all of them.
     spacing_mm = np.array([reach_mm + 1, *pixel_mm])
-    drawn = cKDTree(np.argwhere(pair.subject.contour) * spacing_mm)
-    wanted_mm = np.argwhere(pair.reference.contour) * spacing_mm
-    distances_mm, _ = drawn.query(wanted_mm, distance_upper_bound=reach_mm)
-    return float(np.isinf(distances_mm).sum() * pixel_mm.mean())
+    drawn = GridPoints(pair.subject.contour, spacing_mm)
+    wanted = GridPoints(pair.reference.contour, spacing_mm)
+    return float(np.isinf(wanted.distances_mm(drawn, reach_mm)).sum() * pixel_mm.mean())
 
 
 def _corner_codes(mask: BoolArray) -> Array:
     """Return for each corner between voxels which of the 8 around it (4 in 2D) are set, as bits."""
     codes = np.pad(mask, 1).astype(np.uint8)
     for step, axis in enumerate(reversed(range(mask.ndim))):
-        along = np.moveaxis(codes, axis, 0)
-        codes = np.moveaxis(along[:-1] << 2**step | along[1:], 0, axis)
+        along = codes.swapaxes(axis, 0)
+        codes = (along[:-1] << 2**step | along[1:]).swapaxes(axis, 0)
     return codes
 
 
