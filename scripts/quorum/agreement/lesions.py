@@ -58,9 +58,8 @@ def match_lesions(
         numbers = lesions[column][mask]
         sizes = np.bincount(numbers)[1:]
         num_lesions[column] = len(sizes)
-        for row, other in enumerate(masks):
-            covered = np.bincount(numbers, other[mask])[1:]
-            num_missed[row, column] = (covered < MIN_COVERED_SHARE * sizes).sum()
+        covered = np.array([np.bincount(numbers, other[mask])[1:] for other in masks])
+        num_missed[:, column] = (covered < MIN_COVERED_SHARE * sizes).sum(axis=1)
     return num_lesions, num_missed
 
 

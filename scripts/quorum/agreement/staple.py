@@ -20,6 +20,8 @@ PADDING_VOX = 8
 # The change of every sensitivity and specificity at which ITK stops.
 _CONVERGED = 1e-7
 _MAX_ITERATIONS = 10_000
+# So many masks' bits fit into an int64 beside the number of a pattern.
+_MASKS_AT_ONCE = 16
 
 
 def estimate_staple(masks: Sequence[BoolArray]) -> NDArray[np.float64]:
@@ -34,12 +36,15 @@ def estimate_staple(masks: Sequence[BoolArray]) -> NDArray[np.float64]:
 def find_patterns(masks: Sequence[BoolArray]) -> tuple[BoolArray, IntArray]:
     """Return the distinct patterns of votes (patterns, masks), and each voxel's index in them."""
     numbers = np.zeros(masks[0].size, np.int64)
-    for mask in masks:
-        # Renumbering after each mask keeps the numbers small, however many masks there are.
-        numbers, _ = pd.factorize(2 * numbers + mask.ravel())
-    votes = np.zeros((numbers.max(initial=-1) + 1, len(masks)), bool)
-    for column, mask in enumerate(masks):
-        votes[numbers[np.flatnonzero(mask)], column] = True
+    for start in range(0, len(masks), _MASKS_AT_ONCE):
+        for mask in masks[start : start + _MASKS_AT_ONCE]:
+            numbers = 2 * numbers + mask.ravel()
+        # Renumbering keeps the numbers small, however many masks there are.
+        numbers, _ = pd.factorize(numbers)
+    # Any one voxel of each pattern shows its votes.
+    voxels = np.zeros(numbers.max(initial=-1) + 1, int)
+    voxels[numbers] = np.arange(len(numbers))
+    votes = np.column_stack([mask.take(voxels) for mask in masks]).astype(bool)
     return votes, numbers
 
 

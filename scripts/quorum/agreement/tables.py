@@ -158,15 +158,14 @@ def summarize(
 
 def mean_over_cases(rows: pd.DataFrame, column: str) -> CohortEstimate:
     """Return the mean of the cases' means, with its interval over patients."""
-    cases = rows.groupby(_CASE, as_index=False)[column].mean()
-    return BOOTSTRAP.mean(cases[column], cases["patient_id"])
+    return _means_over_cases(rows, [column])[column]
 
 
 def mean_columns(rows: pd.DataFrame, columns: Iterable[str]) -> Row:
     """Return each column's `mean_over_cases`, as `<column>`, `<column>_low` and `_high`."""
     means: Row = {}
-    for column in columns:
-        means |= _columns(column, mean_over_cases(rows, column))
+    for column, mean in _means_over_cases(rows, list(columns)).items():
+        means |= _columns(column, mean)
     return means
 
 
@@ -288,6 +287,12 @@ class _StructureTables:
             judgement = judge(cases, asked, subgroups, objection=objection)
             yield from (("fifth_reader", row | {"name": model}) for row in judgement.rows())
             yield from (("sensitivity", row | {"name": model}) for row in judgement.analysis_rows())
+
+
+def _means_over_cases(rows: pd.DataFrame, columns: list[str]) -> dict[str, CohortEstimate]:
+    cases = rows.groupby(_CASE)[columns].mean()
+    patients = cases.index.get_level_values("patient_id")
+    return {column: BOOTSTRAP.mean(cases[column], patients) for column in columns}
 
 
 def _pair_means(pairs: pd.DataFrame) -> Row:

@@ -163,14 +163,12 @@ class Votes:
             The Dice, and the difference in size over the mean of both sizes. Each is (masks,
             readers), where the column is the reader left out.
         """
-        num_readers = len(self.readers)
-        drawn = self.patterns[:, :num_readers]
-        dice = np.zeros((len(self.sizes), num_readers))
-        size_error = np.zeros_like(dice)
-        for rule in ties:
-            majorities = majorities_of_others(drawn.T, rule).T
-            own, theirs = self.sizes[:, None], self.num_voxels @ majorities
-            dice += self.dice_with(majorities) / len(ties)
-            # Over the mean of both sizes, too little costs as much as too much.
-            size_error += 2 * np.abs(own - theirs) / np.maximum(own + theirs, 1) / len(ties)
-        return dice, size_error
+        drawn = self.patterns[:, : len(self.readers)]
+        # (patterns, rules × readers)
+        majorities = np.concatenate([majorities_of_others(drawn.T, rule) for rule in ties]).T
+        own, theirs = self.sizes[:, None], self.num_voxels @ majorities
+        # Over the mean of both sizes, too little costs as much as too much.
+        size_error = 2 * np.abs(own - theirs) / np.maximum(own + theirs, 1)
+        by_rule = (len(self.sizes), len(ties), len(self.readers))
+        dice = self.dice_with(majorities)
+        return dice.reshape(by_rule).mean(axis=1), size_error.reshape(by_rule).mean(axis=1)

@@ -184,7 +184,8 @@ class Bootstrap:
             (resamples,) or (resamples, means).
         """
         weights = self.patient_weights(len(sums)).astype(float)
-        mean = sums.sum(axis=0) / counts.sum(axis=0)
+        total = counts.sum(axis=0)
+        mean = sums.sum(axis=0) / total
         residuals = sums - mean * counts
         resampled_counts = weights @ counts
         shifts: FloatArray = weights @ residuals / resampled_counts
@@ -193,12 +194,13 @@ class Bootstrap:
             return means
 
         # The patients' squared residuals around each resample's own mean, multiplied out.
-        squares = weights @ residuals**2
+        squared_residuals = residuals**2
+        squares = weights @ squared_residuals
         squares -= 2 * shifts * (weights @ (residuals * counts))
         squares += shifts**2 * (weights @ counts**2)
         t_values = shifts * resampled_counts / np.sqrt(np.maximum(squares, _MIN_VARIANCE))
         t_values = _at_least_student(t_values, len(sums))
-        standard_error = np.sqrt((residuals**2).sum(axis=0)) / counts.sum(axis=0)
+        standard_error = np.sqrt(squared_residuals.sum(axis=0)) / total
         deviations = np.clip(-t_values * standard_error, *_reach(shifts, len(sums)))
         # No interval extends beyond the values seen.
         patient_means = sums / counts

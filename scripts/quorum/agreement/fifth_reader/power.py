@@ -58,7 +58,8 @@ def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Ro
     rows: list[Row] = []
     for size in STUDY_SIZES:
         drawn = generator.integers(sums.shape[1], size=(size, _NUM_STUDIES))
-        has_passed = passing_studies(sums[:, drawn], counts[:, drawn], quick)
+        # Unlike indexing, `take` keeps each endpoint's values together in memory.
+        has_passed = passing_studies(sums.take(drawn, axis=1), counts.take(drawn, axis=1), quick)
         chance = has_passed.mean() if size >= criteria.min_patients else 0.0
         rows.append({"num_patients": size, "chance": chance})
     return rows
