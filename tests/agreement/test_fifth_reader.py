@@ -34,6 +34,12 @@ GOOD = 0.5
 POOR = 4
 
 
+@pytest.fixture
+def short_power_curve(monkeypatch):
+    """Simulate only the smallest study, for tests that don't look at the table `power`."""
+    monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", (10,))
+
+
 def run(make, num_cases=40, lesions=("auto",), subgroups=None) -> pd.DataFrame:
     """Return the test's rows by endpoint. `make` maps a panel and a case's number to that case."""
     panel = Panel()
@@ -154,6 +160,7 @@ def test_the_least_size_of_a_lesion_is_physical(shape, spacing_mm, num_lesions):
     assert label_lesions(mask, np.array(spacing_mm)).max() == num_lesions
 
 
+@pytest.mark.usefixtures("short_power_curve")
 @pytest.mark.parametrize(("min_lesion_mm", "num_missed"), [(2, 20), (8, 0)])
 def test_the_verdict_and_the_table_count_the_same_lesions(tmp_path, min_lesion_mm, num_missed):
     panel = Panel()
@@ -226,6 +233,7 @@ def test_a_paired_organ_is_tested_on_its_boundary_too():
     assert {"lesions", "boundary"} <= set(run(make, num_cases=10)["question"])
 
 
+@pytest.mark.usefixtures("short_power_curve")
 def test_a_model_that_invents_a_label_passes_on_no_structure(tmp_path):
     panel = Panel()
     cases = [(panel.readers(3), panel.blob(0.2)) for _ in range(12)]

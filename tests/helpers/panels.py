@@ -14,6 +14,7 @@ import SimpleITK as sitk
 
 from quorum.agreement.fifth_reader.endpoints import CaseVotes
 from quorum.agreement.votes import Votes
+from quorum.images.geometry import tight_box
 
 NAMES = ("ann", "bob", "cat", "dan", "eve")
 SIDE = 96
@@ -52,7 +53,7 @@ def as_volume(mask: np.ndarray) -> np.ndarray:
 def as_votes(cases: Sequence[Case]) -> list[CaseVotes]:
     """Return the cases' votes. Each case is a patient."""
     return [
-        CaseVotes(f"p{number:03}", f"p{number:03}", "roi", Votes.count(*_named(case), np.ones(3)))
+        CaseVotes(f"p{number:03}", f"p{number:03}", "roi", _count_votes(case))
         for number, case in enumerate(cases)
     ]
 
@@ -88,6 +89,17 @@ def _polar_grid(center: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
     y, x = np.indices((SIDE, SIDE)) - np.reshape(center, (2, 1, 1))
     angles = np.arctan2(y, x)[..., None] * (1, 2, 3)
     return np.hypot(y, x), np.dstack([np.ones_like(y), np.cos(angles), np.sin(angles)])
+
+
+def _count_votes(case: Case) -> Votes:
+    """Count them in the masks' box, as the pipeline does. All slices stay, so 3D stays 3D."""
+    readers, models = _named(case)
+    _, rows, columns = tight_box(*readers.values(), *models.values())
+
+    def cropped(masks):
+        return {name: mask[:, rows, columns] for name, mask in masks.items()}
+
+    return Votes.count(cropped(readers), cropped(models), np.ones(3))
 
 
 def _named(case: Case) -> tuple[dict[str, np.ndarray], dict[str, np.ndarray]]:
