@@ -2,12 +2,13 @@
 
 import contextlib
 import functools
+import math
 import re
 import statistics
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import combinations, permutations
+from itertools import combinations, filterfalse, islice, permutations
 from pathlib import Path
 from typing import TypeAlias
 
@@ -222,7 +223,10 @@ def _count_and_name(cases: Sequence[Case]) -> str:
 
 
 def _holds_for_most(cases: Sequence[Case], condition: Callable[[Case], bool]) -> bool:
-    return 2 * sum(map(condition, cases)) > len(cases)
+    """Return whether a condition holds for over half of the cases; stop once it fails for half."""
+    half = math.ceil(len(cases) / 2)
+    exceptions = list(islice(filterfalse(condition, cases), half))
+    return len(exceptions) < half
 
 
 def _has_only_strokes(drawn: _Drawn) -> bool:

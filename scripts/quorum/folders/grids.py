@@ -85,6 +85,8 @@ def labels_on_grid(
     layers, geometry = file.layers, file.geometry
     placement: Placement = "as stored"
     if _is_stored_alike(path, geometry, grid):
+        if geometry.shape == grid.geometry.shape:
+            return layers, placement
         geometry = grid.stored
     else:
         placement = _find_placement(path, geometry, grid)

@@ -183,9 +183,9 @@ def _is_stroke(plane: BoolArray) -> bool:
 def _are_every_few(slices: BoolArray, drawn: IntArray) -> bool:
     """Return whether the `drawn` slices of a mask are cuts through something that goes on."""
     after_gaps = np.flatnonzero(np.diff(drawn) > 1) + 1
-    runs = np.split(drawn, after_gaps)
-    if len(runs) == 1:
+    if not after_gaps.size:
         return False
+    runs = np.split(drawn, after_gaps)
     containments = [
         _containment(slices[before[-1]], slices[after[0]])
         for before, after in itertools.pairwise(runs)
