@@ -5,6 +5,7 @@ modules of screening/page, the networks, what runs them, and in a report the sca
 """
 
 import base64
+import functools
 import json
 import math
 import re
@@ -157,6 +158,8 @@ def _render(template_name: str, context: Mapping[str, object], path: Path) -> No
     _templates().get_template(template_name).stream(context).dump(str(path), "utf-8")
 
 
+# Cached, because a worklist has a report per scan. Jinja reloads a template that has changed.
+@functools.cache
 def _templates() -> jinja2.Environment:
     templates = open_templates(PAGE, is_html=True)
     templates.filters["percent"] = lambda fraction: f"{format_number(100 * fraction, 0)} %"
@@ -233,9 +236,9 @@ def _page_context(
     }
 
 
-def _gzip_base64(content: bytes) -> str:
+def _gzip_base64(content: bytes) -> Markup:
     # ISA-L is several times faster than Python's gzip, and Base64 needs no escaping.
-    return base64.b64encode(igzip.compress(content, compresslevel=1, mtime=0)).decode()
+    return Markup(base64.b64encode(igzip.compress(content, compresslevel=1, mtime=0)).decode())
 
 
 def _display_windows(whole_image_model: WholeImageMetadata | None) -> list[_DisplayWindow]:
