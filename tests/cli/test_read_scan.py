@@ -2,6 +2,7 @@
 
 import dataclasses
 import errno
+import functools
 import json
 import shutil
 from pathlib import Path
@@ -32,16 +33,20 @@ from quorum.screening.candidates.nodules import Candidate
 from quorum.screening.caveats import KNOWN_MISSES
 from quorum.screening.follow_up.growth import Change, NoduleComparer
 from quorum.screening.follow_up.timeline import PatientScans
+from quorum.screening.lungs.extent import Lungs, lungs_of
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionPrediction, RegionSegmenter
 from quorum.screening.measurements.size import measured
 from quorum.screening.models import loading
 from quorum.screening.models.loading import load_models
+from quorum.screening.outputs import page
 from quorum.screening.series.opening import open_series
 from quorum.screening.settings import ReadingConfig
 
 CROP = (16, 32, 32)
 CONFIG = ReadingConfig()
+# Every report embeds the same megabytes of libraries.
+pack_once = functools.lru_cache(maxsize=16)(page._gzip_base64)
 
 
 @pytest.fixture(scope="module")
@@ -120,8 +125,15 @@ def cube(nodule, tmp_path) -> Path:
     return nodule.write_scan(tmp_path / "scan.nii.gz")
 
 
+@pytest.fixture(scope="module")
+def lungs_of_chest(tmp_path_factory) -> Lungs:
+    return lungs_of(open_series(write_chest(tmp_path_factory.mktemp("chest") / "chest.nii")))
+
+
 @pytest.fixture
-def chest(tmp_path) -> Path:
+def chest(lungs_of_chest, tmp_path, monkeypatch) -> Path:
+    """The path of the usual chest. Its lungs aren't searched for again."""
+    monkeypatch.setattr("quorum.screening.reading.lungs_of", lambda *_, **__: lungs_of_chest)
     return write_chest(tmp_path / "chest.nii.gz")
 
 
@@ -131,8 +143,15 @@ def out(tmp_path) -> Path:
 
 
 @pytest.fixture
-def read(models, out):
+def no_report(monkeypatch) -> None:
+    """Save the time for report.html, in a test that doesn't look at it."""
+    monkeypatch.setattr("quorum.screening.outputs.folder.write_report", lambda *_: None)
+
+
+@pytest.fixture
+def read(models, out, monkeypatch):
     """A function that runs the step with the tiny network, and returns the table of findings."""
+    monkeypatch.setattr(page, "_gzip_base64", pack_once)
 
     def read(image, **arguments):
         defaults = {"models": models, "out_folder": out, "config": CONFIG, "threads": 1}
@@ -211,10 +230,9 @@ def test_a_point_gives_what_predict_samples_gives_on_the_same_crop(models, nodul
     assert np.allclose(region.geometry.index_to_lps((0, 0, 0)), corner_lps_mm, atol=1e-4)
 
 
-def test_the_library_returns_typed_findings_and_writes_nothing(
-    models, chest, tmp_path, monkeypatch
-):
+def test_the_library_returns_typed_findings_and_writes_nothing(models, tmp_path, monkeypatch):
     """`draw_cube` segments 9 x 9 x 9 voxels of 1 mm."""
+    chest = write_chest(tmp_path / "chest.nii.gz")
     replace_network(monkeypatch, draw_cube)
     monkeypatch.chdir(tmp_path)
     reading = quorum.read_scan(chest.name, models=models, points_lps_mm=[NODULE_LPS_MM])
@@ -276,6 +294,7 @@ def test_a_whole_scan_is_predicted_on_its_grid_and_its_components_are_listed(
     assert provenance_in(out)["script"] == "read_scan"
 
 
+@pytest.mark.usefixtures("no_report")
 def test_a_boxs_prediction_stays_inside_the_box(read, nodule, cube, out):
     low = nodule.geometry.origin_lps_mm + np.array([10, 12, 4])
     high = low + np.array([20, 8, 6])
@@ -338,11 +357,13 @@ def test_a_bad_region_is_refused_and_nothing_is_written(read, cube, out, argumen
     assert not out.exists()
 
 
-def write_bad_scans(folder, volume):
-    """Write what can't be read: two patients' series, a coronal one, nothing, a cut `volume`.
+@pytest.fixture(scope="module")
+def bad_scans(nodule, tmp_path_factory) -> Path:
+    """A folder of what can't be read: two patients' series, a coronal one, nothing, a cut volume.
 
     The folder "one" has a single series, for a test that asks for another.
     """
+    folder = tmp_path_factory.mktemp("bad_scans")
     positions_mm = [0.0, 1.0, 2.0]
     write_series(folder / "one", positions_mm)
     write_series(folder / "two", positions_mm)
@@ -353,7 +374,9 @@ def write_bad_scans(folder, volume):
         edit(path, SOPInstanceUID=f"1.2.3.4.{number}")
     write_series(folder / "coronal", positions_mm, ImageOrientationPatient=[1, 0, 0, 0, 0, -1])
     (folder / "empty").mkdir()
-    (folder / "short.nii.gz").write_bytes(volume.read_bytes()[:500])
+    short = nodule.write_scan(folder / "short.nii.gz")
+    short.write_bytes(short.read_bytes()[:500])
+    return folder
 
 
 @pytest.mark.parametrize(
@@ -367,13 +390,15 @@ def write_bad_scans(folder, volume):
         ("short.nii.gz", "", "can't be read"),
     ],
 )
-def test_a_bad_scan_is_refused_and_nothing_is_written(read, cube, out, name, series_uid, phrase):
-    write_bad_scans(cube.parent, cube)
+def test_a_bad_scan_is_refused_and_nothing_is_written(
+    read, bad_scans, out, name, series_uid, phrase
+):
     with pytest.raises(InputError, match=phrase):
-        read(cube.parent / name, series_uid=series_uid, whole_scan=True)
+        read(bad_scans / name, series_uid=series_uid, whole_scan=True)
     assert not out.exists()
 
 
+@pytest.mark.usefixtures("no_report")
 def test_the_table_records_which_models_were_used(read, nodule, cube, out):
     read(cube, point_lps_mm=[nodule.click_lps_mm])
     assert "segmentation_model:segmentation.onnx" in provenance_in(out)["input_sha256"]
@@ -517,6 +542,7 @@ def test_the_limit_of_candidates_is_reported(read, chest, out, monkeypatch, num_
     assert ("<li>The detector reached its limit" in report_in(out)) == (num_candidates == 100)
 
 
+@pytest.mark.usefixtures("no_report")
 def test_a_candidate_without_a_mask_is_not_counted_as_a_nodule(read, chest, monkeypatch):
     replace_network(monkeypatch, draw_cube)
 
@@ -531,6 +557,7 @@ def test_a_candidate_without_a_mask_is_not_counted_as_a_nodule(read, chest, monk
     assert with_candidate["brock_risk_high"] == alone["brock_risk_high"]
 
 
+@pytest.mark.usefixtures("no_report")
 def test_each_scan_gets_a_folder_of_its_own(models, nodule, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name in ("a/1.3.6.1.111", "a/1.3.6.1.222", "b/1.3.6.1.222"):
@@ -699,6 +726,7 @@ def test_without_a_network_the_report_says_how_to_get_the_viewers_files(
     assert "<code>quorum fetch</code>" in report_in(out)
 
 
+@pytest.mark.usefixtures("no_report")
 def test_the_main_table_is_rounded_and_keeps_a_candidate_without_a_mask(
     read, chest, out, monkeypatch
 ):
@@ -713,6 +741,7 @@ def test_the_main_table_is_rounded_and_keeps_a_candidate_without_a_mask(
     assert main["diameter_mm"].equals(details["diameter_mm"].round(1))
 
 
+@pytest.mark.usefixtures("no_report")
 def test_the_card_of_the_pretrained_models_is_not_cited_for_others(read, chest, capsys):
     read(chest, point_lps_mm=[NODULE_LPS_MM])
     assert "model card" not in capsys.readouterr().out

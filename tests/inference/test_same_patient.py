@@ -135,6 +135,15 @@ def predict_file(predictor, image, path, stored_axes=AS_IT_IS):
     return sitk.GetArrayFromImage(sitk.Flip(labels, flips)), result.warnings
 
 
+@pytest.fixture(scope="module")
+def plain_labels(study, tmp_path_factory):
+    """Return the labels of a new patient, whose file is stored in the plainest way."""
+    predictor, _, direction, spacing_mm = study
+    image = as_image(patient(100)[0], direction, spacing_mm)
+    labels, _ = predict_file(predictor, image, tmp_path_factory.mktemp("plain") / "a.nii")
+    return labels
+
+
 @settings(max_examples=12, derandomize=True, deadline=None, database=None)
 @given(
     stored_axes=STORED_AXES,
@@ -145,19 +154,18 @@ def predict_file(predictor, image, path, stored_axes=AS_IT_IS):
     border=st.sampled_from([0, 3, 9]),
 )
 def test_the_masks_are_the_same(
-    study, tmp_path_factory, stored_axes, tilts_deg, name, gain, border
+    study, plain_labels, tmp_path_factory, stored_axes, tilts_deg, name, gain, border
 ):
     predictor, _, direction, spacing_mm = study
     folder = tmp_path_factory.mktemp("new")
     values, _ = patient(100)
-    expected, _ = predict_file(predictor, as_image(values, direction, spacing_mm), folder / "a.nii")
-    assert expected.sum() > 200
+    assert plain_labels.sum() > 200
 
     margins = [(0, 0), (border, 0), (border, border)]
     changed = np.pad(values * np.float32(gain), margins)
     image = as_image(changed, turned(direction, "xyz", *tilts_deg), spacing_mm, stored_axes)
-    labels, warnings = predict_file(predictor, image, folder / "other" / name, stored_axes)
-    np.testing.assert_array_equal(labels, np.pad(expected, margins))
+    labels, warnings = predict_file(predictor, image, folder / name, stored_axes)
+    np.testing.assert_array_equal(labels, np.pad(plain_labels, margins))
     assert not warnings
 
 

@@ -3,6 +3,7 @@
 All images here are synthetic.
 """
 
+import contextlib
 import json
 import os
 import shutil
@@ -55,10 +56,10 @@ def make_case(seed: int) -> tuple[np.ndarray, np.ndarray]:
     return (mask * 100 + noise - 50).astype(np.int16), mask
 
 
-@pytest.fixture
-def nnunet(tmp_path):
+@pytest.fixture(scope="module")
+def original_nnunet(tmp_path_factory):
     """A folder in nnU-Net's raw format: six CT cases, and one without a mask, for prediction."""
-    root = tmp_path / "data"
+    root = tmp_path_factory.mktemp("nnunet") / "data"
     for number in range(6):
         image, mask = make_case(number)
         write(root / f"imagesTr/case_{number}_0000.nii.gz", image)
@@ -66,6 +67,18 @@ def nnunet(tmp_path):
     write(root / "imagesTs/case_9_0000.nii.gz", make_case(9)[0])
     describe(root)
     return root
+
+
+@pytest.fixture
+def nnunet(original_nnunet, tmp_path):
+    """A copy that a test may change."""
+    return shutil.copytree(original_nnunet, tmp_path / "data")
+
+
+@pytest.fixture(scope="module")
+def from_nnunet(original_nnunet) -> FolderSamples:
+    with contextlib.chdir(original_nnunet.parent):
+        return make_folder_samples(original_nnunet)
 
 
 def describe(root: Path, **more):
@@ -88,24 +101,25 @@ def make_folder_samples(root: Path, **source) -> FolderSamples:
     )
 
 
-def test_nnunets_training_cases_become_samples_and_its_test_case_does_not(nnunet):
-    made = make_folder_samples(nnunet)
+def test_nnunets_training_cases_become_samples_and_its_test_case_does_not(nnunet, from_nnunet):
     training_cases = [f"case_{k}" for k in range(6)]
-    assert sorted(made.samples.sample_id) == sorted(made.table["sample_id"]) == training_cases
-    assert made.dropped.empty
+    assert (
+        sorted(from_nnunet.samples.sample_id)
+        == sorted(from_nnunet.table["sample_id"])
+        == training_cases
+    )
+    assert from_nnunet.dropped.empty
     assert "for prediction: 1 " in FolderSource(kind="folder", root=str(nnunet)).summary()
 
 
-def test_nnunets_images_keep_their_thick_slices_and_their_hu(nnunet):
-    made = make_folder_samples(nnunet)
-    assert made.samples.spacing_zyx_mm == (3.0, 1.0, 1.0)
-    assert made.grid.set_index("property").loc["spacing_mm", "values"] == [3.0, 1.0, 1.0]
-    assert made.samples.image(0).min() < -50, "the background is noise around -50 HU"
+def test_nnunets_images_keep_their_thick_slices_and_their_hu(from_nnunet):
+    assert from_nnunet.samples.spacing_zyx_mm == (3.0, 1.0, 1.0)
+    assert from_nnunet.grid.set_index("property").loc["spacing_mm", "values"] == [3.0, 1.0, 1.0]
+    assert from_nnunet.samples.image(0).min() < -50, "the background is noise around -50 HU"
 
 
-def test_nnunets_labels_become_nested_structures_of_their_drawn_size(nnunet):
-    made = make_folder_samples(nnunet)
-    samples = made.samples
+def test_nnunets_labels_become_nested_structures_of_their_drawn_size(from_nnunet):
+    samples = from_nnunet.samples
     assert samples.structures == ["liver", "tumour"]
     liver, tumour = samples.readers(0)
     # The boxes that `make_case` draws.
@@ -113,7 +127,7 @@ def test_nnunets_labels_become_nested_structures_of_their_drawn_size(nnunet):
     assert tumour.sum() == 2 * 4 * 4
     assert (liver[tumour > 0] == 1).all()
     # Those 672 and 32 voxels have 3 mm³ each, in all six cases.
-    assert made.agreement["volume_all_mm3"].tolist() == [672 * 3.0, 32 * 3.0] * 6
+    assert from_nnunet.agreement["volume_all_mm3"].tolist() == [672 * 3.0, 32 * 3.0] * 6
 
 
 def test_the_decathlons_format_has_all_channels_in_one_file(tmp_path):
@@ -156,13 +170,13 @@ def test_a_case_of_another_spacing_is_resampled_to_the_median_with_its_mask(nnun
     assert coarser.shape_vox == (6, 10, 12)
 
 
-@pytest.fixture
-def from_csv(tmp_path) -> FolderSamples:
+@pytest.fixture(scope="module")
+def from_csv(tmp_path_factory) -> FolderSamples:
     """The samples of a CSV that lists four colour pictures of two patients, named 0 to 3.
 
     Ann's masks are 10 pixels wide, and Bob's are their left half. Picture 3 has no mask by Ann.
     """
-    root = tmp_path / "data"
+    root = tmp_path_factory.mktemp("csv") / "data"
     rows = ["image,patient,mask_ann,mask_bob,class,boxes,age,sex"]
     for number in range(4):
         picture = np.random.default_rng(number).integers(0, 255, (20, 30, 3))
@@ -175,7 +189,8 @@ def from_csv(tmp_path) -> FolderSamples:
         bobs = f"{number}_bob.png"
         rows.append(f"{number}.png,p{number // 2},{anns},{bobs},naevus,5 6 9 10,{40 + number},f")
     (root / "images.csv").write_text("\n".join(rows))
-    return make_folder_samples(root)
+    with contextlib.chdir(root.parent):
+        return make_folder_samples(root)
 
 
 def test_each_mask_column_of_a_csv_is_one_reader(from_csv):

@@ -24,15 +24,21 @@ FOLLOW_UP_UID = "2.25.13"
 OTHER_PATIENTS_UID = "2.25.21"
 
 
-@pytest.fixture
-def scans(tmp_path) -> Path:
+@pytest.fixture(scope="module")
+def original_scans(tmp_path_factory) -> Path:
     """P1 has a study of two series, in folders apart, and a follow-up. P2 has one series."""
-    folder = tmp_path / "scans"
+    folder = tmp_path_factory.mktemp("scans")
     write_chest_series(folder / "a", patient_id="P1", series_uid=THIN_UID)
     write_chest_series(folder / "b", patient_id="P1", series_uid=THICK_UID, SliceThickness=7)
     write_chest_series(folder / "c", patient_id="P1", series_uid=FOLLOW_UP_UID, date="20250101")
     write_chest_series(folder / "d", patient_id="P2", series_uid=OTHER_PATIENTS_UID)
     return folder
+
+
+@pytest.fixture
+def scans(original_scans, tmp_path) -> Path:
+    """A copy that a test may change."""
+    return shutil.copytree(original_scans, tmp_path / "scans")
 
 
 def list_folder(scans: Path, series: Path | None = None) -> tuple[pd.DataFrame, ShardAssignment]:
