@@ -27,7 +27,7 @@ _MESSAGE_ARGUMENTS = {
     "quorum.core.logs.progress": slice(1, 2),
 }
 _LOG_METHODS = {f"quorum.core.logs.LOG.{level}" for level in ("debug", "info", "warning", "error")}
-_COMPUTED_LOOKUPS = {
+_COMPUTED_LOOKUPS = (
     "__import__",
     "eval",
     "exec",
@@ -36,7 +36,7 @@ _COMPUTED_LOOKUPS = {
     "runpy.run_module",
     "runpy.run_path",
     "sys.modules",
-}
+)
 _EXPRESSIONS_WITH_EFFECTS = (ast.Call, ast.NamedExpr, ast.Await, ast.Yield, ast.YieldFrom)
 
 
@@ -80,7 +80,7 @@ def summarize(tree: ast.Module) -> FileSummary:
         uses[name] = sorted(used for used in mentioned if used.partition(".")[0] in global_names)
         if "*" in imports:
             uses[name] += ["*", ANYTHING]
-        elif any(_looks_up_computed_names(node, imports) for node in nodes):
+        elif _may_be_lookup(mentioned, imports) and _looks_up_computed_names(nodes, imports):
             uses[name].append(ANYTHING)
     return FileSummary(digests, uses, imports)
 
@@ -90,9 +90,16 @@ class _Simplifier(ast.NodeTransformer):
 
     def __init__(self, tree: ast.Module, imports: dict[str, list[str]]) -> None:
         # A name that is also a variable somewhere may not be the imported function.
-        variables = {name for node in ast.walk(tree) if (name := _bound_name(node))}
+        variables = set(_bound_names(tree))
         self._imports = {name: imports[name] for name in imports.keys() - variables}
         self._names_in_messages: set[str] = set()
+
+    # Most nodes are names and constants, which have nothing to remove.
+    def visit_Name(self, node: ast.Name) -> ast.AST:
+        return node
+
+    def visit_Constant(self, node: ast.Constant) -> ast.AST:
+        return node
 
     def visit_Import(self, node: ast.Import) -> None:
         return None
@@ -170,8 +177,13 @@ def _full_name(name: str, imports: dict[str, list[str]]) -> str:
     return origins.pop() + dot + rest if len(origins) == 1 else name
 
 
-def _looks_up_computed_names(statement: ast.stmt, imports: dict[str, list[str]]) -> bool:
-    names = (_dotted_name(node) for node in ast.walk(statement))
+def _may_be_lookup(names: set[str], imports: dict[str, list[str]]) -> bool:
+    """Return whether a name starts like a lookup. Few do, which saves most searches of a tree."""
+    return any(_full_name(name, imports).startswith(_COMPUTED_LOOKUPS) for name in names)
+
+
+def _looks_up_computed_names(statements: list[ast.stmt], imports: dict[str, list[str]]) -> bool:
+    names = (_dotted_name(node) for statement in statements for node in ast.walk(statement))
     return any(_full_name(name, imports) in _COMPUTED_LOOKUPS for name in names if name)
 
 
@@ -184,13 +196,20 @@ def _effects(node: ast.AST) -> Iterator[ast.expr]:
             yield from _effects(child)
 
 
-def _bound_name(node: ast.AST) -> str | None:
-    match node:
-        case ast.Name(name, ast.Store()) | ast.arg(name):
-            return name
-        case ast.FunctionDef(name) | ast.ClassDef(name):
-            return name
-    return None
+def _bound_names(tree: ast.Module) -> Iterator[str]:
+    """Yield the names of all variables, arguments, functions and classes."""
+    pending: list[ast.AST] = [tree]
+    while pending:
+        node = pending.pop()
+        if isinstance(node, ast.Name):
+            if isinstance(node.ctx, ast.Store):
+                yield node.id
+            continue
+        if isinstance(node, ast.arg):
+            yield node.arg
+        elif isinstance(node, (ast.FunctionDef, ast.ClassDef)):
+            yield node.name
+        pending += ast.iter_child_nodes(node)
 
 
 def _defined_name(statement: ast.stmt) -> str:
@@ -204,14 +223,16 @@ def _defined_name(statement: ast.stmt) -> str:
 
 def _used_names(node: ast.AST) -> Iterator[str]:
     """Yield the dotted names that code reads. A text may be one, as in a quoted annotation."""
-    if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-        return
-    if name := _dotted_name(node):
+    if isinstance(node, ast.Name):
+        if not isinstance(node.ctx, ast.Store):
+            yield node.id
+    elif isinstance(node, ast.Constant):
+        if str(node.value).isidentifier():
+            yield str(node.value)
+    elif name := _dotted_name(node):
         yield name
-    elif isinstance(node, ast.Global | ast.Nonlocal):
+    elif isinstance(node, (ast.Global, ast.Nonlocal)):
         yield from node.names
-    elif isinstance(node, ast.Constant) and str(node.value).isidentifier():
-        yield str(node.value)
     else:
         for child in ast.iter_child_nodes(node):
             yield from _used_names(child)
@@ -230,6 +251,9 @@ def _dump(node: object) -> str:
         return f"[{','.join(map(_dump, node))}]"
     if not isinstance(node, ast.AST):
         return repr(node)
-    filled = [(name, value) for name, value in ast.iter_fields(node) if value not in (None, [])]
-    fields = ",".join(f"{name}={_dump(value)}" for name, value in filled)
-    return f"{type(node).__name__}({fields})"
+    fields = []
+    for name in node._fields:
+        value = getattr(node, name, None)
+        if value is not None and value != []:
+            fields.append(f"{name}={_dump(value)}")
+    return f"{type(node).__name__}({','.join(fields)})"
