@@ -2,17 +2,18 @@
 
 import gc
 import os
+import re
 import shutil
 import signal
 import tempfile
 import uuid
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import hypothesis
 import pytest
-from made_once import made_once
+from made_once import in_turn, made_once
 from needs import ROOT, RealData, require
 from terminations import sigterm_kept
 from workflow_copy import copy_project, fill_code_caches, run_tiny
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
 
 # The slowest comes first.
 INTEGRATION_FOLDERS = ("slurm", "whole_runs", "workflow", "docs", "faults", "browser")
+MARK_OF_WHOLE_FILE = re.compile(
+    r"^pytestmark = \[?pytest\.mark\.(integration|slow)\b", re.MULTILINE
+)
 
 # Tests run in the background ignore interrupts, and so would their child processes.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -40,14 +44,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--no-integration-files",
         action="store_true",
-        help="save the time to import the files that have only integration tests",
+        help="save the time to import the files that have only slow or integration tests",
     )
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Apply `--no-integration-files`. None leaves the decision to pytest."""
-    is_unwanted = config.getoption("--no-integration-files") and is_integration(collection_path)
-    return True if is_unwanted and collection_path.is_file() else None
+    if not config.getoption("--no-integration-files") or not collection_path.match("test_*.py"):
+        return None
+    is_marked = MARK_OF_WHOLE_FILE.search(collection_path.read_text(encoding="utf-8"))
+    return True if is_marked or is_integration(collection_path) else None
 
 
 def is_integration(path: Path) -> bool:
@@ -70,7 +76,19 @@ def pytest_configure(config: pytest.Config) -> None:
     fill_code_caches()
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(
+    collector: pytest.Collector,
+) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Import each file in one worker after the other, so that only the first has to compile it."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with in_turn(collector.path.name):
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, None, None]:
     """Mark the integration tests, and run the slowest tests first.
 
     One worker makes the tiny run; tests that need it come later, so that no other worker waits.
@@ -96,6 +114,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         return rank(item.path), item.path not in files_with_real_data, -item.path.stat().st_size
 
     items.sort(key=sort_key)
+    # Here Hypothesis searches our modules for constants. The first worker caches them for all.
+    with in_turn("constants"):
+        yield
 
 
 def pytest_collection_finish() -> None:

@@ -3,7 +3,6 @@
 import krippendorff
 import numpy as np
 import pandas as pd
-import pingouin
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -58,6 +57,9 @@ def test_alpha_matches_the_krippendorff_package(values, level):
 
 def pingouin_icc(values: list[list[float]]) -> float:
     """Return pingouin's ICC1 for nodules with equally many values."""
+    # It loads slowly, and only one of pytest's workers needs it.
+    import pingouin
+
     long = pd.DataFrame(values).stack().rename_axis(["nodule", "reader"]).reset_index(name="value")
     table = pingouin.intraclass_corr(long, targets="nodule", raters="reader", ratings="value")
     return float(table["ICC"].iloc[0])

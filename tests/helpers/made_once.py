@@ -14,7 +14,7 @@ def made_once(name: str, make: Callable[[Path], object]) -> Path:
     """Return a folder for which `make` was called once, by whichever worker came first."""
     shared = _shared_folder()
     folder = shared / name
-    with only_worker(shared / f"{name}.lock"):
+    with in_turn(name):
         if not (shared / f"{name}.done").is_file():
             folder.mkdir()
             make(folder)
@@ -26,6 +26,11 @@ def made_before(name: str) -> Path | None:
     """Return the folder that `made_once` has made under this name, or None."""
     shared = Path(os.environ.get("QUORUM_TESTS_SHARE", "nowhere"))
     return shared / name if (shared / f"{name}.done").is_file() else None
+
+
+def in_turn(name: str) -> contextlib.AbstractContextManager[None]:
+    """Let one worker at a time into the blocks of this name."""
+    return only_worker(_shared_folder() / f"{name}.lock")
 
 
 @contextlib.contextmanager
