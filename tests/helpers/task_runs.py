@@ -12,8 +12,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 import torch
-from model_factory import make_cohort
-from shard_factory import ball
+from shard_factory import ball, make_shard
 
 from quorum.core.yaml_files import merge
 from quorum.data.samples.shards import open_shards
@@ -127,24 +126,31 @@ class ScanShards:
         return self.array(name, index)[..., *map(slice, start, stop)]
 
 
-def make_runs(folder: Path, *, is_streamed: bool = False, **changes) -> dict[str, TaskWithStore]:
+def make_runs(
+    folder: Path, *, is_streamed: bool = False, shard_size: int = 12, **changes
+) -> dict[str, TaskWithStore]:
     """Return each task with its samples, by the task's name.
 
     Args:
         folder: For the shards.
         is_streamed: Whether crops are read from the shards in every step, not kept in memory.
+        shard_size: The number of nodules in each of the two shards; an even one.
         **changes: Settings of `train_model`, for all tasks.
     """
     folder.mkdir(exist_ok=True)
     # Each patient has a large suspicious nodule and a small one.
-    cohort = make_cohort(folder, shape=(40, 80, 80), radii_mm=[3.0, 7.5] * 6)
+    options = {"seed": 1, "radii_mm": [3.0, 7.5] * (shard_size // 2)}
+    shards = [
+        make_shard(folder / f"shard0{number}.h5", shard_size, first=shard_size * number, **options)
+        for number in (0, 1)
+    ]
     runs = {}
     for name in EXPERIMENTS:
         task = _create_task(name, changes)
         if name in WHOLE_SCAN_TASKS:
             store = _scans_for(task, is_streamed)
         else:
-            samples = open_shards(cohort.shards)
+            samples = open_shards(shards)
             indices = task.select(samples, list(range(len(samples))), "all")
             open_store = StreamedStore if is_streamed else load_store
             store = open_store(samples, indices, arrays=task.arrays, columns=task.columns)

@@ -189,6 +189,8 @@ def sampled(cohort):
         target="random_reader",
         losses={"dice": 0.0, "cross_entropy": 1.0},
         network={"name": "prob_unet", "channels": [4, 8], "latent_channels": [4], "num_samples": 3},
+        max_steps=2,
+        postprocess=[],
     )
     cohort.train(experiment, cohort.folder / "sampling0")
     return [
@@ -221,7 +223,9 @@ def test_a_second_click_does_not_change_the_sampled_masks(sampled):
 
 
 def test_each_clinical_input_is_omitted_in_turn(cohort, tmp_path):
-    experiment = cohort.write_experiment("clinical", clinical=["diameter_mm"], max_steps=2)
+    experiment = cohort.write_experiment(
+        "clinical", clinical=["diameter_mm"], max_steps=2, postprocess=[]
+    )
     cohort.train(experiment, cohort.folder / "clinical0")
     predict(cohort, "clinical", tmp_path, out_left_out=tmp_path / "left_out.csv")
     rows = read_table(tmp_path / "left_out.csv", "left_out")

@@ -38,7 +38,7 @@ def test_a_network_run_writes_model_history_and_record(cohort, tmp_path):
 
 
 def test_the_seed_alone_changes_the_run(cohort, tmp_path):
-    experiment = cohort.write_experiment(max_steps=2)
+    experiment = cohort.write_experiment(max_steps=2, postprocess=[])
 
     def losses_of(name, seed):
         cohort.train(experiment, tmp_path / name, seed=seed)
@@ -61,7 +61,7 @@ def test_the_seed_alone_changes_the_run(cohort, tmp_path):
     ],
 )
 def test_other_targets_optimizers_and_crops_train_without_nan(cohort, tmp_path, changes):
-    cohort.train(cohort.write_experiment(max_steps=2, **changes), tmp_path)
+    cohort.train(cohort.write_experiment(max_steps=2, postprocess=[], **changes), tmp_path)
     assert history_of(tmp_path)["loss"].notna().all()
 
 
@@ -69,8 +69,10 @@ def test_a_network_learns_balls(cohort, tmp_path):
     experiment = cohort.write_experiment(
         network={"channels": [8, 16], "dropout": 0.0},
         optimizer={"learning_rate": 0.01},
+        training_crop_vox=[16, 16, 16],
         max_steps=80,
         validate_every_steps=40,
+        checkpoint_every_steps=40,
         ema_decay=0.0,
         batch_size=4,
     )
@@ -110,6 +112,7 @@ def test_it_stops_early_when_nothing_gets_better(cohort, tmp_path):
         max_steps=50,
         validate_every_steps=2,
         optimizer={"learning_rate": 1e-12},
+        postprocess=[],
     )
     cohort.train(experiment, tmp_path)
     # The validation after step 2 is the best, and those after steps 4 and 6 use up the patience.

@@ -80,9 +80,15 @@ def score_first_reader(images, folder, finds_tumour=True, has_probabilities=True
     return paths
 
 
-def test_model_and_readers_are_compared_by_structure(images, tmp_path):
+@pytest.fixture(scope="module")
+def scored(images, tmp_path_factory):
+    """The paths from `score_first_reader`, with its defaults."""
+    return score_first_reader(images, tmp_path_factory.mktemp("scored"))
+
+
+def test_model_and_readers_are_compared_by_structure(scored):
     """The model copies reader 1. Of two readers, `others1` is reader 2, and `others2` reader 1."""
-    scores = read_tables(score_first_reader(images, tmp_path)["scores"], "scores")
+    scores = read_tables(scored["scores"], "scores")
     dice = scores.set_index(["subject", "reference", "structure"])["dice"].sort_index()
     assert (dice["model", "reader1"].dropna() == 1).all()
     assert dice["model", "consensus", "tumour"].isna().sum() == 1, "nothing to find, nothing found"
@@ -119,15 +125,16 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     assert (summary["num_samples"] <= 5).all(), "an image counts once, not once per structure"
 
 
-def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_path):
-    def tables_in(folder, has_only_masks):
-        paths = score_first_reader(images, folder, has_probabilities=not has_only_masks)
+def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, scored, tmp_path):
+    def tables_in(paths, has_only_masks):
+        folder = paths["scores"][0].parent
         with open_predictions(folder / "predictions.h5") as file:
             assert ("probability" not in file) == has_only_masks
         return {name: read_tables(paths[name], name) for name in TABLES}
 
-    small = tables_in(tmp_path / "small", has_only_masks=False)
-    large = tables_in(tmp_path / "large", has_only_masks=True)
+    small = tables_in(scored, has_only_masks=False)
+    scored_masks = score_first_reader(images, tmp_path, has_probabilities=False)
+    large = tables_in(scored_masks, has_only_masks=True)
     pd.testing.assert_frame_equal(large["scores"], small["scores"])
     # Only the Brier score needs the probabilities.
     assert large["distributions"]["brier_band"].isna().all()

@@ -1,5 +1,6 @@
 """The planner: which recipe follows from which data, and what wins over it."""
 
+import functools
 import json
 import math
 from pathlib import Path
@@ -10,12 +11,20 @@ from quorum.config.experiment import Experiment
 from quorum.config.training import PLANNED_KEYS, TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.networks.blocks.settings import DINOV2_WEIGHTS
-from quorum.learning.planning.costs import WORK_PER_BUDGET
+from quorum.learning.planning.costs import WORK_PER_BUDGET, count_cost
 from quorum.learning.planning.fingerprint import Fingerprint, StructureFingerprint
 from quorum.learning.training.experiments import complete_experiment
 
 CLASSES = {"task": {"name": "classification", "label": "class"}}
 NNUNET_PLANS = json.loads(Path(__file__).with_name("nnunet_plans.json").read_text())
+
+
+@pytest.fixture(autouse=True, scope="module")
+def count_each_cost_once():
+    """Many plans here have the same network and crop, and counting takes most of their time."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("quorum.learning.planning.draft.count_cost", functools.cache(count_cost))
+        yield
 
 
 def structure(name="roi", thickness=20.0, extent=40.0, offset=(0, 0, 0), spread=0.15):

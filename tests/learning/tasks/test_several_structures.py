@@ -109,10 +109,15 @@ def test_the_validation_crops_show_every_structure(tmp_path):
 def test_fp16_scales_the_loss_and_learns_as_fp32_does(tmp_path):
     """On a CPU, in place of the T4 that needs it."""
     samples = discs(tmp_path, (24,))
+    # A CPU is slow in fp16, so the network is small.
+    small = {
+        "network": {"name": "compact_unet", "channels": [8, 16]},
+        "optimizer": {"learning_rate": 0.03},
+    }
     losses = {}
     for precision in ("fp32", "fp16"):
         task, data = planned_run(
-            samples, max_steps=12, batch_size=2, speed={"precision": precision}
+            samples, max_steps=12, batch_size=2, speed={"precision": precision}, **small
         )
         losses[precision] = [row["loss"] for row in train(task, data).history]
     assert losses["fp16"][0] == pytest.approx(losses["fp32"][0], rel=0.01)

@@ -19,7 +19,7 @@ from torch.fx.experimental import _config
 def runs(tmp_path_factory):
     """Every task with its samples."""
     # torch draws noise on real devices only.
-    return make_runs(tmp_path_factory.mktemp("runs"), intensity={"noise_std": 0.0})
+    return make_runs(tmp_path_factory.mktemp("runs"), shard_size=2, intensity={"noise_std": 0.0})
 
 
 @pytest.fixture(autouse=True)

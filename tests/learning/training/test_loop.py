@@ -22,13 +22,14 @@ from quorum.learning.training.optimizers import learning_rate
 from quorum.learning.training.processes import ProcessGroup
 from quorum.learning.training.store import load_store
 
-# No augmentation, dropout, schedule or averaging: only the order of the samples is random.
+# No augmentation, dropout, schedule, averaging or post-processing: only the batches are random.
 WITHOUT_EXTRAS = {
     "flip_axes": [],
     "max_shift_vox": [0, 0, 0],
     "network": {"dropout": 0.0},
     "schedule": {"name": "constant", "warmup_steps": 0},
     "ema_decay": 0.0,
+    "postprocess": [],
 }
 SGD = {"name": "sgd", "learning_rate": 1.0, "weight_decay": 0.0, "momentum": 0.99}
 # The first step of Nesterov's momentum 0.99 is 1.99 times the gradient.
@@ -194,7 +195,7 @@ def test_each_epoch_ends_with_a_checkpoint_unless_the_last_one_is_too_recent(
     monkeypatch.setattr(state, "MIN_CHECKPOINT_AGE_S", min_age_s)
     monkeypatch.setattr(loop, "save_checkpoint", note_and_save)
     rarely = {"checkpoint_every_steps": 100, "validate_every_steps": 100}
-    cohort.train(cohort.write_experiment(max_steps=14, **rarely), tmp_path)
+    cohort.train(cohort.write_experiment(max_steps=14, postprocess=[], **rarely), tmp_path)
     # Twelve training nodules in batches of two make epochs of six steps.
     assert history_of(tmp_path)["epoch"].tolist() == [0] * 6 + [1] * 6 + [2] * 2
     assert saved_steps == expected

@@ -90,7 +90,9 @@ def test_the_position_network_needs_position_inputs():
 
 def test_a_network_that_is_told_its_position_trains_and_predicts(cohort, tmp_path, slices):
     network = {"name": "position_unet", "channels": [4, 8], "width": 4}
-    experiment = cohort.write_experiment(inputs="position", max_steps=3, network=network)
+    experiment = cohort.write_experiment(
+        inputs="position", max_steps=3, network=network, postprocess=[]
+    )
     cohort.train(experiment, tmp_path, slices=slices)
     cohort.predict(experiment, tmp_path, slices=slices)
     with open_predictions(tmp_path / "predictions.h5") as predictions:

@@ -44,7 +44,9 @@ def has_read_whole_samples(store: StreamedStore) -> bool:
 
 
 def test_streamed_cubes_give_the_very_same_run(cohort, tmp_path):
-    experiment = cohort.write_experiment(max_steps=4, accumulate_batches=2, target="staple")
+    experiment = cohort.write_experiment(
+        max_steps=4, accumulate_batches=2, target="staple", postprocess=[]
+    )
     digests = set()
     for loading in ("memory", "workers"):
         cohort.train(experiment, tmp_path / loading, hardware=Hardware(loading=loading))

@@ -192,7 +192,9 @@ def test_a_tensor_named_weights_is_not_taken_for_a_state_dict(tmp_path):
 
 def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(cohort, tmp_path):
     start_from = {"weights": "pretrained", "frozen_steps": 1}
-    experiment = cohort.write_experiment(start_from=start_from, max_steps=1, ema_decay=0.0)
+    experiment = cohort.write_experiment(
+        start_from=start_from, max_steps=1, ema_decay=0.0, postprocess=[]
+    )
     model = load_model(cohort.train(experiment, tmp_path))
     pretrained = load_model(transfer.find_start(model.settings), task="segmentation")
     assert model.run.encoder == pretrained.settings.network

@@ -138,7 +138,8 @@ def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
     Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
     """
     gaps = pd.Series(probability - is_true).groupby(BINS.index_of(probability))
-    bins = gaps.agg(["size", "mean", "var"]).query("size > 1")
+    bins = gaps.agg(["size", "mean", "var"])
+    bins = bins[bins["size"] > 1]
     if bins.empty:
         return np.nan
     squares = bins["mean"] ** 2 - bins["var"] / bins["size"]
