@@ -2,16 +2,14 @@
 
     python tests/bench/bench_first_commands.py OLD_CLONE NEW_CLONE run test
 
-Both clones must be fresh, without results. Their installs aren't counted. The two run at the same
-time, so that whatever else slows the machine slows both.
+Both clones must be fresh, without results. Their installs aren't counted. The two run one after the
+other. The machine must be idle: threads that wait for a busy core tripled a training's CPU time.
 """
 
 import argparse
 import os
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
-from itertools import repeat
 from pathlib import Path
 
 INSTALLS = {"run": "env", "test": "test-env"}
@@ -42,8 +40,7 @@ def main() -> None:
     for target in options.targets:
         for clone in options.clones:
             subprocess.run(["make", "--quiet", INSTALLS[target]], cwd=clone, check=True)
-        with ThreadPoolExecutor() as pool:
-            old_s, new_s = pool.map(cpu_seconds, options.clones, repeat(target))
+        old_s, new_s = (cpu_seconds(clone, target) for clone in options.clones)
         print(f"make {target}: {new_s:.0f} of {old_s:.0f} CPU s, {new_s / old_s:.2f}", flush=True)
 
 
