@@ -72,7 +72,7 @@ def write_slices(
     files = []
     for number, (z_mm, plane_hu) in enumerate(zip(slab.z_mm, planes_hu, strict=True), start=1):
         instance_uid = phantom_uid("slice", images_uid, number)
-        header.file_meta.MediaStorageSOPInstanceUID = instance_uid
+        header.file_meta.MediaStorageSOPInstanceUID = UID(instance_uid)
         own_elements = _encode_elements(_slice_elements(instance_uid, number, slab, z_mm, plane_hu))
         path = folder / f"{number:04d}.dcm"
         _write_file(path, header.file_meta, shared_elements | own_elements)
