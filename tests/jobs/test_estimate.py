@@ -79,7 +79,7 @@ def test_steps_are_timed_on_the_machines_gpu():
     assert "(cpu)" not in line
 
 
-@pytest.mark.parametrize(("max_steps", "num_threads"), [(400, 1), (4000, 2)])
+@pytest.mark.parametrize(("max_steps", "num_threads"), [(500, 1), (4000, 2)])
 def test_steps_are_timed_with_the_threads_of_their_job(monkeypatch, max_steps, num_threads):
     monkeypatch.setattr(timing, "time_experiment", lambda experiment, device, threads: threads)
     study = load(f"train_model={{max_steps: {max_steps}}}")

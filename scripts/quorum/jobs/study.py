@@ -22,7 +22,9 @@ DEFAULT_CONFIG = CONFIG / "config.yaml"
 ANALYSIS_PLAN = "config/analysis_plan.yaml"
 
 _MAX_CHAIN_OF_STUDIES = 8
-_FEW_STEPS = 400
+# Up to the first study's length. On a server's two cores, its 500 steps took 18 s with one thread,
+# and 33 s with two.
+_FEW_STEPS = 500
 
 
 class MissingFilesError(InputError):
