@@ -93,7 +93,7 @@ def test_a_results_folder_whose_parent_is_a_file_is_an_error(tmp_path):
 
 
 def test_the_bucket_must_exist_and_be_listed():
-    with s3_server(port=5801) as endpoint:
+    with s3_server() as endpoint:
         assert check_bucket(endpoint).level == Level.ERROR
         client(endpoint).create_bucket(Bucket=PUBLIC_BUCKET, ACL="public-read")
         assert check_bucket(endpoint).level == Level.OK

@@ -30,7 +30,7 @@ def network(tmp_path_factory):
     It yields the proxy, its address, the shard, and the digests of that run's files.
     """
     folder = tmp_path_factory.mktemp("network")
-    with s3_server(5761) as endpoint, faults.proxy(endpoint) as (proxy, address):
+    with s3_server() as endpoint, faults.proxy(endpoint) as (proxy, address):
         shard = RemoteShard(folder / "sound", endpoint)
         for uid in UIDS:
             shard.add(uid, write_files(folder / uid, uid))

@@ -55,7 +55,7 @@ def finished(tmp_path_factory):
     folders = fake_series.write_slabs(folder / "drawn", series, tables)
     fake_series.write_index(folder / "index.parquet", folders)
     project = copy_project(folder / "project")
-    with s3_server(5791) as endpoint:
+    with s3_server() as endpoint:
         fake_series.move_to_server(endpoint, folders)
         text = CONFIG.format(endpoint=endpoint, index=folder / "index.parquet", patients=PATIENTS)
         (project / "config" / "three.yaml").write_text(text)

@@ -40,13 +40,13 @@ def index_row(folder, collection: str) -> dict[str, object]:
 
 
 @contextlib.contextmanager
-def public_collection(folder, collection: str, port: int):
+def public_collection(folder, collection: str):
     """Serve a folder of series as a public collection; yield the settings of its source."""
     series = sorted(path for path in folder.iterdir() if path.is_dir())
     rows = [index_row(path, collection) for path in series]
     index = folder.with_suffix(".parquet")
     pd.DataFrame(rows).to_parquet(index)
-    with s3_server(port) as endpoint:
+    with s3_server() as endpoint:
         for path, row in zip(series, rows, strict=True):
             put_series(endpoint, path, row["crdc_series_uuid"], BUCKET)
         yield {"endpoint": endpoint, "index": str(index), "disk_budget_gb": 1}

@@ -9,13 +9,15 @@ import urllib.request
 from pathlib import Path
 
 import boto3
+from ports import free_port
 
 PUBLIC_BUCKET = "idc-open-data"
 
 
 @contextlib.contextmanager
-def s3_server(port: int):
-    """Run the server; yield its endpoint URL."""
+def s3_server():
+    """Run the server on a free port; yield its endpoint URL."""
+    port = free_port()
     endpoint = f"http://127.0.0.1:{port}"
     process = subprocess.Popen(
         [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(port)],

@@ -31,7 +31,7 @@ import yaml
 from annotation_factory import REAL_TABLES
 from s3_server import s3_server
 from simulated_series import AnnotatedSeries, annotated_series, write_simulated_series
-from slurm_cluster import MARK, Cluster, free_port, missing_reason, start_cluster
+from slurm_cluster import MARK, Cluster, missing_reason, start_cluster
 from slurm_runs import PROFILE, QUICK, WITHOUT_ACCOUNTING, wait_until_idle
 from workflow_copy import ON_SIMULATED_GPU, ROOT, change, copy_project, failed_logs
 
@@ -234,7 +234,7 @@ def rehearse(folder: Path, num_patients: int | None) -> dict[str, bool]:
 
     flags = ["--workflow-profile", PROFILE, *QUICK, *WITHOUT_ACCOUNTING]
     with (
-        s3_server(free_port()) as endpoint,
+        s3_server() as endpoint,
         start_cluster(folder / MARK, NUM_NODES, is_offline=True) as cluster,
     ):
         fake_series.move_to_server(endpoint, cohort.folders)

@@ -20,6 +20,8 @@ from pathlib import Path
 from typing import NamedTuple
 from unittest import mock
 
+from ports import free_port
+
 DEFAULT_CONF = Path("/etc/slurm/slurm.conf")
 PROGRAMS = ("munged", "slurmctld", "slurmd", "sbatch", "squeue", "sinfo", "scontrol")
 CPUS = 2
@@ -252,13 +254,6 @@ class Cluster:
             self.kill(name)
         if self.is_offline:
             self.remove_node_network()
-
-
-def free_port() -> int:
-    """Return an unused local port, with more free ports above it."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def wait_for(condition, timeout_s: float, message: str):

@@ -1,6 +1,7 @@
 """Downloads on a cluster whose compute nodes have no network."""
 
 import time
+from urllib.parse import urlsplit
 
 import fake_series
 import pytest
@@ -37,7 +38,6 @@ def refuse(event, arguments):
 if os.environ.get("SLURM_JOB_PARTITION") == "cpu":
     sys.addaudithook(refuse)
 """
-PORT = 5811
 # The test cluster's third partition serves as the one for transfers.
 ON_TRANSFER_NODE = (
     *("--groups", "download_images=download_{shard}"),
@@ -59,10 +59,11 @@ def test_shards_are_downloaded_one_at_a_time_on_the_head_node_or_a_transfer_node
     index = tmp_path / "index.parquet"
     fake_series.write_index(index, folders)
     project = copy_project(tmp_path / "project")
-    (tmp_path / "sitecustomize.py").write_text(NO_NETWORK.format(port=PORT))
 
     shard_counts = set()
-    with s3_server(PORT) as endpoint:
+    with s3_server() as endpoint:
+        no_network = NO_NETWORK.format(port=urlsplit(endpoint).port)
+        (tmp_path / "sitecustomize.py").write_text(no_network)
         fake_series.move_to_server(endpoint, folders)
         config = CONFIG.format(endpoint=endpoint, index=index, patients=PATIENTS)
         (project / "config" / "tiny.yaml").write_text(config)

@@ -9,7 +9,6 @@ from annotation_factory import real_tables
 from learning import assert_segmenter_learned
 from s3_server import s3_server
 from simulated_series import annotated_series, write_simulated_series
-from slurm_cluster import free_port
 from slurm_runs import shards_on_disk, submitting, wait_for_success
 from workflow_copy import (
     ON_SIMULATED_GPU,
@@ -74,7 +73,7 @@ def test_a_network_learns_from_series_that_are_on_the_disk_one_shard_at_a_time(
 
     shard_counts = set()
     partitions = {}  # by job; SLURM forgets a job soon after its end
-    with s3_server(free_port()) as endpoint:
+    with s3_server() as endpoint:
         fake_series.move_to_server(endpoint, folders)
         source = {"endpoint": endpoint, "index": str(index), "concurrent_shards": 1}
         change(config, {"source": source})

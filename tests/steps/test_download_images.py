@@ -35,7 +35,7 @@ NUM_FILES = 2 * len(Z_MM)
 
 @pytest.fixture(scope="module")
 def endpoint():
-    with s3_server(5771) as address:
+    with s3_server() as address:
         yield address
 
 

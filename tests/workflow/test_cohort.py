@@ -22,7 +22,6 @@ from quorum.data.download.public_series import fetch_public_series
 pytestmark = pytest.mark.slow
 
 PATIENT_NAME = "Doe^Jane"
-S3_PORT = 5779
 PUBLIC_UIDS = {"thin": "2.25.11", "thick": "2.25.12", "lost": "2.25.21"}
 
 
@@ -133,7 +132,7 @@ def public_source(tmp_path_factory):
     shutil.copytree(folder / "thin", folder / "lost")
     rows = [index_row(folder / "thin", "P1"), index_row(folder / "thick", "P1")]
     pd.DataFrame([*rows, index_row(folder / "lost", "P2")]).to_parquet(folder / "index.parquet")
-    with s3_server(S3_PORT) as endpoint:
+    with s3_server() as endpoint:
         for name in ("thin", "thick"):
             put_series(endpoint, folder / name, crdc_series_uuid=name)
         yield {"index": folder / "index.parquet", "endpoint": endpoint}

@@ -51,7 +51,7 @@ def test_the_study_tells_the_collections_readers_from_its_lesions(interobs5, pro
             add_second_lesion(rtstruct, roi)
     rtstruct.save_as(path)
 
-    with public_collection(interobs5, "nsclc_radiomics_interobserver1", 5797) as source:
+    with public_collection(interobs5, "nsclc_radiomics_interobserver1") as source:
         server = "source={{index: '{index}', endpoint: '{endpoint}'}}".format(**source)
         settings = ["--config", server, "list_masks={num_shards: 2}"]
         run = quorum(project, "train", "--study", "interobserver", *settings)

@@ -69,7 +69,7 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
             drawn.update(tags | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"})
         drawn.save_as(masks / "masks.dcm", enforce_file_format=True)
     collection = ENTRY["collection"] if is_new else "nsclc_radiomics"
-    with public_collection(tmp_path / "made", collection, 5785) as source:
+    with public_collection(tmp_path / "made", collection) as source:
         if is_new:
             source |= {"kind": "collection", "collection": "new_ct", "structures": {"lesion": "."}}
         settings = {"source": source, "plan_shards": {"num_shards": 3}}
@@ -113,7 +113,7 @@ def test_pretrained_lungs_downloads_only_its_listed_series(project, tmp_path):
     settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}
     settings["source"]["ignore_regions"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
     config.write_text(yaml.safe_dump(settings))
-    with public_collection(tmp_path / "made", "lctsc", 5784) as source:
+    with public_collection(tmp_path / "made", "lctsc") as source:
         change(config, {"source": source, "plan_shards": {"num_shards": 1}})
         call_steps(project, "samples", "--study", "pretrained_lungs")
     results = project / "results/studies/pretrained_lungs"
@@ -133,7 +133,7 @@ def test_brain_tumours_become_samples_with_three_structures(project, tmp_path):
         folder = path.with_name(path.name.removesuffix(".seg.dcm") + ".9")
         folder.mkdir()
         path.rename(folder / "seg.dcm")
-    with public_collection(tmp_path / "made", "upenn_gbm", 5786) as source:
+    with public_collection(tmp_path / "made", "upenn_gbm") as source:
         changes = {"source": source, "plan_shards": {"num_shards": 1}}
         change(project / "config/studies/brain.yaml", changes)
         call_steps(project, "samples", "--study", "brain")
@@ -162,7 +162,7 @@ def test_nlst501_is_downloaded_and_the_pretrained_model_is_compared_with_its_rea
     write_series(made / "1.2.9", [0.0, 1.0], SeriesNumber=3, **unread)
 
     config = project / "config/studies/nlst501.yaml"
-    with public_collection(made, "nlst", 5788) as source:
+    with public_collection(made, "nlst") as source:
         change(config, {"source": source, "plan_shards": {"num_shards": 2}})
         output = call_steps(project, "--study", "nlst501", with_report=True, **ON_SIMULATED_GPU)
 

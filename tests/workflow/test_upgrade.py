@@ -30,7 +30,7 @@ def server(project, tmp_path):
     masks = tmp_path / "made" / f"{uid}.9"
     masks.mkdir()
     make_seg(paths, mask, masks.name, **study).save_as(masks / "a.dcm", enforce_file_format=True)
-    return public_collection(tmp_path / "made", "rider_lung_ct", 5791)
+    return public_collection(tmp_path / "made", "rider_lung_ct")
 
 
 def make_samples(project, source, *flags) -> str:

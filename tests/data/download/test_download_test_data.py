@@ -18,7 +18,6 @@ from quorum.core.files import sha256_file, sha256_text
 from quorum.data.download.idc_index import index_path, series_by_uid
 from quorum.screening.series.opening import open_series
 
-S3_PORT = 5853
 UID = "1.2.826.7.0"
 
 
@@ -32,7 +31,7 @@ def test_a_series_arrives_as_a_folder_an_archive_and_a_volume(tmp_path):
     write_chests(tmp_path / "public", {"P0": UID})
     original = open_series(tmp_path / "public")
     series = {"a/ct": {".": [UID]}, "ct.tar.xz": {"P0/ct": [UID]}, "ct.nii.gz": {".": [UID]}}
-    with public_collection(tmp_path / "public", "lidc_idri", S3_PORT) as source:
+    with public_collection(tmp_path / "public", "lidc_idri") as source:
         download(tmp_path, {"series": series}, index=source["index"], endpoint=source["endpoint"])
     for name in series:
         np.testing.assert_array_equal(open_series(tmp_path / "out" / name).voxels, original.voxels)
