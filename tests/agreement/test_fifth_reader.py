@@ -17,6 +17,7 @@ from quorum.agreement.fifth_reader.power import chance_of_passing
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.lesions import label_lesions, match_lesions
+from quorum.agreement.measures import HD95, GridMask, MaskPair
 from quorum.agreement.page.contours import draw_panels
 from quorum.agreement.staple import estimate_staple
 from quorum.agreement.structure import DrawnStructure
@@ -211,6 +212,16 @@ def test_a_cord_is_judged_by_its_boundary(part, is_drawn, failed):
         endpoint: "inferior" if endpoint in failed else "not_inferior"
         for endpoint in ("hd95", "hausdorff")
     }
+
+
+def test_the_verdicts_hd95_is_that_of_the_tables():
+    panel = Panel()
+    masks = {name: cord(panel, 2) for name in ("ann", "bob", "cat")}
+    spacing_mm = np.array([3.0, 1, 1])
+    on_grid = [GridMask(mask, spacing_mm) for mask in masks.values()]
+    expected_mm = [HD95.value(MaskPair(on_grid[0], other)) for other in on_grid[1:]]
+    assert min(expected_mm) > 1, "the verdict raises smaller distances to a voxel"
+    assert Votes.count(masks, {}, spacing_mm).hd95_mm[0, 1:] == pytest.approx(expected_mm)
 
 
 def test_the_boundarys_advantage_is_a_share_of_the_readers_distance():
