@@ -177,6 +177,21 @@ def test_the_header_of_an_old_export_without_preamble_is_kept(tmp_path):
     assert header_demographics(header_json(path)).sex == "female"
 
 
+@pytest.mark.parametrize("is_implicit", [True, False])
+def test_a_kept_header_has_no_overlay_but_its_long_sequences(tmp_path, is_implicit):
+    path = write_series(tmp_path, [0.0])[0]
+    dataset = pydicom.Dataset(pydicom.dcmread(path))
+    overlay_data = 0x60003000
+    dataset.add_new(overlay_data, "OW", bytes(200_000))
+    item = pydicom.Dataset()
+    item.TextValue = "x" * 40_000
+    dataset.ContentSequence = [item, item]
+    pydicom.dcmwrite(path, dataset, implicit_vr=is_implicit, little_endian=True)
+    header = pydicom.Dataset.from_json(header_json(path))
+    assert overlay_data not in header
+    assert len(header.ContentSequence) == 2
+
+
 def test_a_real_header_is_parsed_into_the_demographic_fields(real_data):
     path = next((real_data / "lidc-dicom").rglob("*.dcm"))
     demographics = header_demographics(header_json(path))

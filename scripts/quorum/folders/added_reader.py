@@ -149,33 +149,35 @@ class _Model:
         self._require_a_mask()
 
     def match(self, cases: Sequence[Case]) -> None:
+        """Match the model's marks with the readers' structures: by name, or else by number."""
         sources = [source for case in self.own.values() for source in case.masks]
         names = {part.structure for source in sources for part in self._named_parts(source)}
         labels = {label for source in sources for label in self._labels(source)}
-        self.matches = self._match_names(names)
-        is_by_name = bool(self.matches) or not self._has_label_maps(sources)
-        marks: set[Mark] = set(names if is_by_name and names else labels)
-        if not is_by_name:
-            self.matches = self._match_declared_labels()
-            is_by_name = bool(self.matches)
-            self.matches = self.matches or self._match_labels(labels)
-        elif not self.matches and len(self.structures) == len(names) == 1:
-            self.matches = {self.structures[0].name: tuple(names)}
-        self.matches = matching.overridden(self.matches, self._match_given_rules(names))
+        by_name = self._match_names(names)
+        is_label_map = not by_name and self._has_label_maps(sources)
+        if is_label_map:
+            by_name = self._match_declared_labels()
+        elif not by_name and len(self.structures) == len(names) == 1:
+            by_name = {self.structures[0].name: tuple(names)}
+        is_by_number = is_label_map and not by_name
+        found = self._match_labels(labels) if is_by_number else by_name
+        self.matches = matching.overridden(found, self._match_given_rules(names))
 
+        marks: set[Mark] = set(labels if is_label_map or not names else names)
         spare = marks.difference(*self.matches.values())
         is_complete = len(self.matches) == len(self.structures)
-        is_certain = is_complete and (is_by_name or (len(self.structures) == 1 and not spare))
-        if self.given_rules is None and not is_certain:
+        # Two programs may number the same structures differently.
+        may_be_confused = is_by_number and (len(self.structures) != 1 or bool(spare))
+        if self.given_rules is None and (may_be_confused or not is_complete):
             self._require_same_convention(cases)
         if not self.matches:
             raise self._no_match_error(marks)
 
-        if is_by_name or names or self.given_rules:
-            self.unused |= {mark for mark in spare if self._is_drawn(mark, sources)}
-        else:
+        if is_by_number and not names and not self.given_rules:
             self.invented = sorted(labels.intersection(spare))
             self._refuse_many_invented(sources)
+        else:
+            self.unused |= {mark for mark in spare if self._is_drawn(mark, sources)}
 
     def add_to(self, case: Case) -> Case:
         own = self.own.get(case.name)

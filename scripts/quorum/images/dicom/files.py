@@ -82,14 +82,8 @@ _IDENTITY_KEYWORDS = (
     "ReferencedSeriesSequence",
     "ReferencedFrameOfReferenceSequence",
 )
-_SLICE_KEYWORDS = (
-    *_IDENTITY_KEYWORDS,
-    *ACQUISITION_ELEMENTS,
-    "InstanceNumber",
-    "ImagePositionPatient",
-    "ImageOrientationPatient",
-    "PixelSpacing",
-    "ImagerPixelSpacing",
+_PIXEL_KEYWORDS = (
+    "Rows",
     "Columns",
     "NumberOfFrames",
     "SamplesPerPixel",
@@ -97,6 +91,16 @@ _SLICE_KEYWORDS = (
     "BitsAllocated",
     "BitsStored",
     "PixelRepresentation",
+)
+_SLICE_KEYWORDS = (
+    *_IDENTITY_KEYWORDS,
+    *_PIXEL_KEYWORDS,
+    *ACQUISITION_ELEMENTS,
+    "InstanceNumber",
+    "ImagePositionPatient",
+    "ImageOrientationPatient",
+    "PixelSpacing",
+    "ImagerPixelSpacing",
     "RescaleSlope",
     "RescaleIntercept",
     "RescaleType",
@@ -113,8 +117,12 @@ _SLICE_KEYWORDS = (
 class StoredPixels:
     """Where and how a file stores its pixels: enough to decode them without its header."""
 
+    transfer_syntax: str
     offset: int
     num_frames: int
+    shape: tuple[int, int]
+    samples_per_pixel: int
+    photometric: str
     bits_allocated: int
     bits_stored: int
     is_signed: bool
@@ -131,7 +139,6 @@ class SliceHeader:
         image_type: The values of ImageType, or of an enhanced file's FrameType.
         acquisition: The text of each of the `ACQUISITION_ELEMENTS`.
         rescale_type: The unit of its rescaled values, if it is named.
-        stored_pixels: None if the file is deflated.
         position_lps_mm: ImagePositionPatient: the centre of the first pixel.
         orientation: The direction of increasing column index, then that of row index.
         pixel_spacing_mm: Between rows, then between columns; of an X-ray, on its detector.
@@ -165,7 +172,7 @@ class SliceHeader:
     is_lossy: bool
     manufacturer: str
     kernel: str
-    stored_pixels: StoredPixels | None
+    stored_pixels: StoredPixels
 
     @property
     def is_ct(self) -> bool:
@@ -205,11 +212,9 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
     with open_header(path, _SLICE_KEYWORDS) as (stream, header):
         if header.get("Modality") == "SEG":
             raise BadFile("segmentation", "masks, not the slices of a scan")
-        check_bounds(header)
-        check_pixel_bytes(stream, header)
-        pixels = _stored_pixels(header, offset=stream.tell())
+        pixels = _stored_pixels(stream, header)
         info = series_info(header)
-        num_frames = count_frames(header)
+        num_frames = pixels.num_frames
         if "PerFrameFunctionalGroupsSequence" not in header:
             if num_frames > 1:
                 raise BadFile("film", f"{num_frames} pictures without positions")
@@ -218,6 +223,16 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
         if num_described != num_frames:
             raise ValueError(f"{num_described} frames described, {num_frames} claimed")
         return [_slice_header(header, name, frame, info, pixels) for frame in range(num_frames)]
+
+
+def locate_pixels(path: str | Path) -> StoredPixels:
+    """Return where and how a file stores its pixels.
+
+    Raises:
+        BadFile: If it is damaged, too large, or ends before its pixels do.
+    """
+    with open_header(path, _PIXEL_KEYWORDS) as (stream, header):
+        return _stored_pixels(stream, header)
 
 
 def read_dicom(path: str | Path) -> FileDataset:
@@ -382,7 +397,7 @@ def as_pixel(value: int, bits_allocated: int, bits_stored: int, is_signed: bool)
 
 
 def _slice_header(
-    header: Dataset, name: str, frame: int | None, info: SeriesInfo, pixels: StoredPixels | None
+    header: Dataset, name: str, frame: int | None, info: SeriesInfo, pixels: StoredPixels
 ) -> SliceHeader:
     """Return one slice's header; `frame` selects a frame of an enhanced file (PS3.3 A.38)."""
     value = functools.partial(frame_value, header, frame)
@@ -410,16 +425,16 @@ def _slice_header(
         orientation=_floats(value("PlaneOrientationSequence", "ImageOrientationPatient"), 6),
         pixel_spacing_mm=_floats(spacing, 2),
         slice_thickness_mm=_float(value("PixelMeasuresSequence", "SliceThickness"), math.nan),
-        num_rows=int(header.Rows),
-        num_columns=int(header.Columns),
-        samples_per_pixel=int(header.get("SamplesPerPixel") or 1),
-        photometric=str(header.get("PhotometricInterpretation", "")),
+        num_rows=pixels.shape[0],
+        num_columns=pixels.shape[1],
+        samples_per_pixel=pixels.samples_per_pixel,
+        photometric=pixels.photometric,
         slope=_float(slope, default=math.nan if is_ct else 1.0),
         intercept=_float(intercept, default=math.nan if is_ct else 0.0),
         rescale_type=str(rescale_type or "").upper(),
         padding_value=_padding(header, "PixelPaddingValue"),
         padding_limit=_padding(header, "PixelPaddingRangeLimit"),
-        transfer_syntax=str(header.file_meta.TransferSyntaxUID),
+        transfer_syntax=pixels.transfer_syntax,
         is_lossy=header.get("LossyImageCompression") == "01",
         manufacturer=str(header.get("Manufacturer", "")),
         kernel=" ".join(_texts(kernel)),
@@ -469,12 +484,17 @@ def _padding(header: Dataset, keyword: str) -> int | None:
     return as_pixel(int(value), bits_allocated, bits_stored, bool(header.PixelRepresentation))
 
 
-def _stored_pixels(header: Dataset, offset: int) -> StoredPixels | None:
-    if header.file_meta.TransferSyntaxUID == uid.DeflatedExplicitVRLittleEndian:
-        return None
+def _stored_pixels(stream: BinaryIO, header: Dataset) -> StoredPixels:
+    """Check and describe the pixels of a file, given what `open_header` yields for it."""
+    check_bounds(header)
+    check_pixel_bytes(stream, header)
     return StoredPixels(
-        offset=offset,
+        transfer_syntax=str(header.file_meta.TransferSyntaxUID),
+        offset=stream.tell(),
         num_frames=count_frames(header),
+        shape=(int(header.Rows), int(header.Columns)),
+        samples_per_pixel=int(header.get("SamplesPerPixel") or 1),
+        photometric=str(header.get("PhotometricInterpretation", "")),
         bits_allocated=int(header.BitsAllocated),
         bits_stored=int(header.get("BitsStored") or header.BitsAllocated),
         is_signed=bool(header.get("PixelRepresentation")),

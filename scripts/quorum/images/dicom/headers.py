@@ -17,7 +17,6 @@ from quorum.core.yaml_files import Block
 from quorum.images.dicom.files import read_elements
 from quorum.images.dicom.pixels import local_path
 from quorum.images.dicom.series_info import SEXES, age_years, names_contrast_agent
-from quorum.images.limits import UNDEFINED_LENGTH
 
 UNKNOWN = "not known"
 
@@ -108,10 +107,11 @@ def _first_text(header: Block, tag: str) -> str:
 
 
 def _remove_bulk_data(dataset: Dataset) -> None:
-    """Delete the elements with long values, such as overlays, in place."""
+    """Delete the elements with long values, such as overlays, in place. Sequences stay."""
     for tag in list(dataset.keys()):
-        length = getattr(dataset.get_item(tag), "length", 0) or 0
-        if length > _MAX_VALUE_BYTES and length != UNDEFINED_LENGTH:
+        element = dataset.get_item(tag, keep_deferred=True)
+        is_long = isinstance(element, RawDataElement) and element.length > _MAX_VALUE_BYTES
+        if is_long and dataset[tag].VR != "SQ":
             del dataset[tag]
 
 

@@ -5,17 +5,17 @@ import hashlib
 import itertools
 import math
 from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
-from typing import BinaryIO, Protocol, TypeVar
+from typing import Protocol, TypeVar
 
 import numpy as np
 import pandas as pd
 import scipy  # Loads its parts on first use.
 from numpy.typing import NDArray
-from pydicom.dataset import Dataset
 from pydicom.pixels.decoders.base import get_decoder
-from pydicom.pixels.utils import as_pixel_options, iter_pixels, pixel_array
+from pydicom.pixels.utils import iter_pixels, pixel_array
 from pydicom.uid import DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian
 
 from quorum.core.arrays import Array, BoolArray
@@ -23,30 +23,16 @@ from quorum.core.errors import InputError, reading
 from quorum.images.dicom.files import (
     SliceHeader,
     StoredPixels,
-    open_header,
+    locate_pixels,
     read_dicom,
     read_headers,
 )
 from quorum.images.geometry import Geometry, Range
-from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, check_pixel_bytes, unreadable
+from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
 from quorum.images.padding import OUTSIDE_HU, PADDING_BELOW_HU, whole_hu
 
 # An interpolated pixel is measured if all of it is, but for rounding.
 MIN_MEASURED_SHARE = 1 - 1e-3
-# What pydicom needs to decode pixels.
-_PIXEL_KEYWORDS = (
-    "Rows",
-    "Columns",
-    "NumberOfFrames",
-    "BitsAllocated",
-    "BitsStored",
-    "PixelRepresentation",
-    "SamplesPerPixel",
-    "PhotometricInterpretation",
-    "PlanarConfiguration",
-    "ExtendedOffsetTable",
-    "ExtendedOffsetTableLengths",
-)
 
 
 class _SliceRow(Protocol):
@@ -205,14 +191,13 @@ def read_picture(path: Path) -> tuple[Array, Geometry]:
     """
     header, geometry = read_picture_header(path)
     with unreadable():
-        dataset = read_dicom(path)
-        stored = pixel_array(dataset, raw=header.samples_per_pixel == 1)
+        stored = pixel_array(read_dicom(path), raw=header.samples_per_pixel == 1)
     has_colours = stored.ndim == 3
     if has_colours:
         return np.moveaxis(stored, -1, 0)[:, None], geometry
 
     is_padding = _find_padding(stored, header.padding_value, header.padding_limit)
-    values = _drop_unused_bits(stored, _bits_stored(dataset))
+    values = _drop_unused_bits(stored, header.stored_pixels.bits_stored)
     if (header.slope, header.intercept) != (1, 0):
         values = (values * header.slope + header.intercept).astype(np.float32)
     if header.photometric == "MONOCHROME1":
@@ -273,85 +258,65 @@ def _read_planes(
     slices: pd.DataFrame, root: str | Path
 ) -> Iterator[tuple[_SliceRow, Array, BoolArray]]:
     """Yield each slice's row, its stored values (y, x), and where these are declared padding."""
-    for path, rows in itertools.groupby(slices.itertuples(index=False), key=lambda row: row.path):
-        yield from _read_file(local_path(root, path), list(rows))
+    for name, rows in itertools.groupby(slices.itertuples(index=False), key=lambda row: row.path):
+        path = local_path(root, name)
+        with _reading_pixels(path):
+            yield from _read_file(path, locate_pixels(path), list(rows))
 
 
 def _read_stored(slices: Sequence[SliceHeader]) -> Iterator[tuple[SliceHeader, Array, BoolArray]]:
     """Yield each slice's header, its stored values (y, x), and where these are declared padding."""
     for path, group in itertools.groupby(slices, key=lambda header: header.path):
         headers = list(group)
-        pixels = headers[0].stored_pixels
-        if pixels is None:
-            yield from _read_file(Path(path), headers)
-            continue
-        with reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile):
-            for header, frame in zip(headers, _decode(headers, pixels), strict=True):
-                stored = _drop_unused_bits(frame, pixels.bits_stored)
-                yield (
-                    header,
-                    stored,
-                    _find_padding(stored, header.padding_value, header.padding_limit),
-                )
+        with _reading_pixels(path):
+            yield from _read_file(Path(path), headers[0].stored_pixels, headers)
 
 
-def _decode(headers: Sequence[SliceHeader], pixels: StoredPixels) -> Iterator[Array]:
-    """Yield grey frames (y, x) of one file, without parsing its header again. Raises BadFile."""
-    first = headers[0]
-    with unreadable(), open(first.path, "rb") as stream:
+def _reading_pixels(path: str | Path) -> AbstractContextManager[None]:
+    """Return a block in which a BadFile becomes an InputError that names the file."""
+    return reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile)
+
+
+def _read_file(
+    path: Path, pixels: StoredPixels, rows: list[_Slice]
+) -> Iterator[tuple[_Slice, Array, BoolArray]]:
+    """Yield slices of a file: the row, its stored values, and which are padding; raises BadFile."""
+    if pixels.shape != (rows[0].num_rows, rows[0].num_columns):
+        raise BadFile("changed", f"now {pixels.shape[0]} x {pixels.shape[1]} pixels")
+    frame_indices = [row.frame_index for row in rows]
+    indices = None if pd.isna(frame_indices[0]) else np.array(frame_indices, int).tolist()
+    with unreadable():
+        for row, frame in zip(rows, _decode(path, pixels, indices), strict=True):
+            stored = _drop_unused_bits(frame.reshape(pixels.shape), pixels.bits_stored)
+            yield row, stored, _find_padding(stored, row.padding_value, row.padding_limit)
+
+
+def _decode(path: Path, pixels: StoredPixels, indices: list[int] | None) -> Iterator[Array]:
+    """Yield some or all frames of a grey file."""
+    # A deflated file can't be read frame by frame, and big-endian pixels depend on their VR.
+    if pixels.transfer_syntax in (DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian):
+        yield from iter_pixels(read_dicom(path), indices=indices, raw=True)
+        return
+    # `iter_pixels` would parse the header again, which takes longer than reading the pixels.
+    num_rows, num_columns = pixels.shape
+    with open(path, "rb") as stream:
         stream.seek(pixels.offset)
-        frames = get_decoder(first.transfer_syntax).iter_array(
+        frames = get_decoder(pixels.transfer_syntax).iter_array(
             stream,
-            indices=[header.frame_index or 0 for header in headers],
+            indices=indices,
             raw=True,
-            rows=first.num_rows,
-            columns=first.num_columns,
+            rows=num_rows,
+            columns=num_columns,
             number_of_frames=pixels.num_frames,
-            samples_per_pixel=first.samples_per_pixel,
-            photometric_interpretation=first.photometric,
+            samples_per_pixel=pixels.samples_per_pixel,
+            photometric_interpretation=pixels.photometric,
             bits_allocated=pixels.bits_allocated,
             bits_stored=pixels.bits_stored,
             pixel_representation=int(pixels.is_signed),
             pixel_keyword="PixelData",
         )
         for frame, _ in frames:
-            yield frame.reshape(first.shape)
-
-
-def _read_file(path: Path, rows: list[_Slice]) -> Iterator[tuple[_Slice, Array, BoolArray]]:
-    """Yield each slice of a file: its row, its stored pixels, and which of them are padding."""
-    with (
-        reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile),
-        open_header(path, _PIXEL_KEYWORDS) as (stream, header),
-    ):
-        check_bounds(header)
-        shape = (header.Rows, header.Columns)
-        if shape != (rows[0].num_rows, rows[0].num_columns):
-            raise BadFile("changed", f"now {header.Rows} x {header.Columns} pixels")
-
-        frame_indices = [row.frame_index for row in rows]
-        indices = None if pd.isna(frame_indices[0]) else np.array(frame_indices, int).tolist()
-        for row, stored in zip(rows, _read_frames(path, stream, header, indices), strict=True):
-            if stored.shape != shape:
-                raise ValueError(f"its pixels have the shape {stored.shape}")
-            is_padding = _find_padding(stored, row.padding_value, row.padding_limit)
-            yield row, _drop_unused_bits(stored, _bits_stored(header)), is_padding
-
-
-def _read_frames(
-    path: Path, stream: BinaryIO, header: Dataset, indices: list[int] | None
-) -> Iterator[Array]:
-    """Yield some or all frames of a file, given what `open_header` yields for it."""
-    syntax = header.file_meta.TransferSyntaxUID
-    # A deflated file can't be read frame by frame, and big-endian pixels depend on their VR.
-    if syntax in (DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian):
-        yield from iter_pixels(read_dicom(path), indices=indices, raw=True)
-        return
-    # `iter_pixels` would parse the header again, which takes longer than reading the pixels.
-    check_pixel_bytes(stream, header)
-    options = as_pixel_options(header, pixel_keyword="PixelData")
-    for frame, _ in get_decoder(syntax).iter_array(stream, indices=indices, raw=True, **options):
-        yield frame
+            yield frame
 
 
 def _find_padding(stored: Array, value: int | None, range_limit: int | None) -> BoolArray:
@@ -362,10 +327,6 @@ def _find_padding(stored: Array, value: int | None, range_limit: int | None) -> 
         range_limit = value
     low, high = sorted((int(value), int(range_limit)))
     return (stored >= low) & (stored <= high)
-
-
-def _bits_stored(header: Dataset) -> int:
-    return int(header.get("BitsStored") or header.BitsAllocated)
 
 
 def _drop_unused_bits(stored: Array, bits_stored: int) -> Array:
