@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TypeAlias
 
+import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError, reading
@@ -20,10 +21,21 @@ from quorum.core.table_schemas import Column, load_schema
 
 Row: TypeAlias = dict[str, object]
 """One row of a table that is being built, by column name. The table's schema declares the keys."""
+# A table while it is checked or converted. Each change to a DataFrame costs far more.
+_Columns: TypeAlias = dict[str, pd.Series]
 
-_PANDAS_DTYPES = {"string": "string", "integer": "Int64", "number": "float64", "boolean": "boolean"}
+# By default, pandas keeps texts in Arrow where that is installed, which only suits long tables.
+_TEXT = pd.StringDtype("python")
+_PANDAS_DTYPES = {
+    "string": _TEXT,
+    "integer": pd.Int64Dtype(),
+    "number": np.dtype("float64"),
+    "boolean": pd.BooleanDtype(),
+}
 _ITEM_TYPES: dict[str, type] = {"strings": str, "integers": int, "numbers": float}
 _TEXT_TYPES = ("string", "strings")
+# A CSV file holds lists as text too, whatever their items are.
+_STORED_AS_TEXT = ("string", *_ITEM_TYPES)
 # Rows with lists are stored in small groups, so that a reader can load only those that it needs.
 _LIST_ROWS_PER_GROUP = 2048
 
@@ -50,12 +62,12 @@ def write_table(
     path = Path(path)
     schema = load_schema(table)
     frame = rows if isinstance(rows, pd.DataFrame) else _frame_from_rows(rows, table)
-    frame = check_table(frame, table, path.name)
-    columns = schema.columns_for(frame.columns)
+    values = _check_columns(dict(frame.items()), table, path.name)
+    columns = schema.columns_for(values)
     if path.suffix == ".parquet":
-        _write_parquet(frame, path, columns)
+        _write_parquet(values, path, columns)
     else:
-        _write_csv(frame, path, columns, table)
+        _write_csv(values, path, columns, table)
 
 
 def make_table(rows: Sequence[Mapping[str, object]], table: str) -> pd.DataFrame:
@@ -75,29 +87,18 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
     path = Path(path)
     schema = load_schema(table)
     expected = f"a table of workflow/schemas/tables/{table}.yaml"
-    # A CSV file holds lists as text too, whatever their items are.
-    stored_as_text = [
-        column.name
-        for column in schema.columns
-        if column.dtype == "string" or column.dtype in _ITEM_TYPES
-    ]
+    stored_as_text = [column.name for column in schema.columns if column.dtype in _STORED_AS_TEXT]
     with reading(f"the table {path}", expected, f"make it with the rule {schema.made_by}"):
         if path.suffix == ".parquet":
             return check_table(_read_parquet(path), table, path.name)
-        frame = _read_csv(path, dtype=dict.fromkeys(stored_as_text, pd.StringDtype()))
+        frame = _read_csv(path, dtype=dict.fromkeys(stored_as_text, _TEXT))
 
     # The rest is for CSV only: it undoes how `_write_csv` stored strings and lists.
-    for column in schema.columns_for(frame.columns):
-        if column.name not in frame:
-            continue
-        if column.dtype in _TEXT_TYPES:
-            if column.name not in stored_as_text:  # it matches a wildcard
-                frame[column.name] = frame[column.name].astype("string")
-            # Removes the quote that `_write_csv` put before texts that look like formulas.
-            _replace_at_start(frame, column.name, _QUOTED_FORMULA, "")
-        if column.dtype in _ITEM_TYPES:
-            frame[column.name] = _split_lists(frame[column.name], column, path.name)
-    return check_table(frame, table, path.name)
+    values = dict(frame.items())
+    for column in schema.columns_for(values):
+        if column.name in values and column.dtype in _STORED_AS_TEXT:
+            values[column.name] = _from_cells(values[column.name], column, path.name)
+    return _as_frame(_check_columns(values, table, path.name))
 
 
 def read_tables(paths: Iterable[str | Path], table: str) -> pd.DataFrame:
@@ -119,19 +120,7 @@ def check_table(frame: pd.DataFrame, table: str, origin: str) -> pd.DataFrame:
     Raises:
         InputError: If a column is unknown or absent, or a value is missing or of another type.
     """
-    schema = load_schema(table)
-    columns = schema.columns_for(frame.columns)
-    expected_names = {column.name for column in columns}
-    unknown = sorted(set(frame.columns) - expected_names)
-    absent = sorted(expected_names - set(frame.columns))
-    fix = f"recreate it with the rule {schema.made_by}"
-    if unknown or absent:
-        what = f"the table {origin} has unknown columns {unknown} and lacks {absent}"
-        raise InputError(what, f"the columns of workflow/schemas/tables/{table}.yaml", fix)
-    values = {
-        column.name: _check_column(frame[column.name], column, origin, fix) for column in columns
-    }
-    return pd.DataFrame(values, index=frame.index)
+    return _as_frame(_check_columns(dict(frame.items()), table, origin))
 
 
 def read_foreign_csv(
@@ -217,11 +206,32 @@ def _frame_from_rows(rows: Sequence[Mapping[str, object]], table: str) -> pd.Dat
     return frame.reindex(columns=[column.name for column in columns])
 
 
+def _as_frame(values: _Columns) -> pd.DataFrame:
+    """Return columns of one index as a table. pandas copies a column only once it is changed."""
+    return pd.DataFrame(values, copy=False)
+
+
+def _check_columns(values: _Columns, table: str, origin: str) -> _Columns:
+    """Return a table's columns in the order and types of its schema; see `check_table`."""
+    schema = load_schema(table)
+    columns = schema.columns_for(values)
+    expected_names = {column.name for column in columns}
+    unknown = sorted(values.keys() - expected_names)
+    absent = sorted(expected_names - values.keys())
+    fix = f"recreate it with the rule {schema.made_by}"
+    if unknown or absent:
+        what = f"the table {origin} has unknown columns {unknown} and lacks {absent}"
+        raise InputError(what, f"the columns of workflow/schemas/tables/{table}.yaml", fix)
+    return {
+        column.name: _check_column(values[column.name], column, origin, fix) for column in columns
+    }
+
+
 def _check_column(values: pd.Series, column: Column, origin: str, fix: str) -> pd.Series:
     """Return the values in the column's type. `origin` and `fix` are for the `InputError`."""
     location = f"column {column.name} of the table {origin}"
     pandas_dtype = _PANDAS_DTYPES.get(column.dtype)
-    if pandas_dtype and values.dtype != pandas_dtype:
+    if pandas_dtype is not None and values.dtype != pandas_dtype:
         try:
             values = values.astype(pandas_dtype)
         except (TypeError, ValueError) as error:
@@ -248,27 +258,19 @@ def _read_parquet(path: Path) -> pd.DataFrame:
     return frame
 
 
-def _write_csv(frame: pd.DataFrame, path: Path, columns: list[Column], table: str) -> None:
-    """Write a CSV file, and its metadata beside it.
-
-    `frame` is changed in place: lists are joined by spaces, and a text that a spreadsheet would run
-    as a formula gets a leading quote.
-    """
-    for column in columns:
-        if column.dtype in _ITEM_TYPES:
-            frame[column.name] = [_join_list(value) for value in frame[column.name]]
-        if column.dtype in _TEXT_TYPES:
-            _replace_at_start(frame, column.name, _BARE_FORMULA, "'")
+def _write_csv(values: _Columns, path: Path, columns: list[Column], table: str) -> None:
+    """Write a CSV file, and its metadata beside it."""
+    cells = {column.name: _to_cells(values[column.name], column) for column in columns}
     metadata = {"url": path.name, "table": table, **_metadata(columns)}
     write_text(_metadata_path(path), json.dumps(metadata, indent=1, sort_keys=True) + "\n")
-    write_text(path, _to_csv(frame))
+    write_text(path, _to_csv(_as_frame(cells)))
 
 
-def _write_parquet(frame: pd.DataFrame, path: Path, columns: list[Column]) -> None:
+def _write_parquet(values: _Columns, path: Path, columns: list[Column]) -> None:
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    arrow_table = pa.Table.from_pandas(frame, preserve_index=False)
+    arrow_table = pa.Table.from_pandas(_as_frame(values), preserve_index=False)
     metadata = {**(arrow_table.schema.metadata or {}), "quorum": json.dumps(_metadata(columns))}
     arrow_table = arrow_table.replace_schema_metadata(metadata)
     has_lists = any(column.dtype in _ITEM_TYPES for column in columns)
@@ -286,15 +288,28 @@ def _metadata_path(csv_path: Path) -> Path:
     return csv_path.with_name(f"{csv_path.name}-metadata.json")
 
 
-def _replace_at_start(
-    frame: pd.DataFrame, name: str, pattern: re.Pattern[str], replacement: str
-) -> None:
-    """Replace a pattern's match in a column of texts, in place; the pattern starts with `^`."""
-    texts = frame[name]
+def _to_cells(values: pd.Series, column: Column) -> pd.Series:
+    """Return a column for CSV: lists joined by spaces, and a quote before each formula."""
+    if column.dtype in _ITEM_TYPES:
+        values = pd.Series(list(map(_join_list, values)), values.index, _TEXT)
+    return _replace_at_start(values, _BARE_FORMULA, "'") if column.dtype in _TEXT_TYPES else values
+
+
+def _from_cells(cells: pd.Series, column: Column, origin: str) -> pd.Series:
+    """Undo `_to_cells` for a column of texts or lists. `origin` is for the `InputError`."""
+    # pandas has guessed the type of a column that only matches a wildcard.
+    texts = cells if cells.dtype == _TEXT else cells.astype(_TEXT)
+    texts = _replace_at_start(texts, _QUOTED_FORMULA, "")
+    return _split_lists(texts, column, origin) if column.dtype in _ITEM_TYPES else texts
+
+
+def _replace_at_start(texts: pd.Series, pattern: re.Pattern[str], replacement: str) -> pd.Series:
+    """Return a column of texts with a pattern's match replaced; the pattern starts with `^`."""
     # Few columns have a match, and searching their distinct values is much faster than replacing.
-    distinct_values = set(texts.to_numpy(object))
+    distinct_values = set(np.asarray(texts.array))
     if any(isinstance(value, str) and pattern.match(value) for value in distinct_values):
-        frame[name] = texts.astype("string").str.replace(pattern, replacement, regex=True)
+        return texts.str.replace(pattern, replacement, regex=True)
+    return texts
 
 
 def _join_list(value: object) -> str:
