@@ -20,7 +20,7 @@ from quorum.folders.layouts import are_masks
 from quorum.folders.listing import NO_ROLE
 from quorum.folders.names import group_like_paths, image_stem
 from quorum.folders.patients import ASSUMED, patients_in_names
-from quorum.folders.reading import read_masks
+from quorum.folders.reading import CaseMasks
 from quorum.folders.settings import open_question
 from quorum.folders.survey import CaseSurvey
 from quorum.images.mask import Mask
@@ -53,21 +53,24 @@ _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 _Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
 """A case's masks that aren't empty, by reader and structure."""
 _Pairs: TypeAlias = Sequence[tuple[Mask, Mask]]
+ReadMasks: TypeAlias = Callable[[Case], CaseMasks]
 ReadDrawn: TypeAlias = Callable[[Case], _Drawn]
 
 
-def cached_reader(cases: Sequence[Case], root: Path) -> ReadDrawn:
+def cached_reader(cases: Sequence[Case], read_masks: ReadMasks) -> ReadDrawn:
     """Return a function that reads the masks of these cases, and keeps a few for the next check."""
     case_by_name = {case.name: case for case in cases}
 
     @functools.lru_cache(maxsize=4 * _CASES_PER_SOURCE)
     def read_by_name(name: str) -> _Drawn:
-        return _read_drawn(case_by_name[name], root)
+        return _read_drawn(case_by_name[name], read_masks)
 
     return lambda case: read_by_name(case.name)
 
 
-def check_masks(cases: Sequence[Case], table: FileTable, root: Path, read: ReadDrawn) -> list[str]:
+def check_masks(
+    cases: Sequence[Case], table: FileTable, root: Path, read_masks: ReadMasks, read: ReadDrawn
+) -> list[str]:
     """Return a sentence for each sign that masks aren't what they were taken for.
 
     Only a few cases are read for this.
@@ -78,17 +81,17 @@ def check_masks(cases: Sequence[Case], table: FileTable, root: Path, read: ReadD
         *_far_readers(compared),
         *_swapped_between_readers(compared),
         *_swapped_between_sites(cases, read),
-        *_masks_out_of_view(cases, root),
+        *_masks_out_of_view(cases, read_masks),
     ]
     if any(row.structure and not row.segment for row in table.rows):
         warnings += _coinciding_structures([read(case) for case in _spread(cases)])
     if not table.is_guessed and any(row.merge for row in table.rows):
-        warnings += _merged_readings(cases, root)
+        warnings += _merged_readings(cases, read_masks)
     return warnings
 
 
 def check_skipped_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks
 ) -> list[str]:
     """Return a sentence if a few masks skip slices, which are then taken as background.
 
@@ -107,7 +110,7 @@ def check_skipped_slices(
         for case in surveyed
         if any(file.skips_slices for file in surveys[case.name].masks.values())
     ]
-    skipping = [case for case in (*suspects, *sampled) if _skips_slices(case, root)]
+    skipping = [case for case in (*suspects, *sampled) if _skips_slices(case, read_masks)]
     if skipping and len(skipping) >= _MIN_SKIPPING_SHARE * len(examined):
         raise open_question(
             f"the masks have empty slices between drawn ones in {len(skipping)} of "
@@ -125,11 +128,11 @@ def check_skipped_slices(
 
 
 def check_key_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path, read: ReadDrawn
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks, read: ReadDrawn
 ) -> list[str]:
     """Return a sentence if readers seem to draw one slice of each volume. Only a few are read."""
     sampled = _spread(_volumes(cases, surveys))
-    if not _holds_for_most(sampled, lambda case: _has_single_slice(case, root, read)):
+    if not _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
         return []
     return [
         "a structure seems to be drawn on one slice of each volume, and counts as absent from the "
@@ -151,10 +154,12 @@ def check_strokes(cases: Sequence[Case], read: ReadDrawn) -> list[str]:
 
 
 def check_single_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], root: Path, read: ReadDrawn
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks, read: ReadDrawn
 ) -> list[str]:
     """Return a sentence if `empty_slices: not_drawn` can't apply, for want of a second slice."""
-    single = [case for case in _volumes(cases, surveys) if _has_single_slice(case, root, read)]
+    single = [
+        case for case in _volumes(cases, surveys) if _has_single_slice(case, read_masks, read)
+    ]
     if not single:
         return []
     return [
@@ -163,10 +168,10 @@ def check_single_slices(
     ]
 
 
-def has_sparse_masks(case: Case, root: Path) -> bool:
+def has_sparse_masks(case: Case, read_masks: ReadMasks) -> bool:
     """Return whether a case has usable masks that are scribbles, or on every few slices."""
     try:
-        return bool(case.masks) and read_masks(case, root).is_sparse
+        return bool(case.masks) and read_masks(case).is_sparse
     except Dropped:
         return False
 
@@ -203,11 +208,11 @@ def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
         yield f"nothing read files that look like annotations, such as {path}"
 
 
-def _read_drawn(case: Case, root: Path) -> _Drawn:
+def _read_drawn(case: Case, read_masks: ReadMasks) -> _Drawn:
     drawn: dict[str, dict[str, Mask]] = defaultdict(dict)
     # Whoever uses the case reports why it can't be read.
     with contextlib.suppress(Dropped):
-        for structure, masks in read_masks(case, root).drawn.items():
+        for structure, masks in read_masks(case).drawn.items():
             for reader, mask in masks.items():
                 drawn[reader] |= {structure: mask} if mask.num_voxels else {}
     return drawn
@@ -233,17 +238,17 @@ def _has_only_strokes(drawn: _Drawn) -> bool:
     return any(are_strokes(list(masks.values())) for masks in drawn.values())
 
 
-def _has_single_slice(case: Case, root: Path, read: ReadDrawn) -> bool:
+def _has_single_slice(case: Case, read_masks: ReadMasks, read: ReadDrawn) -> bool:
     """Return whether a structure is on one slice, in a case that counts as fully drawn."""
     everything = (mask for masks in read(case).values() for mask in masks.values())
     is_flat = any(min(mask.inside.shape) == 1 for mask in everything)
-    return is_flat and not has_sparse_masks(case, root)
+    return is_flat and not has_sparse_masks(case, read_masks)
 
 
-def _skips_slices(case: Case, root: Path) -> bool:
+def _skips_slices(case: Case, read_masks: ReadMasks) -> bool:
     """Return whether a reader skipped slices of a case, without marking them as ignored."""
     try:
-        masks = read_masks(case, root)
+        masks = read_masks(case)
     except Dropped:
         return False
     for reader in case.legend.readers:
@@ -283,10 +288,10 @@ def empty_readers(cases: Sequence[Case], read: ReadDrawn) -> Iterator[str]:
             yield f"the masks{whose} are empty in all {len(own)} cases"
 
 
-def _masks_out_of_view(cases: Sequence[Case], root: Path) -> Iterator[str]:
+def _masks_out_of_view(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[str]:
     for case in _spread([case for case in cases if case.field_of_view]):
         with contextlib.suppress(Dropped):
-            masks = read_masks(case, root)
+            masks = read_masks(case)
             everything = (mask for drawn in masks.drawn.values() for mask in drawn.values())
             union = Mask.merge(masks.geometry.shape, everything)
             if masks.ignored is not None and union.num_voxels:
@@ -389,12 +394,12 @@ def _coinciding_structures(some: Sequence[_Drawn]) -> Iterator[str]:
             return
 
 
-def _merged_readings(cases: Sequence[Case], root: Path) -> Iterator[str]:
+def _merged_readings(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[str]:
     """Yield a sentence if files that are merged into one mask overlap as readers' masks do."""
     merged = [(case, pair) for case in cases if (pair := _merged_files(case))]
     pairs = []
     for case, sources in merged[:_CASES_PER_SOURCE]:
-        drawn = [_read_drawn(replace(case, masks=(source,)), root) for source in sources]
+        drawn = [_read_drawn(replace(case, masks=(source,)), read_masks) for source in sources]
         masks = [mask for one in drawn for own in one.values() for mask in own.values()]
         if len(masks) == 2:
             pairs.append((masks[0], masks[1]))

@@ -25,7 +25,7 @@ from quorum.folders.mask_facts import Fact
 from quorum.folders.names import natural_order
 from quorum.folders.outlines import has_outlines
 from quorum.folders.patterns import reusable_patterns
-from quorum.folders.reading import grid_file
+from quorum.folders.reading import CaseMasks, grid_file, read_masks
 from quorum.folders.settings import (
     FolderSettings,
     OpenQuestionError,
@@ -35,7 +35,7 @@ from quorum.folders.settings import (
     pattern_lines,
     read_settings,
 )
-from quorum.folders.survey import CaseSurvey, MaskSurveyor, MaskValues, survey_cases
+from quorum.folders.survey import CaseSurvey, ImageSurveyor, MaskSurveyor, MaskValues, survey_cases
 from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.orientation import find_planes
@@ -145,9 +145,8 @@ class FolderDescription:
         """The names of the cases whose masks are scribbles, or on every few slices."""
         if not (self.legend.ignored or self.legend.has_skipped_slices):
             return frozenset()
-        return frozenset(
-            case.name for case in self.cases if checks.has_sparse_masks(case, self.root)
-        )
+        read = functools.partial(read_masks, root=self.root)
+        return frozenset(case.name for case in self.cases if checks.has_sparse_masks(case, read))
 
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""
@@ -183,49 +182,51 @@ def describe_folder(
     """
     settings = read_settings(root, settings)
     query = FolderQuery(root, settings, needs_images, trusts_patient_ids, tuple(skipped_folders))
+    images = ImageSurveyor(root)
     try:
-        return _describe(query, threads)
+        return _describe(query, images, threads)
     except UnclearRolesError as error:
         if not (error.guess and error.guess.images and error.guess.masks):
             annotations.refuse_foreign_format(query)
-        raise trials.with_offers(error, query, _trial(query, error.what)) from None
+        raise trials.with_offers(error, query, _trial(query, images, error.what)) from None
     except OpenQuestionError as question:
-        raise trials.with_tried_answers(question, _trial(query, question.what)) from None
+        raise trials.with_tried_answers(question, _trial(query, images, question.what)) from None
 
 
-def _describe(query: FolderQuery, threads: int) -> FolderDescription:
-    draft = _Draft(query)
+def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> FolderDescription:
+    draft = _Draft(query, images)
     has_pairs = draft.table.with_role("image") and draft.table.with_role("mask")
     if draft.table.is_guessed and not has_pairs:
         annotations.refuse_foreign_format(query)
-    draft.decide(threads)
+    seeks_skipped_slices = draft.needs_images and not query.settings.empty_slices
+    draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
     table = draft.table
     cases = draft.described_cases()
-    read = checks.cached_reader(cases, query.root)
+    read = checks.cached_reader(cases, draft.read_masks)
     warnings = [
         *checks.unread_masks(table, query.root),
         *checks.empty_readers(cases, read),
-        *checks.check_masks(cases, table, query.root, read),
+        *checks.check_masks(cases, table, query.root, draft.read_masks, read),
     ]
     if warnings and table.is_guessed:
         guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
         raise UnclearRolesError(f"{warnings[0]}, with the guess {guess}", table.patterns)
-    if draft.needs_images and not query.settings.empty_slices:
-        warnings += checks.check_skipped_slices(cases, draft.surveys, query.root)
-        warnings += checks.check_key_slices(cases, draft.surveys, query.root, read)
+    if seeks_skipped_slices:
+        warnings += checks.check_skipped_slices(cases, draft.surveys, draft.read_masks)
+        warnings += checks.check_key_slices(cases, draft.surveys, draft.read_masks, read)
     elif draft.needs_images and draft.legend.has_skipped_slices:
-        warnings += checks.check_single_slices(cases, draft.surveys, query.root, read)
+        warnings += checks.check_single_slices(cases, draft.surveys, draft.read_masks, read)
     warnings += checks.check_strokes(cases, read)
     warnings += doubts_about_classes({case.category for case in draft.cases if case.category})
     return draft.finish([*warnings, *checks.shared_patients(table)])
 
 
-def _trial(query: FolderQuery, message: str) -> trials.Trial:
+def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Trial:
     """Return a function that describes a few cases with more settings: also those in a message."""
     words = set(re.findall(r"[^\s,]+", message))
 
     def describe_some(more: FolderSettings) -> trials.Outcome:
-        draft = _Draft(replace(query, settings=query.settings.overridden_by(more)))
+        draft = _Draft(replace(query, settings=query.settings.overridden_by(more)), images)
         named = [
             case
             for case in draft.cases
@@ -234,10 +235,10 @@ def _trial(query: FolderQuery, message: str) -> trials.Trial:
         some = draft.cases[:: max(1, len(draft.cases) // _NUM_CANDIDATE_CASES)]
         fullest = sorted(some, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
         draft.cases = list({case.name: case for case in named + fullest}.values())
-        draft.decide(threads=1)
+        draft.decide(threads=1, seeks_skipped_slices=False)
         cases = draft.described_cases()
-        read = checks.cached_reader(cases, query.root)
-        warnings = checks.check_masks(cases, draft.table, query.root, read)
+        read = checks.cached_reader(cases, draft.read_masks)
+        warnings = checks.check_masks(cases, draft.table, query.root, draft.read_masks, read)
         if not draft.cases and draft.excluded:
             reason = Dropped(*draft.excluded[-1].dropped or ("", ""))
             warnings = [f"the cases that were tried can't be used: {reason}"]
@@ -265,9 +266,10 @@ def split_segments(source: MaskSource, file: MaskValues | None) -> list[MaskSour
 class _Draft:
     """A description in the making. Each decision refines `cases`, and notes its origin."""
 
-    def __init__(self, query: FolderQuery) -> None:
+    def __init__(self, query: FolderQuery, images: ImageSurveyor) -> None:
         self.table = list_files(query)
         self.query = query
+        self.images = images
         self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
         self.settings = query.settings
         listed = to_cases(self.table, query)
@@ -294,8 +296,8 @@ class _Draft:
             "ignore": _SETTINGS if self.settings.ignore else declared.file_name,
         }
 
-    def decide(self, threads: int) -> None:
-        self.survey(threads)
+    def decide(self, threads: int, *, seeks_skipped_slices: bool) -> None:
+        self.survey(threads, seeks_skipped_slices=seeks_skipped_slices)
         self.decide_channels()
         self.decide_masks()
         self.decide_grid_channel(threads)
@@ -305,12 +307,19 @@ class _Draft:
     def described_cases(self) -> tuple[Case, ...]:
         return tuple(replace(case, legend=self.legend) for case in self.cases)
 
-    def survey(self, threads: int) -> None:
+    def read_masks(self, case: Case) -> CaseMasks:
+        """Return the masks of a surveyed case, without opening its image again."""
+        image = self.images.survey(case)
+        return read_masks(case, self.query.root, image.scans, image.headers)
+
+    def survey(self, threads: int, *, seeks_skipped_slices: bool) -> None:
         known = {*self.legend.background, *self.legend.ignored}
         known.update(*(rule for rule in self.rules.values() if isinstance(rule, tuple)))
         scales = self.settings.scale_of or {}
-        surveyor = MaskSurveyor(known, self.legend.background[0], scales, threads)
-        cases, self.surveys = survey_cases(self.cases, self.query.root, surveyor)
+        surveyor = MaskSurveyor(
+            known, self.legend.background[0], scales, threads, seeks_skipped_slices
+        )
+        cases, self.surveys = survey_cases(self.cases, self.images, surveyor)
         self.cases = [case for case in cases if not case.dropped]
         self.excluded += [case for case in cases if case.dropped]
 
@@ -360,13 +369,16 @@ class _Draft:
         names = [channel.name for channel in self.legend.channels]
         drawn = [case for case in self.cases if case.masks and len(case.images) == len(names) > 1]
         some = drawn[:: max(1, len(drawn) // _NUM_CANDIDATE_CASES)]
-        number = statistics.mode([case.images.index(grid_file(case)) for case in some] or [0])
+        numbers = [
+            case.images.index(grid_file(case, self.images.survey(case).headers)) for case in some
+        ]
+        number = statistics.mode(numbers or [0])
         if number == 0:
             return
         self.legend = replace(self.legend, grid_channel=names[number])
         # Images with only a class were measured on the grid of their first channel.
         if undrawn := [case for case in self.described_cases() if not case.masks]:
-            _, surveys = survey_cases(undrawn, self.query.root, MaskSurveyor((), 0, {}, threads))
+            _, surveys = survey_cases(undrawn, self.images, MaskSurveyor((), 0, {}, threads))
             self.surveys |= surveys
 
     def decide_spacing(self) -> None:

@@ -2,10 +2,12 @@
 
 import contextlib
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import islice
 from pathlib import Path
-from typing import NamedTuple
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
@@ -35,6 +37,10 @@ from quorum.images.sparse_masks import is_sparse, skipped_in_structures
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
 from quorum.images.whole_series import even_geometry, read_series
 
+Headers: TypeAlias = Mapping[str, Geometry]
+"""The geometry of files, by their paths."""
+
+_NO_HEADERS: Headers = MappingProxyType({})
 _SLICER_SUFFIX = ".seg.nrrd"
 _MAX_NAMED_LABELS = 5
 _MAX_LISTED_LABEL = 1 << 16
@@ -120,10 +126,11 @@ def open_scans(case: Case, root: Path, checked: ScanIndex | None = None) -> list
     return scans
 
 
-def read_grid(case: Case, scans: Sequence[Scan]) -> CaseGrid:
+def read_grid(case: Case, scans: Sequence[Scan], known: Headers = _NO_HEADERS) -> CaseGrid:
     """Return the grid of a case's image and masks, from headers; `scans` are its `open_scans`.
 
-    Without an image, it is that of the first mask whose header can be read.
+    Without an image, it is that of the first mask whose header can be read. Headers that are
+    `known` aren't read again.
 
     Raises:
         Dropped: If the image, or every mask, is unusable.
@@ -132,10 +139,10 @@ def read_grid(case: Case, scans: Sequence[Scan]) -> CaseGrid:
         geometry = even_geometry(scans[0])
         return CaseGrid(case.images[0], geometry, geometry)
     if case.images:
-        path = grid_file(case)
-        geometry = read_usable_geometry(path)
+        path = grid_file(case, known)
+        geometry = known.get(path) or read_usable_geometry(path)
     else:
-        headers = read_mask_headers(case)
+        headers = dict(read_mask_headers(case, known))
         path = next(iter(headers), case.masks[0].path)
         geometry = headers.get(path) or _read_mask_header(path)
         if has_spacing(path, geometry):
@@ -144,19 +151,18 @@ def read_grid(case: Case, scans: Sequence[Scan]) -> CaseGrid:
     return CaseGrid(path, geometry, geometry)
 
 
-def read_mask_headers(case: Case) -> dict[str, Geometry]:
-    """Return the geometry of each mask file that has a readable one."""
-    headers = {}
+def read_mask_headers(case: Case, known: Headers = _NO_HEADERS) -> Iterator[tuple[str, Geometry]]:
+    """Yield the path and the geometry of each mask file whose header is `known` or readable."""
     for path in case.mask_files:
         with contextlib.suppress(Dropped):
-            headers[path] = _read_mask_header(path)
-    return headers
+            yield path, known.get(path) or _read_mask_header(path)
 
 
-def grid_file(case: Case) -> str:
+def grid_file(case: Case, known: Headers = _NO_HEADERS) -> str:
     """Return the image file or series that defines a case's grid: the channel that was drawn on.
 
-    Without masks, it is the channel that the legend's masks were drawn on.
+    Without masks, it is the channel that the legend's masks were drawn on. Headers that are `known`
+    aren't read again.
     """
     if len(case.images) == 1 or case.is_series:
         return case.images[0]
@@ -164,9 +170,10 @@ def grid_file(case: Case) -> str:
         for path, channel in zip(case.images, case.legend.channels, strict=False):
             if channel.name == case.legend.grid_channel:
                 return path
-    for drawn in list(read_mask_headers(case).values())[:1]:
+    for _, drawn in islice(read_mask_headers(case, known), 1):
         for path in case.images:
-            if sorted(read_usable_geometry(path).shape) == sorted(drawn.shape):
+            geometry = known.get(path) or read_usable_geometry(path)
+            if sorted(geometry.shape) == sorted(drawn.shape):
                 return path
     return case.images[0]
 
@@ -189,8 +196,9 @@ def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseIma
         files = [(one.values[None], one.geometry) for one in series]
     else:
         files = [read_usable_image(path) for path in case.images]
-    grid_path = grid_file(case)
-    _, grid = files[case.images.index(grid_path)]
+    headers = {path: geometry for path, (_, geometry) in zip(case.images, files, strict=True)}
+    grid_path = grid_file(case, headers)
+    grid = headers[grid_path]
     names = [channel.name for channel in case.legend.channels]
     channels = []
     for number, (path, (array, geometry)) in enumerate(zip(case.images, files, strict=True)):
@@ -220,16 +228,24 @@ def to_case_image(values: Array, geometry: Geometry, legend: Legend) -> CaseImag
     return CaseImage(values, coverage, geometry)
 
 
-def read_masks(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseMasks:
-    """Return all of a case's masks, without decoding its image; the arguments are `read_channels`'.
+def read_masks(
+    case: Case, root: Path, scans: Sequence[Scan] = (), known: Headers = _NO_HEADERS
+) -> CaseMasks:
+    """Return all of a case's masks, without decoding its image.
 
     A file that is damaged, doesn't fit the image or has unknown labels counts as not drawn.
+
+    Args:
+        case: What to read.
+        root: The folder that the files of its series are relative to.
+        scans: Its `open_scans`, if they are open already.
+        known: The headers that were read already.
 
     Raises:
         Dropped: If no mask is usable.
     """
     scans = scans or open_scans(case, root)
-    grid = read_grid(case, scans)
+    grid = read_grid(case, scans, known)
     shape = grid.geometry.shape
     parts: dict[tuple[str, str], list[Mask]] = defaultdict(list)
     ignored_parts = []

@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from itertools import groupby, pairwise
@@ -25,7 +25,7 @@ from quorum.folders.grids import (
 )
 from quorum.folders.label_files import LabelFile, NeedsCut, channel_segment, read_labels
 from quorum.folders.outlines import NamedLabel
-from quorum.folders.reading import open_scans, read_grid, read_mask_headers, split_labels
+from quorum.folders.reading import Headers, open_scans, read_grid, read_mask_headers, split_labels
 from quorum.folders.settings import open_question
 from quorum.images.geometry import Geometry
 from quorum.images.legend import FIRST_COLOUR, Plane
@@ -110,11 +110,11 @@ class MaskValues:
     num_frames: int
     """The number of its layers if they show one structure as it moves; otherwise 0."""
     skips_slices: bool
-    """Whether a label is on every few slices only."""
+    """Whether a label is on every few slices only; false unless the survey sought these."""
 
     @classmethod
     def of(
-        cls, file: LabelFile, path: str, placed: Array, placement: Placement, background: int
+        cls, file: LabelFile, path: str, placed: Array, placement: Placement, *, skips_slices: bool
     ) -> Self:
         """Summarise a file, whose layers are `placed` on its case's grid."""
         labels = distinct_values(file.layers).tolist()
@@ -127,7 +127,7 @@ class MaskValues:
             palette=file.palette,
             placement=placement,
             num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,
-            skips_slices=any(_skips_slices(layer, background) for layer in placed),
+            skips_slices=skips_slices,
         )
 
 
@@ -161,6 +161,37 @@ class CaseSurvey:
 
 
 @dataclass(frozen=True, eq=False)
+class SurveyedImage:
+    """What a case's image holds, whatever its masks are. All is empty if it has no image."""
+
+    scans: Sequence[Scan]
+    """Its DICOM series."""
+    headers: Headers
+    """Those of its files, unless it is in DICOM series."""
+    channels: tuple[ChannelValues, ...]
+    fingerprint: Fingerprint | None
+
+
+class ImageSurveyor:
+    """Reads the images in the folder `root`: each once, however many descriptions are tried."""
+
+    def __init__(self, root: Path) -> None:
+        self.root = root
+        self._surveyed: dict[Hashable, SurveyedImage] = {}
+
+    def survey(self, case: Case) -> SurveyedImage:
+        """Return what a case's image holds.
+
+        Raises:
+            Dropped: If it is unusable.
+        """
+        image_key = (case.images, case.series_files, case.data_kind)
+        if image_key not in self._surveyed:
+            self._surveyed[image_key] = _survey_image(case, self.root)
+        return self._surveyed[image_key]
+
+
+@dataclass(frozen=True, eq=False)
 class SurveyedMasks:
     """A case whose masks have their `cut` and `coding`, or are `unusable`; and what they hold."""
 
@@ -179,12 +210,14 @@ class MaskSurveyor:
         background: The label of where a mask doesn't reach.
         scales: The declared scales of graded values, by reader or model.
         threads: Number of cases to read at a time.
+        seeks_skipped_slices: Whether to find out which files have labels on every few slices only.
     """
 
     known: Collection[int]
     background: int
     scales: Mapping[str, Scale]
     threads: int
+    seeks_skipped_slices: bool = False
 
     def survey(self, cases: Sequence[Case], grids: Mapping[str, CaseGrid]) -> list[SurveyedMasks]:
         """Read the cases' masks, and again those whose values prove to be graded, or colours.
@@ -264,12 +297,15 @@ class MaskSurveyor:
                 if isinstance(fault, NeedsCut):
                     graded[path] = fault.shades
                 continue
-            files[path] = MaskValues.of(file, path, layers, placement, self.background)
+            skips_slices = self.seeks_skipped_slices and any(
+                _skips_slices(layer, self.background) for layer in layers
+            )
+            files[path] = MaskValues.of(file, path, layers, placement, skips_slices=skips_slices)
         return SurveyedMasks(case, files, graded)
 
 
 def survey_cases(
-    cases: Sequence[Case], root: Path, surveyor: MaskSurveyor
+    cases: Sequence[Case], images: ImageSurveyor, surveyor: MaskSurveyor
 ) -> tuple[list[Case], dict[str, CaseSurvey]]:
     """Read cases as they are listed.
 
@@ -277,7 +313,7 @@ def survey_cases(
         All cases, of which those without a usable image or mask are `dropped`; and the surveys of
         the others, by name.
     """
-    opened = _map(lambda case: _open_case(case, root), cases, surveyor.threads, "cases read")
+    opened = _map(lambda case: _open_case(case, images), cases, surveyor.threads, "cases read")
     grids = {case.name: grid for case, grid, _ in opened if grid}
     surveys = {case.name: survey for case, _, survey in opened if survey}
     results = [case for case, _, _ in opened if case.dropped]
@@ -301,32 +337,38 @@ def _map(
         return list(progress(pool.map(work, items), label, len(items)))
 
 
-def _open_case(case: Case, root: Path) -> tuple[Case, CaseGrid | None, CaseSurvey | None]:
+def _open_case(
+    case: Case, images: ImageSurveyor
+) -> tuple[Case, CaseGrid | None, CaseSurvey | None]:
     """Return a case with its grid and the survey of its image, or else as `dropped`."""
     try:
+        image = images.survey(case)
+        headers = image.headers
         if not case.images:
-            case = _with_usual_grid_first(case)
-        scans = open_scans(case, root)
-        grid = read_grid(case, scans)
-        return case, grid, _survey_image(case, scans, grid)
+            headers = dict(read_mask_headers(case))
+            case = _with_usual_grid_first(case, headers)
+        grid = read_grid(case, image.scans, headers)
+        return case, grid, _case_survey(case, image, grid)
     except Dropped as fault:
         return replace(case, dropped=DropReason(fault.reason, fault.detail)), None, None
 
 
-def _with_usual_grid_first(case: Case) -> Case:
+def _with_usual_grid_first(case: Case, headers: Headers) -> Case:
     """Order masks by how many share their grid, so that an odd one doesn't define the case's."""
     if len(case.mask_files) < 3:
         return case
     grids = {
         path: (geometry.shape, *np.round([geometry.spacing_mm, geometry.origin_lps_mm], 1).flat)
-        for path, geometry in read_mask_headers(case).items()
+        for path, geometry in headers.items()
     }
     counts = Counter(grids.values())
     masks = sorted(case.masks, key=lambda source: -counts[grids.get(source.path, ())])
     return replace(case, masks=tuple(masks))
 
 
-def _survey_image(case: Case, scans: Sequence[Scan], grid: CaseGrid) -> CaseSurvey:
+def _survey_image(case: Case, root: Path) -> SurveyedImage:
+    scans = open_scans(case, root)
+    headers = {}
     channels: list[ChannelValues] = []
     image_print = None
     if scans:
@@ -336,20 +378,24 @@ def _survey_image(case: Case, scans: Sequence[Scan], grid: CaseGrid) -> CaseSurv
     else:
         for path in case.images:
             values, geometry = read_usable_image(path)
+            headers[path] = geometry
             channels += map(ChannelValues.of, values)
             if path == case.images[0]:
                 upright = upright_orientation(geometry).apply(values)
                 slab = upright[:, central_slices(upright.shape[1])]
                 image_print = fingerprint(slab, whole=upright[0])
+    return SurveyedImage(scans, headers, tuple(channels), image_print)
 
+
+def _case_survey(case: Case, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
     turned = upright_orientation(grid.geometry).apply_to_geometry(grid.geometry)
     return CaseSurvey(
         shape_vox=turned.shape,
         spacing_mm=turned.spacing_mm,
         direction=turned.direction,
         has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
-        channels=tuple(channels),
-        fingerprint=image_print,
+        channels=image.channels,
+        fingerprint=image.fingerprint,
     )
 
 

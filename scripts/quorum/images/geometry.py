@@ -8,6 +8,7 @@ of a direction are the unit vectors of the axes x, y, z.
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import reduce
 from itertools import permutations
 from typing import TypeAlias, TypeVar
 
@@ -344,12 +345,14 @@ def tight_box(*masks: Array, margin: int = 1) -> tuple[slice, ...]:
     No start is below 0, but a stop may exceed the array's size. If all masks are empty, it is the
     box around the first voxel.
     """
-    union = np.logical_or.reduce(masks)
+    union = np.asarray(reduce(np.logical_or, masks), bool)
     box = []
     for axis in range(union.ndim):
         other_axes = tuple(other for other in range(union.ndim) if other != axis)
         filled = np.flatnonzero(union.any(axis=other_axes)).tolist() or [0]
         box.append(slice(max(filled[0] - margin, 0), filled[-1] + 1 + margin))
+        # The other axes need only be searched between these ends.
+        union = union[(slice(None),) * axis + (slice(filled[0], filled[-1] + 1),)]
     return tuple(box)
 
 

@@ -11,7 +11,7 @@ import os
 import re
 import shutil
 import weakref
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast
 
@@ -39,6 +39,7 @@ MAX_VALUES = 1 << 30
 # LIDC-IDRI's largest series has 764 slices of 512 x 512: 0.4 GB.
 _MAX_VOLUME_BYTES = 2 << 30
 _MAX_HEADER_BYTES = 1 << 16
+_NIFTI_2_HEADER_BYTES = 540
 _BLOCK_BYTES = 1 << 20
 _GZIP_MAGIC = b"\x1f\x8b"
 
@@ -184,20 +185,13 @@ def is_nifti(path: Path) -> bool:
 
 def read_nifti_header(path: Path) -> "Nifti1Header":
     """Return the header of a NIfTI-1 or NIfTI-2 file; raises BadFile."""
-    import nibabel
-
-    with unreadable(), _open_nifti(path) as stream:
-        start = stream.read(nibabel.Nifti2Header.sizeof_hdr)
-    for header_class in (nibabel.Nifti1Header, nibabel.Nifti2Header):
-        if header_class.may_contain_header(start):
-            return header_class(start[: header_class.sizeof_hdr], check=False)
-    raise BadFile("unreadable", "it is not a NIfTI file")
+    with _open_nifti(path) as (header, _):
+        return header
 
 
 def read_nifti_extensions(path: Path) -> str:
     """Return what a NIfTI file has between its header and its voxels, as text; raises BadFile."""
-    header = read_nifti_header(path)
-    with unreadable(), _open_nifti(path) as stream:
+    with _open_nifti(path) as (header, stream), unreadable():
         start = stream.read(min(header.get_data_offset(), _BLOCK_BYTES))
     return start[header.sizeof_hdr :].decode(errors="replace")
 
@@ -209,14 +203,13 @@ def read_nifti(path: Path, box: Box) -> Array:
     """
     from nibabel.arrayproxy import ArrayProxy
 
-    header = read_nifti_header(path)
-    check_size(header.get_data_shape())
-    # An offset of 0 would point into the header. The voxels then start right after it.
-    if not header.get_data_offset():
-        header.set_data_offset(header.single_vox_offset)
-    num_voxel_bytes = math.prod(header.get_data_shape()) * header.get_data_dtype().itemsize
-    num_bytes = header.get_data_offset() + num_voxel_bytes
-    with _open_nifti(path) as stream:
+    with _open_nifti(path) as (header, stream):
+        check_size(header.get_data_shape())
+        # An offset of 0 would point into the header. The voxels then start right after it.
+        if not header.get_data_offset():
+            header.set_data_offset(header.single_vox_offset)
+        num_voxel_bytes = math.prod(header.get_data_shape()) * header.get_data_dtype().itemsize
+        num_bytes = header.get_data_offset() + num_voxel_bytes
         content = stream.read(num_bytes)
         # Read on and discard the rest, up to a limit: gzip verifies its checksum only at the end.
         for _ in range(_MAX_VOLUME_BYTES // _BLOCK_BYTES):
@@ -232,14 +225,29 @@ def read_nifti(path: Path, box: Box) -> Array:
     return np.ascontiguousarray(array.T, array.dtype.newbyteorder("="))
 
 
-def _open_nifti(path: Path) -> BinaryIO:
-    """Open a NIfTI file, and decompress it if it is gzipped.
+@contextlib.contextmanager
+def _open_nifti(path: Path) -> Iterator[tuple["Nifti1Header", BinaryIO]]:
+    """Yield a NIfTI file's header, and its decompressed bytes from the start; raises BadFile.
 
     The content decides, not the suffix: browsers may decompress a .nii.gz but keep its name.
     """
-    with open(path, "rb") as stream:
-        is_compressed = stream.read(len(_GZIP_MAGIC)) == _GZIP_MAGIC
-    return cast(BinaryIO, gzip.open(path) if is_compressed else open(path, "rb"))
+    with contextlib.ExitStack() as cleanup:
+        with unreadable():
+            file = cleanup.enter_context(open(path, "rb"))
+            is_compressed = file.peek(len(_GZIP_MAGIC)).startswith(_GZIP_MAGIC)
+            stream = cleanup.enter_context(gzip.GzipFile(fileobj=file)) if is_compressed else file
+            start = stream.read(_NIFTI_2_HEADER_BYTES)
+            stream.seek(0)
+        yield _parse_nifti_header(start), cast(BinaryIO, stream)
+
+
+def _parse_nifti_header(start: bytes) -> "Nifti1Header":
+    import nibabel
+
+    for header_class in (nibabel.Nifti1Header, nibabel.Nifti2Header):
+        if header_class.may_contain_header(start):
+            return header_class(start[: header_class.sizeof_hdr], check=False)
+    raise BadFile("unreadable", "it is not a NIfTI file")
 
 
 def _open_volume(path: Path) -> sitk.ImageFileReader:
