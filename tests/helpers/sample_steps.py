@@ -3,6 +3,7 @@
 assignment = write_assignment(folder / "shard00.parquet", nodules, contours)
 cubes = make_cubes(folder, assignment, issues=..., slices=...)   # a shard of these nodules
 samples, folder = make_data_set(folder, kind="digits")             # any data set
+samples = make_single_shard(folder, kind="digits")                 # the same, without the checks
 """
 
 from collections import defaultdict
@@ -13,7 +14,7 @@ import pandas as pd
 
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import SamplesConfig, ShardsConfig
-from quorum.core.tables import read_table, write_table
+from quorum.core.tables import read_table, read_tables, write_table
 from quorum.data.datasets.lidc.nodules import list_nodules
 from quorum.data.samples.description import describe_data_set, write_description
 from quorum.data.samples.listing import write_listing
@@ -84,6 +85,46 @@ def make_cubes(
     return open_shards(files["out_shard"])
 
 
+def list_data_set(
+    folder: Path, spacing_mm: Sequence[float] | None = None, **source: object
+) -> None:
+    """Run list_samples on a data set of whole images; the arguments are as for `make_data_set`."""
+    if source.get("root"):
+        source["root"] = str(source["root"])
+    list_samples(
+        out_samples=folder / "listed.parquet",
+        out_dropped=folder / "left_out.csv",
+        out_description=folder / "description.json",
+        out_names=folder / "names.csv",
+        source=DATASETS.parse(source),
+        config=SamplesConfig(spacing_mm=spacing_mm, shape_vox=None),
+    )
+
+
+def make_single_shard(
+    folder: Path, spacing_mm: Sequence[float] | None = None, **source: object
+) -> SampleSet:
+    """List a data set of whole images, and make all its samples as one shard, without checks.
+
+    The arguments are as for `make_data_set`. The shard and its tables are at `shard_outputs`.
+    """
+    list_data_set(folder, spacing_mm, **source)
+    outputs = shard_outputs(folder)
+    make_samples(
+        assignment=folder / "listed.parquet",
+        description=folder / "description.json",
+        config=SamplesConfig(spacing_mm=spacing_mm, shape_vox=None),
+        **outputs,
+    )
+    return open_shards(outputs["out_shard"])
+
+
+def read_dropped(folder: Path) -> pd.DataFrame:
+    """Return the samples that `make_single_shard` has dropped, from the list or from the shard."""
+    paths = [folder / "left_out.csv", shard_outputs(folder)["out_dropped"]]
+    return read_tables(paths, "dropped_samples")
+
+
 def make_data_set(
     folder: Path, num_shards: int = 1, spacing_mm: Sequence[float] | None = None, **source: object
 ) -> tuple[SampleSet, Path]:
@@ -98,20 +139,10 @@ def make_data_set(
     Returns:
         The samples, and `folder`.
     """
-    if source.get("root"):
-        source["root"] = str(source["root"])
+    list_data_set(folder, spacing_mm, **source)
     config = SamplesConfig(spacing_mm=spacing_mm, shape_vox=None)
     listed = folder / "listed.parquet"
-    left_out = folder / "left_out.csv"
     description = folder / "description.json"
-    list_samples(
-        out_samples=listed,
-        out_dropped=left_out,
-        out_description=description,
-        out_names=folder / "names.csv",
-        source=DATASETS.parse(source),
-        config=config,
-    )
 
     assignments = [folder / f"{shard_name(number)}.parquet" for number in range(num_shards)]
     plan_shards(
@@ -127,7 +158,7 @@ def make_data_set(
     shards = [paths["out_shard"] for paths in outputs]
     check_samples(
         listed=listed,
-        left_out=left_out,
+        left_out=folder / "left_out.csv",
         description=description,
         shards=shards,
         samples=[paths["out_samples"] for paths in outputs],
@@ -140,7 +171,7 @@ def make_data_set(
 
 
 def split(folder: Path, num_folds: int = 3, test_fraction: float = 0, **settings) -> pd.Series:
-    """Split a data set of `make_data_set`, and return each patient's part."""
+    """Split the data set that is listed in a folder, and return each patient's part."""
     splits = folder / "splits.csv"
     config = SplitConfig(num_folds=num_folds, test_fraction=test_fraction, **settings)
     split_patients(samples=folder / "listed.parquet", out_splits=splits, config=config)

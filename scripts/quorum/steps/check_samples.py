@@ -91,8 +91,8 @@ def check_samples(
     all_samples = open_shards(shards)
     results = shard_checks.checks
     results += checks.check_counts(listed_table, all_samples.sample_id, dropped_table)
-    if splits is not None:
-        split_table = read_table(splits, "splits")
+    split_table = None if splits is None else read_table(splits, "splits")
+    if split_table is not None:
         results += _check_split(split_table, listed_table)
         if shard_checks.fingerprints:
             parts = sample_table.merge(split_table, on="patient_id").set_index("sample_id")["part"]
@@ -112,7 +112,7 @@ def check_samples(
     write_table(_by_sample_id(structure_table), out_structure_agreement, "structure_agreement")
     write_table(_by_sample_id(all_dropped), out_dropped, "dropped_samples")
     if out_fingerprint:
-        _write_fingerprint(all_samples, sample_table, structure_table, splits, out_fingerprint)
+        _write_fingerprint(all_samples, sample_table, structure_table, split_table, out_fingerprint)
     _log_results(results, len(all_samples))
 
 
@@ -215,20 +215,18 @@ def _write_fingerprint(
     samples: SampleSet,
     sample_table: pd.DataFrame,
     structure_table: pd.DataFrame,
-    splits: Path | None,
+    splits: pd.DataFrame | None,
     path: Path,
 ) -> None:
     """Write the fingerprint of the samples that runs train on, or an empty file without any."""
     rows = _by_sample_id(sample_table)
     if splits is not None:
-        parts = read_table(splits, "splits")
-        held_out = parts[parts["part"].isin(never_trained_parts(parts["part"]))]
+        held_out = splits[splits["part"].isin(never_trained_parts(splits["part"]))]
         rows = rows[~rows["patient_id"].isin(held_out["patient_id"])]
     if rows.empty:
         write_text(path, "")
         return
-    index_of = {sample_id: index for index, sample_id in enumerate(samples.sample_id)}
-    indices = [index_of[sample_id] for sample_id in rows["sample_id"]]
+    indices = [samples.index_of[sample_id] for sample_id in rows["sample_id"]]
     fingerprint = extract_fingerprint(samples, indices, _window(rows, structure_table))
     write_text(
         path, yaml.safe_dump(fingerprint.to_dict(), sort_keys=False, default_flow_style=None)

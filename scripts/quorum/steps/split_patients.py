@@ -12,7 +12,7 @@ from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import record_inputs, step
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, write_table
-from quorum.data.samples.listing import read_listing
+from quorum.data.samples.listing import samples_in
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
@@ -72,7 +72,8 @@ def split_patients(
             earlier model has learned from patients who must be held out, or a fold would have only
             sparse masks.
     """
-    listed = read_listing(samples)
+    sample_table = read_table(samples, "listed_samples")
+    listed = samples_in(sample_table)
     recorded = Assignments(config=config)
     if out_assignments and out_assignments.is_file():
         recorded = Assignments.read(out_assignments)
@@ -85,7 +86,6 @@ def split_patients(
         _inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed) | handed_parts
     )
 
-    sample_table = read_table(samples, "listed_samples")
     counts = count_strata(sample_table)
     part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
     _refuse_held_out(part_of, seen, learned)

@@ -343,8 +343,9 @@ def test_opened_shards_can_be_pickled_and_read_in_other_processes(tmp_path):
     cubes = open_shards(make_small(tmp_path / "a.h5", 2))
     expected = checksum(cubes, 1)
     assert checksum(pickle.loads(pickle.dumps(cubes)), 1) == expected
-    for method in ("fork", "spawn"):
-        with multiprocessing.get_context(method).Pool(2) as pool:
+    # Only forked processes could share an open file, so only of those does it take two.
+    for method, num_processes in (("fork", 2), ("spawn", 1)):
+        with multiprocessing.get_context(method).Pool(num_processes) as pool:
             # Not `checksum`: each new process would import this module for it.
             images = pool.starmap(SampleSet.image, [(cubes, 1)] * 4)
         np.testing.assert_array_equal(images, [cubes.image(1)] * 4)
@@ -403,6 +404,11 @@ def link_outside(file):
     file["ratings"] = h5py.ExternalLink("/etc/passwd", "/")
 
 
+def link_image_outside(file):
+    del file["image"]
+    file["image"] = h5py.ExternalLink("/etc/passwd", "/")
+
+
 def store_outside(file):
     """Damage an open shard: a dataset's values are stored in another file."""
     del file["num_readers"]
@@ -452,6 +458,16 @@ def test_a_malicious_or_inconsistent_shard_is_refused(tmp_path, change):
         change(file)
     with pytest.raises(InputError, match="not a valid shard"):
         open_shards(path)
+
+
+@pytest.mark.parametrize("change", [link_image_outside, lose_a_sample, shrink_an_array])
+def test_arrays_that_change_after_opening_are_refused_when_they_are_read(tmp_path, change):
+    path = make_small(tmp_path / "a.h5", 2)
+    cubes = open_shards(path)
+    with h5py.File(path, "a") as file:
+        change(file)
+    with pytest.raises(InputError, match="not a valid shard"):
+        cubes.image(0)
 
 
 def test_shards_of_different_spacings_are_refused(tmp_path):

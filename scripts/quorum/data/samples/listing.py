@@ -30,9 +30,14 @@ def read_listing(path: Path) -> list[ListedSample]:
     Raises:
         InputError: If the table is missing or damaged.
     """
-    table = read_table(path, _TABLE)
-    table = table.astype(object).where(table.notna(), None)
-    return [_from_row(row) for row in table.to_dict("records")]
+    return samples_in(read_table(path, _TABLE))
+
+
+def samples_in(table: pd.DataFrame) -> list[ListedSample]:
+    """Return the samples of a table `listed_samples` that has been read, in its order."""
+    names = list(table.columns)
+    rows = table.to_numpy(object, na_value=None)
+    return [_from_row(dict(zip(names, row, strict=True))) for row in rows]
 
 
 def places_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame | None]:

@@ -106,7 +106,7 @@ class SampleSet:
         self.cache_bytes = 0
         self._cache: dict[tuple[str, int], Array] = {}
 
-        headers = [_read_header(self._datasets(path), path) for path in self.paths]
+        headers = [_read_header(path) for path in self.paths]
         # An empty shard knows neither the lengths of boxes nor the kind of data.
         filled = [header for header in headers if header.num_samples] or headers[:1]
         kinds = np.concatenate([header.columns["data_kind"] for header in filled])
@@ -137,7 +137,6 @@ class SampleSet:
         counts = [header.num_samples for header in headers]
         self._shard_numbers = np.repeat(np.arange(len(headers)), counts)
         self._rows = np.concatenate([np.arange(count) for count in counts])
-        self.close()
 
     def __len__(self) -> int:
         return len(self._rows)
@@ -384,7 +383,7 @@ class SampleSet:
         """Close this process's files. They are opened again when needed."""
         if self._opened_by_pid == os.getpid():
             for datasets in self._open_shards.values():
-                datasets["image"].file.close()
+                datasets["sample_id"].file.close()
         self._open_shards = {}
         self._opened_by_pid = None
 
@@ -419,13 +418,13 @@ class SampleSet:
         return values.astype(label_dtype(num_values), copy=False)
 
     def _datasets(self, path: str) -> _Datasets:
-        """Return a shard's HDF5 datasets by name. Each process opens the file once."""
+        """Return the HDF5 datasets of a shard's `arrays`. Each process opens the file once."""
         # Opening a file takes as long as reading a crop, so files stay open.
         if self._opened_by_pid != os.getpid():
             self._open_shards = {}
             self._opened_by_pid = os.getpid()
         if path not in self._open_shards:
-            self._open_shards[path] = _open_shard(path)
+            self._open_shards[path] = _checked_datasets(_open_file(path), path, self.arrays)
         return self._open_shards[path]
 
     def _require_same(self, what: str, values: Sequence[object]) -> None:
@@ -458,11 +457,12 @@ class _ShardHeader:
         return [float(step) for step in self.attributes["spacing_mm"]]
 
 
-def _read_header(datasets: _Datasets, path: str) -> _ShardHeader:
-    """Read a shard's attributes and small columns, and only the shapes of its arrays."""
+def _read_header(path: str) -> _ShardHeader:
+    """Check all of an untrusted shard, and read its attributes, columns and the arrays' shapes."""
     leading_axes = {}
     columns = {}
-    with _reading_shard(path):
+    with _open_file(path) as file, _reading_shard(path):
+        datasets = _checked_datasets(file, path, [*file, *(field.name for field in COMMON_FIELDS)])
         for name, dataset in datasets.items():
             if dataset.ndim >= _MIN_ARRAY_AXES:
                 # The axes between the sample and z, y, x, such as channels or structures.
@@ -471,9 +471,11 @@ def _read_header(datasets: _Datasets, path: str) -> _ShardHeader:
                 columns[name] = dataset.asstr()[()]
             else:
                 columns[name] = dataset[()]
-        image = datasets["image"]
-        image_unit = str(image.attrs.get("unit", ""))
-        return _ShardHeader(dict(image.file.attrs), image_unit, leading_axes, columns)
+        image_unit = str(datasets["image"].attrs.get("unit", ""))
+        header = _ShardHeader(dict(file.attrs), image_unit, leading_axes, columns)
+        if faults := _content_faults(header):
+            raise _invalid_shard(path, faults)
+    return header
 
 
 def _join_column(parts: list[Array]) -> Array:
@@ -491,36 +493,34 @@ def _join_column(parts: list[Array]) -> Array:
     return np.concatenate(padded_parts)
 
 
-def _open_shard(path: str) -> _Datasets:
-    """Open an untrusted shard, check its layout and names, and return its datasets by name."""
-    file = open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="make_samples")
+def _open_file(path: str) -> h5py.File:
+    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="make_samples")
+
+
+def _checked_datasets(file: h5py.File, path: str, names: Iterable[str]) -> _Datasets:
+    """Return some datasets of an untrusted shard, and `sample_id`, whose length they must have.
+
+    None of them is read. If their layout is wrong, the file is closed.
+    """
+    distinct_names = dict.fromkeys([*names, "sample_id"])
+    faults = {}
     with _reading_shard(path):
+        links = {name: file.get(name, getlink=True) for name in distinct_names}
         # HDF5 would follow other links to any file.
         datasets = {
-            name: file[name]
-            for name in file
-            if isinstance(file.get(name, getlink=True), h5py.HardLink)
+            name: file[name] for name, link in links.items() if isinstance(link, h5py.HardLink)
         }
-        faults = _layout_faults(file, datasets) or _content_faults(file, datasets)
+        ids_shape = getattr(datasets["sample_id"], "shape", None)
+        shape_vox = tuple(file.attrs["shape_vox"])
+        for name, link in links.items():
+            if link is None:
+                faults[name] = "missing"
+            elif fault := _dataset_fault(datasets.get(name), ids_shape, shape_vox):
+                faults[name] = fault
     if faults:
         file.close()
-        raise InputError(
-            f"{path} is not a valid shard: {faults}",
-            "datasets of equal length, inside the file",
-            "copy it from its source again, or recreate it",
-        )
+        raise _invalid_shard(path, faults)
     return datasets
-
-
-def _layout_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
-    """Return what is wrong with each dataset, by name, without reading any of them."""
-    ids_shape = getattr(datasets["sample_id"], "shape", None)
-    shape_vox = tuple(file.attrs["shape_vox"])
-    faults = {field.name: "missing" for field in COMMON_FIELDS if field.name not in datasets}
-    for name in file:
-        if fault := _dataset_fault(datasets.get(name), ids_shape, shape_vox):
-            faults[name] = fault
-    return faults
 
 
 def _dataset_fault(
@@ -546,15 +546,23 @@ def _dataset_fault(
     return None
 
 
-def _content_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
+def _content_faults(header: _ShardHeader) -> dict[str, str]:
     """Return what is wrong with a shard's values, by the name of the dataset."""
-    if (datasets["size_vox"][()] > file.attrs["shape_vox"]).any():
+    if (header.columns["size_vox"] > header.attributes["shape_vox"]).any():
         return {"size_vox": "is more than the arrays have"}
     return {
         name: "has names that no file can have"
         for name in _ID_COLUMNS
-        if not all(map(is_file_name, datasets[name].asstr()[()]))
+        if not all(map(is_file_name, header.columns[name]))
     }
+
+
+def _invalid_shard(path: str, faults: dict[str, str]) -> InputError:
+    return InputError(
+        f"{path} is not a valid shard: {faults}",
+        "datasets of equal length, inside the file",
+        "copy it from its source again, or recreate it",
+    )
 
 
 def _reading_shard(path: str) -> AbstractContextManager[None]:

@@ -94,7 +94,8 @@ def assign_parts(
         is_empty[part_names.index(part)] = False
 
     patients = shuffle_patients(counts_of.keys() - part_of.keys(), seed)
-    patients.sort(key=lambda patient_id: -counts["samples"][patient_id])
+    num_samples_of = counts["samples"].to_dict()
+    patients.sort(key=lambda patient_id: -num_samples_of[patient_id])
     for patient_id in patients:
         added = counts_of[patient_id]
         surplus = assigned - expected

@@ -288,12 +288,13 @@ class _Cluster:
         A pair that an override keeps apart gets no link, and is recorded as a decision instead.
         """
         links = []
+        voxels = {unit: self._unit_voxels(unit) for unit in units}
         for first, second in combinations(units, 2):
             if self._session_of(first) == self._session_of(second):
                 continue
             action = self._override_of(first, second)
             gap_mm = self._gap_mm(first, second)
-            iou = measure_overlap(self._unit_voxels(first), self._unit_voxels(second)).iou
+            iou = measure_overlap(voxels[first], voxels[second]).iou
             if action == "apart":
                 self._record("override", first + second, iou, gap_mm)
             elif action == "together" or np.isfinite(gap_mm):

@@ -3,7 +3,6 @@
 import functools
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -22,31 +21,21 @@ from quorum.images.scans import Raster
 _BALL_COLUMNS = ["x_mm", "y_mm", "z_mm", "diameter_mm"]
 
 
-class PylidcTables(NamedTuple):
-    """What pylidc's database says about all scans.
-
-    Attributes:
-        scans: The result of `read_scans`, indexed by series.
-        slices: Table `slices`.
-        contours: Table `contours`.
-        textures: The texture rating of each annotation.
-    """
-
-    scans: pd.DataFrame
-    slices: pd.DataFrame
-    contours: pd.DataFrame
-    textures: pd.Series
+# Each of pylidc's tables is read once per process, and only if needed: the contours take seconds.
+@functools.cache
+def pylidc_scans() -> pd.DataFrame:
+    """Return the result of `read_scans`, indexed by series."""
+    return pylidc_database.read_scans().set_index("series_uid")
 
 
 @functools.cache
-def read_pylidc() -> PylidcTables:
-    """Read pylidc's database, once per process."""
-    return PylidcTables(
-        scans=pylidc_database.read_scans().set_index("series_uid"),
-        slices=pylidc_database.read_slices(),
-        contours=pylidc_database.read_contours(),
-        textures=pylidc_database.read_marks().set_index("annotation_id")["texture"].astype(float),
-    )
+def pylidc_textures() -> pd.Series:
+    """Return the texture rating of each annotation, indexed by its id."""
+    return pylidc_database.read_marks().set_index("annotation_id")["texture"].astype(float)
+
+
+_pylidc_slices = functools.cache(pylidc_database.read_slices)
+_pylidc_contours = functools.cache(pylidc_database.read_contours)
 
 
 def lidc_nodules(series_uid: str, raster: Raster, grid: Geometry) -> NoduleBoxes:
@@ -60,14 +49,15 @@ def lidc_nodules(series_uid: str, raster: Raster, grid: Geometry) -> NoduleBoxes
         raster: Where its pixels are.
         grid: The grid of the boxes.
     """
-    pylidc = read_pylidc()
-    contours = pylidc.contours[pylidc.contours["series_uid"] == series_uid]
+    all_contours = _pylidc_contours()
+    contours = all_contours[all_contours["series_uid"] == series_uid]
     if contours.empty:
         return NoduleBoxes.unread([])
     # An annotation is one reader's contours of one nodule.
     annotations = dict(sorted(contours_by_annotation(contours).items()))
-    scan = pylidc.scans.loc[series_uid]
-    slices = pylidc.slices[pylidc.slices["series_uid"] == series_uid]
+    scan = pylidc_scans().loc[series_uid]
+    all_slices = _pylidc_slices()
+    slices = all_slices[all_slices["series_uid"] == series_uid]
     slice_z_mm = slices["z_mm"].to_numpy(float)
 
     points = [voxel_points(annotation, slice_z_mm) for annotation in annotations.values()]
@@ -80,7 +70,7 @@ def lidc_nodules(series_uid: str, raster: Raster, grid: Geometry) -> NoduleBoxes
         [_reader_ball(annotation, raster, grid, voxel_mm3) for annotation in annotations.values()]
     )
     balls = [reader_balls[group].mean(axis=0) for group in groups]
-    textures = pylidc.textures[list(annotations)].to_numpy()
+    textures = pylidc_textures()[list(annotations)].to_numpy()
     return NoduleBoxes(
         nodules=np.array([ball_box(ball[:3], ball[3] / 2) for ball in balls]),
         marked_by=np.bincount(nodule_numbers).astype(float),

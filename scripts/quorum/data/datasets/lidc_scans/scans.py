@@ -17,7 +17,7 @@ from quorum.data.datasets.lidc_scans.labels import (
     balls_on_grid,
     lidc_nodules,
     listed_nodules,
-    read_pylidc,
+    pylidc_scans,
 )
 from quorum.data.datasets.lidc_scans.recipe import Ball, ScanRecipe
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
@@ -116,7 +116,7 @@ def list_scans(
         )
     folds = [_luna16_fold(path) for path in paths]
     is_luna16 = len(set(folds) - {None}) == _NUM_LUNA16_SUBSETS
-    patient_of_series = {**read_pylidc().scans["patient_id"].to_dict(), **listed_patients}
+    patient_of_series = {**pylidc_scans()["patient_id"].to_dict(), **listed_patients}
     patient_ids = [patient_of_series.get(_stem(path), _stem(path)) for path in paths]
     fold_of_patient: dict[str, str] = {}
     for patient_id, fold in zip(patient_ids, folds, strict=True):
@@ -155,7 +155,7 @@ def read_lung_scan(
         raise Dropped("no usable scan", str(error)) from error
 
     # A volume has no UID, unless it is named after one.
-    lidc_series = read_pylidc().scans.index
+    lidc_series = pylidc_scans().index
     series_uid = name if name in lidc_series else scan.series_uid
     if series_uid in lidc_series:
         nodules = lidc_nodules(series_uid, scan.stored_raster(), grid)

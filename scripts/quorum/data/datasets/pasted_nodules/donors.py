@@ -9,7 +9,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_foreign_csv
-from quorum.data.datasets.lidc_scans.labels import read_pylidc
+from quorum.data.datasets.lidc_scans.labels import pylidc_textures
 from quorum.data.datasets.pasted_nodules.settings import CopyRecipe, NodulePool, PastingSettings
 
 _GENERATED_COLUMNS = ["file", "patient_id", "texture"]
@@ -70,7 +70,7 @@ def _eligible_donors(config: PastingSettings, pool: NodulePool, scan_index: int)
     else:
         free_patients = sorted(set(cut_outs["patient_id"]) - scanned_patients - generator_patients)
         patients = free_patients[scan_index :: len(scans)]
-    textures = read_pylidc().textures
+    textures = pylidc_textures()
     return [
         Donor(table_path.parent / "images" / row.file, textures[row.annotation_ids.split()].mean())
         for row in cut_outs[cut_outs["patient_id"].isin(patients)].itertuples()
