@@ -211,7 +211,7 @@ class Population:
         ]
         terms = np.array(
             [
-                [case_terms(case.votes.select(*role), criteria.ties) for role in roles]
+                case_terms([case.votes.select(*role) for role in roles], criteria.ties)
                 for own in self.by_patient
                 for case in own
             ]

@@ -13,6 +13,8 @@ def hausdorff_distances(
 ) -> tuple[FloatArray, FloatArray]:
     """Return HD95 and the maximal Hausdorff distance of every two masks (z, y, x).
 
+    HD95 is that of the measure `HD95`, for all pairs at once, and with the limits named below.
+
     Args:
         masks: With a single slice, they are 2D.
         lesions: Each mask's `label_lesions`. The maximum ignores what is outside them, so that a

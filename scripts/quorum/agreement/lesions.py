@@ -77,8 +77,7 @@ def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
     inside = components[box] == largest
     # Along an axis on which it is one voxel thick, a component is treated as 2D.
     axes = [axis for axis, length in enumerate(inside.shape) if length > 1] or [2]
-    padded = np.pad(inside, 1)
-    surface = sum(np.count_nonzero(np.diff(padded, axis=axis)) / spacing_mm[axis] for axis in axes)
+    surface = sum(_count_faces(inside, axis) / spacing_mm[axis] for axis in axes)
     thickness_mm = 2 * len(axes) * np.count_nonzero(inside) / surface
     return float((inside.shape * spacing_mm)[axes].max() / thickness_mm)
 
@@ -103,3 +102,10 @@ def largest_missed(
             largest: BoolArray = lesions == (sizes * is_candidate).argmax()
             return largest
     return None
+
+
+def _count_faces(mask: BoolArray, axis: int) -> int:
+    """Return how many faces across an axis are on a mask's surface: two per run of voxels."""
+    lines = mask.swapaxes(axis, 0)
+    num_runs = np.count_nonzero(lines) - np.count_nonzero(lines[1:] & lines[:-1])
+    return 2 * int(num_runs)

@@ -9,6 +9,7 @@ Source: Krippendorff 2011, Computing Krippendorff's alpha-reliability; Shrout an
 10.1348/000711006X126600.
 """
 
+import functools
 from collections.abc import Callable, Sequence
 from typing import Literal, TypeAlias
 
@@ -100,15 +101,17 @@ def icc_terms(measurements: Sequence[ArrayLike]) -> FloatArray:
         deviations from the mean. All are 0 for fewer than two values, which say nothing about
         agreement.
     """
-    terms = np.zeros((len(measurements), _NUM_ICC_TERMS))
-    for row, given in enumerate(measurements):
-        values = np.asarray(given, float)
-        values = values[np.isfinite(values)]
-        count = len(values)
-        if count >= 2:
-            mean = values.mean()
-            squares_within = ((values - mean) ** 2).sum()
-            terms[row] = (1, count, count**2, count * mean, count * mean**2, squares_within)
+    given = [np.asarray(values, float) for values in measurements]
+    terms = np.zeros((len(given), _NUM_ICC_TERMS))
+    known = [values[np.isfinite(values)] for values in given]
+    counts = np.array([len(values) for values in known])
+    for count in np.unique(counts[counts >= 2]):
+        rows = np.flatnonzero(counts == count)
+        table = np.array([known[row] for row in rows])
+        means = table.mean(axis=1)
+        squares_within = ((table - means[:, None]) ** 2).sum(axis=1)
+        terms[rows, :3] = (1, count, count**2)
+        terms[rows, 3:] = np.column_stack([count * means, count * means**2, squares_within])
     return terms
 
 
@@ -169,12 +172,21 @@ def two_way_icc_of_any_readers(sums: FloatArray) -> FloatArray:
     mean square gets the chi-squared pivot of a generalised confidence interval (Tian and Cappelleri
     2004, doi 10.1002/sim.1782).
     """
-    from scipy.special import chdtri
-
     degrees_of_freedom = sums[0, 3:].size - 1
     # Resamples come in random order, so the quantiles needn't.
-    chi_squared = chdtri(degrees_of_freedom, (np.arange(len(sums)) + 0.5) / len(sums))
+    chi_squared = _chi_squared_quantiles(degrees_of_freedom, len(sums))
     return two_way_icc(sums, degrees_of_freedom / chi_squared)
+
+
+# Cached, because all structures and ratings of the same readers need the same ones.
+@functools.lru_cache(maxsize=8)
+def _chi_squared_quantiles(degrees_of_freedom: int, num_values: int) -> FloatArray:
+    """Return descending quantiles, at evenly spaced probabilities."""
+    from scipy.special import chdtri
+
+    quantiles: FloatArray = chdtri(degrees_of_freedom, (np.arange(num_values) + 0.5) / num_values)
+    quantiles.setflags(write=False)
+    return quantiles
 
 
 def interval_alpha_terms(values: FloatArray) -> FloatArray:

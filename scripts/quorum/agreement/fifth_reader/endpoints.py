@@ -10,6 +10,7 @@
   share by which the model's geometric mean is shorter.
 """
 
+import functools
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
@@ -20,7 +21,7 @@ import scipy  # loads its parts on first use
 
 from quorum.agreement.settings import EndpointName, Ties
 from quorum.agreement.votes import BOTH_TIES, Votes
-from quorum.core.arrays import FloatArray
+from quorum.core.arrays import Array, FloatArray
 from quorum.core.bootstrap import (
     INTERVAL,
     MIN_PATIENTS,
@@ -172,35 +173,39 @@ def is_testable(votes: Votes) -> bool:
     return len(votes.readers) > 1 and len(votes.models) == 1 and bool(votes.sizes.any())
 
 
-def case_terms(votes: Votes, ties: Sequence[Ties]) -> FloatArray:
-    """Return what a case that `is_testable` adds to the endpoints.
+def case_terms(panels: Sequence[Votes], ties: Sequence[Ties]) -> FloatArray:
+    """Return what cases add to the endpoints. Each `is_testable`, with the same number of readers.
 
     Two empty masks agree perfectly. So a model pays for what it draws where no reader drew.
 
     Returns:
-        (endpoints, 3), in the order of `QUESTIONS`: the model's value, the readers' mean, and the
-        denominator. That is 1, or the readers' mean number of lesions.
+        (cases, endpoints, 3), in the order of `QUESTIONS`: the model's value, the readers' mean,
+        and the denominator. That is 1, or the readers' mean number of lesions.
     """
-    num_readers = len(votes.readers)
+    num_readers = len(panels[0].readers)
     num_pairs = num_readers * (num_readers - 1)
-    dice, size_error = votes.against_others(ties)
-    pair_dice = (votes.pair_dice[:-1, :-1].sum() - num_readers) / num_pairs
+    # Each is (cases, masks, readers or masks), and the model's mask is the last.
+    dice, size_error = np.stack([votes.against_others(ties) for votes in panels], axis=1)
+    pair_dice = np.array([votes.pair_dice for votes in panels])
+    num_missed = np.array([votes.num_missed for votes in panels])
+    hd95 = np.log([votes.hd95_mm for votes in panels])
+    hausdorff = np.log([votes.hausdorff_mm for votes in panels])
+
+    readers_dice = (pair_dice[:, :-1, :-1].sum(axis=(1, 2)) - num_readers) / num_pairs
     # Between readers, each lesion that one misses is a lesion that the other invents.
-    pair_missed = votes.num_missed[:-1, :-1].sum() / num_pairs
-    num_lesions = votes.num_lesions[:-1].mean()
-    is_pair = ~np.eye(num_readers, dtype=bool)
-    hd95, hausdorff = np.log(votes.hd95_mm), np.log(votes.hausdorff_mm)
-    return np.array(
-        [
-            (dice[-1].mean(), dice.diagonal().mean(), 1),
-            (votes.pair_dice[-1, :-1].mean(), pair_dice, 1),
-            (size_error[-1].mean(), size_error.diagonal().mean(), 1),
-            (votes.num_missed[-1, :-1].mean(), pair_missed, num_lesions),
-            (votes.num_missed[:-1, -1].mean(), pair_missed, num_lesions),
-            (hd95[-1, :-1].mean(), hd95[:-1, :-1][is_pair].mean(), 1),
-            (hausdorff[-1, :-1].mean(), hausdorff[:-1, :-1][is_pair].mean(), 1),
-        ]
-    )
+    readers_missed = num_missed[:, :-1, :-1].sum(axis=(1, 2)) / num_pairs
+    num_lesions = np.mean([votes.num_lesions[:-1] for votes in panels], axis=1)
+    ones = np.ones(len(panels))
+    terms = [
+        (_mean_of_model(dice), _mean_of_left_out(dice), ones),
+        (_mean_of_model(pair_dice[..., :-1]), readers_dice, ones),
+        (_mean_of_model(size_error), _mean_of_left_out(size_error), ones),
+        (_mean_of_model(num_missed[..., :-1]), readers_missed, num_lesions),
+        (num_missed[:, :-1, -1].mean(axis=1), readers_missed, num_lesions),
+        (_mean_of_model(hd95[..., :-1]), _mean_of_pairs(hd95), ones),
+        (_mean_of_model(hausdorff[..., :-1]), _mean_of_pairs(hausdorff), ones),
+    ]
+    return np.moveaxis(np.array(terms), -1, 0)
 
 
 def advantage_of(terms: FloatArray) -> FloatArray:
@@ -221,7 +226,12 @@ class ScoredCases:
     def of(cases: Iterable[CaseVotes], ties: Sequence[Ties]) -> "ScoredCases":
         """Score those of the cases that are testable."""
         testable = [case for case in cases if is_testable(case.votes)]
-        terms = np.reshape([case_terms(case.votes, ties) for case in testable], (-1, _NUM_TERMS))
+        num_readers = np.array([len(case.votes.readers) for case in testable])
+        terms = np.empty((len(testable), _NUM_TERMS))
+        for number in np.unique(num_readers):
+            rows = np.flatnonzero(num_readers == number)
+            panels = [testable[row].votes for row in rows]
+            terms[rows] = case_terms(panels, ties).reshape(-1, _NUM_TERMS)
         keys = [pd.Index([getattr(case, key) for case in testable]) for key in ("name", "patient")]
         means = pd.DataFrame(terms).groupby(keys, sort=False).mean()
         names, patients = (means.index.get_level_values(level) for level in (0, 1))
@@ -242,7 +252,7 @@ class ScoredCases:
 
     def estimate(self, criteria: Criteria) -> list[EndpointResult]:
         """Return each endpoint that applies. Without cases, all values are nan."""
-        sums = sum_by_patient(self.terms, self.patients)
+        sums = self._patient_sums
         advantages = advantage_of(sums)
         values = self.mean_advantages()
         results = []
@@ -278,9 +288,9 @@ class ScoredCases:
         patient be tested. A subgroup that is large enough for an interval may use its own instead.
         """
         _, variance, _ = study._moments(endpoint)
-        degrees_of_freedom = study.patients.nunique() - 1
+        degrees_of_freedom = len(study._patient_sums) - 1
         mean, own_variance, total = self._moments(endpoint)
-        num_patients = self.patients.nunique()
+        num_patients = len(self._patient_sums)
         if num_patients >= MIN_PATIENTS and own_variance < variance:
             variance, degrees_of_freedom = own_variance, num_patients - 1
         added = _ADDED_EVENTS if QUESTIONS[endpoint] == "lesions" else _ROUNDING
@@ -288,10 +298,15 @@ class ScoredCases:
         limit = -np.log1p(margin) if QUESTIONS[endpoint] == "boundary" else -margin
         return float(scipy.special.stdtr(degrees_of_freedom, (mean - limit) / standard_error))
 
+    @functools.cached_property
+    def _patient_sums(self) -> FloatArray:
+        """The sum of each patient's terms: (patients, endpoints, 3)."""
+        return sum_by_patient(self.terms, self.patients)
+
     def _moments(self, endpoint: EndpointName) -> tuple[float, float, float]:
         """Return the mean of `advantage_of`, the patients' variance, and the denominator."""
         index = ENDPOINTS.index(endpoint)
-        terms = sum_by_patient(self.terms, self.patients)
+        terms = self._patient_sums
         sums, counts = advantage_of(terms)[:, index], terms[:, index, 2]
         total = max(counts.sum(), _ROUNDING)
         mean = sums.sum() / total
@@ -323,6 +338,26 @@ def combine(answers: Iterable[Verdict]) -> Verdict:
     given = set(answers)
     order: tuple[Verdict, ...] = ("inferior", "none", "inconclusive", "not_inferior")
     return next((verdict for verdict in order if verdict in given), "none")
+
+
+def _mean_of_model(values: Array) -> FloatArray:
+    """Return each case's mean of the model's row, from (cases, masks, readers)."""
+    means: FloatArray = values[:, -1].mean(axis=1)
+    return means
+
+
+def _mean_of_left_out(values: FloatArray) -> FloatArray:
+    """Return each case's mean of the readers against their others, from (cases, masks, readers)."""
+    means: FloatArray = values.diagonal(axis1=1, axis2=2).mean(axis=1)
+    return means
+
+
+def _mean_of_pairs(values: FloatArray) -> FloatArray:
+    """Return each case's mean over all pairs of readers, from (cases, masks, masks)."""
+    between_readers = values[:, :-1, :-1].reshape(len(values), -1)
+    is_pair = ~np.eye(values.shape[1] - 1, dtype=bool)
+    means: FloatArray = between_readers.compress(is_pair.ravel(), axis=1).mean(axis=1)
+    return means
 
 
 def _as_reported(endpoint: EndpointName, means: FloatArray) -> FloatArray:

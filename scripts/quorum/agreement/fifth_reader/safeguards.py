@@ -1,7 +1,8 @@
 """What would make the endpoints mislead: a poor panel, a copy, repeated cases, rare failures."""
 
+import functools
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -89,11 +90,16 @@ class Panel:
                 if _tail(num_blank[name], num_blank.total(), share) < _STRICT_ALPHA:
                     outliers.append(name)
 
+        # Cached, because the searches for outliers and for copies mostly need the same roles.
+        @functools.cache
+        def as_models(*names: str) -> dict[str, list[CaseVotes]]:
+            return {name: _as_model(cases, name, names) for name in names}
+
         # The outliers are taken to be the minority.
         while len(rest := [r for r in readers if r not in outliers]) > max(
             2, (len(readers) + 1) // 2
         ):
-            if not (outlier := _find_outlier(cases, rest, criteria)):
+            if not (outlier := _find_outlier(as_models(*rest), criteria)):
                 break
             outliers.append(outlier[0])
             notes.append(outlier[1])
@@ -101,7 +107,7 @@ class Panel:
         dice = float(np.mean([_readers_dice(case.votes) for case in cases]))
         if MIN_READERS_DICE <= dice < _GOOD_DICE:
             notes.append(f"the readers agree poorly, with a mean Dice of {dice:.2f}")
-        problem = next(_panel_problems(cases, dice, readers, rest, criteria), None)
+        problem = next(_panel_problems(cases, dice, as_models(*readers), rest, criteria), None)
         return Panel(tuple(readers), tuple(outliers), problem, tuple(notes))
 
 
@@ -287,18 +293,22 @@ def _may_be_an_organ(cases: Sequence[CaseVotes]) -> bool:
 def _panel_problems(
     cases: Sequence[CaseVotes],
     dice: float,
-    readers: Sequence[str],
+    as_models: Mapping[str, Sequence[CaseVotes]],
     trusted: Sequence[str],
     criteria: Criteria,
 ) -> Iterator[str]:
-    """Yield why readers with this mean Dice are no yardstick. `trusted` are the non-outliers."""
+    """Yield why readers with this mean Dice are no yardstick.
+
+    `as_models` has the cases with each reader `_as_model`. `trusted` are the non-outliers.
+    """
+    readers = list(as_models)
     if dice < MIN_READERS_DICE:
         yield f"the readers agree too little to be a yardstick, with a mean Dice of {dice:.2f}"
     if len(trusted) < 2:
         yield "without the reader who left masks empty, there are no two readers to compare"
 
-    for name in readers:
-        if problem := Copies.find(_as_model(cases, name, readers), f"{name}'s").problem:
+    for name, as_model in as_models.items():
+        if problem := Copies.find(as_model, f"{name}'s").problem:
             yield problem
 
     both_drawn = [case for case in cases if case.votes.sizes.all()]
@@ -316,12 +326,17 @@ def _panel_problems(
 
 
 def _find_outlier(
-    cases: Sequence[CaseVotes], readers: Sequence[str], criteria: Criteria
+    as_models: Mapping[str, Sequence[CaseVotes]], criteria: Criteria
 ) -> tuple[str, str] | None:
-    """Return the reader who is most clearly inferior to the others, with a sentence; or None."""
+    """Return the reader who is most clearly inferior to the others, with a sentence; or None.
+
+    `as_models` has the cases with each reader `_as_model`.
+    """
+    # No reader is an outlier by the boundary, so its intervals aren't needed.
+    criteria = replace(criteria, margin_boundary=None)
     findings = []
-    for name in readers:
-        scored = ScoredCases.of(_as_model(cases, name, readers), criteria.ties)
+    for name, as_model in as_models.items():
+        scored = ScoredCases.of(as_model, criteria.ties)
         for result in scored.estimate(criteria):
             if result.answer == "inferior" and result.endpoint in _OUTLIER_NOTES:
                 note = _OUTLIER_NOTES[result.endpoint].format(name, result.model, result.reader)

@@ -1,10 +1,12 @@
 """Write the page and the documents of a comparison."""
 
+import functools
 import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+import jinja2
 import pandas as pd
 
 from quorum import __version__
@@ -91,10 +93,15 @@ def write_page(
         "table_names": list(comparison.filled_tables()),
     }
     for name in ("index.html", "methods.md", "checklist_grras.md"):
-        is_html = name.endswith(".html")
-        templates = open_templates(COMPARISON_TEMPLATES, is_html=is_html, counted=format_count)
+        templates = _templates(is_html=name.endswith(".html"))
         write_text(folder / name, templates.get_template(f"{name}.j2").render(values))
     shutil.copyfile(COMPARISON_TEMPLATES / "references.bib", folder / "references.bib")
+
+
+# Cached, because compiling a template takes longer than filling it in.
+@functools.cache
+def _templates(*, is_html: bool) -> jinja2.Environment:
+    return open_templates(COMPARISON_TEMPLATES, is_html=is_html, counted=format_count)
 
 
 def _rank_cases(comparison: Comparison) -> pd.DataFrame:
@@ -118,7 +125,7 @@ def _rank_cases(comparison: Comparison) -> pd.DataFrame:
 def _write_pictures(
     worst: pd.DataFrame, source: ComparedFolder, colors: Mapping[str, str], folder: Path
 ) -> Iterator[_CasePicture]:
-    template = open_templates(COMPARISON_TEMPLATES, is_html=True).get_template("case.svg.j2")
+    template = _templates(is_html=True).get_template("case.svg.j2")
     views = source.read_with_images(worst.index)
     for rank, ((case, structure), dices) in enumerate(worst.iterrows(), start=1):
         drawn, image = next(views)
