@@ -138,12 +138,13 @@ def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
     Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
     """
     gaps = pd.Series(probability - is_true).groupby(BINS.index_of(probability))
-    bins = gaps.agg(["size", "mean", "var"])
-    bins = bins[bins["size"] > 1]
-    if bins.empty:
+    sizes = gaps.size().to_numpy()
+    has_variance = sizes > 1
+    if not has_variance.any():
         return np.nan
-    squares = bins["mean"] ** 2 - bins["var"] / bins["size"]
-    return float(np.sqrt(max(0, np.average(squares, weights=bins["size"]))))
+    squares = gaps.mean().to_numpy() ** 2 - gaps.var().to_numpy() / sizes
+    mean_square = np.average(squares[has_variance], weights=sizes[has_variance])
+    return float(np.sqrt(max(0, mean_square)))
 
 
 def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:

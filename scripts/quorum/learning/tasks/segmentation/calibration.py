@@ -209,15 +209,16 @@ def _best_operating_point(
         choices: The post-processing to try, such as `component+holes`.
         thresholds: The thresholds to try with each.
     """
-    refined = probabilities
-    if any("crf" in steps_of(choice) for choice in choices):
+    plain_choices = [choice for choice in choices if "crf" not in steps_of(choice)]
+    by_threshold = _dice_by_choice(probabilities, batches, plain_choices, thresholds)
+    if crf_choices := [choice for choice in choices if choice not in plain_choices]:
         refined = list(map(PredictedCrops.apply_crf, batches, probabilities))
+        by_threshold |= _dice_by_choice(refined, batches, crf_choices, thresholds)
 
     best_thresholds: dict[str, float] = {}
     dice: dict[str, Tensor] = {}
     for choice in choices:
-        inputs = refined if "crf" in steps_of(choice) else probabilities
-        best_thresholds[choice], dice[choice] = _best_threshold(inputs, batches, choice, thresholds)
+        best_thresholds[choice], dice[choice] = _best_threshold(by_threshold[choice], thresholds)
 
     means = {choice: float(dice[choice].nanmean()) for choice in choices}
     best_dice = dice[max(choices, key=means.__getitem__)]
@@ -232,22 +233,23 @@ def _best_operating_point(
     )
 
 
-def _best_threshold(
+def _dice_by_choice(
     probabilities: Sequence[Tensor],
     batches: Sequence[PredictedCrops],
-    choice: str,
+    choices: Sequence[str],
     thresholds: Sequence[float],
-) -> tuple[float, Tensor]:
-    """Return the threshold with the highest mean Dice, and the Dice at it: (nodules,).
+) -> dict[str, Tensor]:
+    """Return the Dice (thresholds, nodules) after each choice of post-processing.
 
-    There are probabilities (batch, z, y, x) for each batch. `choice` names the post-processing.
+    There are probabilities (batch, z, y, x) for each batch.
     """
-    dice: dict[float, Tensor] = {}
-    for threshold in thresholds:
-        parts = [
-            batch.postprocessed_dice(probability, threshold, choice)
-            for probability, batch in zip(probabilities, batches, strict=True)
-        ]
-        dice[threshold] = torch.cat(parts)
-    best = max(thresholds, key=lambda threshold: float(dice[threshold].nanmean()))
-    return best, dice[best]
+    parts = [
+        batch.postprocessed_dice(probability, thresholds, choices)
+        for probability, batch in zip(probabilities, batches, strict=True)
+    ]
+    return dict(zip(choices, torch.cat(parts, dim=2), strict=True))
+
+
+def _best_threshold(dice: Tensor, thresholds: Sequence[float]) -> tuple[float, Tensor]:
+    """Return the threshold with the highest mean of `dice` (thresholds, nodules), and its row."""
+    return max(zip(thresholds, dice, strict=True), key=lambda pair: float(pair[1].nanmean()))

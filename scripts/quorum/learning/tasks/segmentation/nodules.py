@@ -16,7 +16,7 @@ from quorum.config.types import Consensus
 from quorum.core.arrays import IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.learning.tasks.segmentation.crf import crf_probability
-from quorum.learning.tasks.segmentation.postprocessing import postprocess_mask
+from quorum.learning.tasks.segmentation.postprocessing import postprocess_by_choice
 from quorum.learning.training.batches import plain_draw
 from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, crop_batch
 from quorum.learning.training.precision import Predict
@@ -52,25 +52,31 @@ class PredictedCrops:
 
         The result is float64 (batch,), and nan for a nodule whose references are all empty.
         """
-        overlaps = _count_voxels(masks[:, None] & self.references)
-        totals = _count_voxels(masks)[:, None] + self.reference_sizes
-        dice = torch.from_numpy(dice_of_counts(overlaps.numpy(), totals.numpy(), if_empty=np.nan))
-        return torch.where(self.reference_sizes > 0, dice, torch.nan).nanmean(1)
+        return _dice(masks, self.references, self.reference_sizes)
 
-    def postprocessed_dice(self, probabilities: Tensor, threshold: float, choice: str) -> Tensor:
-        """Return the `dice` (batch,) of probabilities (batch, z, y, x) after post-processing.
+    def postprocessed_dice(
+        self, probabilities: Tensor, thresholds: Sequence[float], choices: Sequence[str]
+    ) -> Tensor:
+        """Return the `dice` of probabilities (batch, z, y, x): (choices, thresholds, batch).
 
-        They are thresholded, and then the steps in `choice` are applied for a click at the centre.
+        They are thresholded, and then go through `postprocess_by_choice` for a click at the centre.
         """
         center = (np.array(probabilities.shape[1:]) - 1) / 2
-        pairs = zip(probabilities.numpy(), self.is_covered.numpy(), strict=True)
-        masks = [
-            postprocess_mask(
-                threshold_mask(probability, threshold, center) & is_covered, choice, center
-            )
-            for probability, is_covered in pairs
-        ]
-        return self.dice(torch.from_numpy(np.stack(masks)))
+        dice = torch.empty(len(choices), len(thresholds), len(probabilities), dtype=torch.float64)
+        for row, probability in enumerate(probabilities.numpy()):
+            is_covered = self.is_covered[row].numpy()
+            # Of two thresholds' masks, one contains the other, so masks of equal size are equal.
+            dice_by_size: dict[int, Tensor] = {}
+            for column, threshold in enumerate(thresholds):
+                mask = threshold_mask(probability, threshold, center) & is_covered
+                size = int(np.count_nonzero(mask))
+                if size not in dice_by_size:
+                    masks = torch.from_numpy(np.stack(postprocess_by_choice(mask, choices, center)))
+                    dice_by_size[size] = _dice(
+                        masks, self.references[row], self.reference_sizes[row]
+                    )
+                dice[:, column, row] = dice_by_size[size]
+        return dice
 
     def apply_crf(self, probabilities: Tensor) -> Tensor:
         """Return probabilities (batch, z, y, x) after the conditional random field."""
@@ -147,7 +153,6 @@ def predict_center_crops(
     run: RunSpec,
     *,
     against: Reference = "consensus",
-    flip: Sequence[bool] = (False, False, False),
 ) -> Iterator[PredictedCrops]:
     """Yield the predictions for the central crops of a store's nodules, in batches.
 
@@ -156,20 +161,17 @@ def predict_center_crops(
         store: The nodules.
         run: It says how to crop, and which consensus to use.
         against: Which masks become the `references`.
-        flip: Whether the network sees the crops flipped along z, y and x. All is flipped back.
     """
     z, y, x = _center_window(store.shape_vox, run.settings.crop_vox)
-    image_axes = _flipped_axes(flip, first_axis=1)
-    logit_axes = _flipped_axes(flip, first_axis=2)
-    for part, inputs, _, is_covered in center_crops(store, run.settings, flip=flip):
+    for part, inputs, _, is_covered in center_crops(store, run.settings):
         with torch.inference_mode():
-            logits = predict(inputs).float().flip(logit_axes).cpu()
+            logits = predict(inputs).float().cpu()
         consensus = _consensus_masks(part, run.consensus)
         references = _leave_one_out_masks(part, consensus) if against == "others" else consensus
         yield PredictedCrops(
             logits=logits,
-            image=inputs[:, 0].flip(image_axes).cpu(),
-            is_covered=is_covered.flip(image_axes).cpu(),
+            image=inputs[:, 0].cpu(),
+            is_covered=is_covered.cpu(),
             consensus=consensus[:, 0, z, y, x],
             references=references[:, :, z, y, x],
             reference_sizes=_count_voxels(references),
@@ -192,9 +194,11 @@ def average_over_flips(
     """
     totals = [probabilities.clone() for probabilities in unflipped]
     for flip in flips[1:].tolist():
-        batches = predict_center_crops(predict, store, run, flip=flip)
-        for total, batch in zip(totals, batches, strict=True):
-            total += to_probability(batch.logits, temperature)
+        flipped_axes = _flipped_axes(flip, first_axis=2)
+        for total, crops in zip(totals, center_crops(store, run.settings, flip=flip), strict=True):
+            with torch.inference_mode():
+                logits = predict(crops.inputs).flip(flipped_axes).cpu()
+            total += to_probability(logits, temperature)
     return [total / len(flips) for total in totals]
 
 
@@ -221,6 +225,14 @@ def cross_entropy(batches: Sequence[PredictedCrops], temperature: float) -> floa
         total -= float((likelihood.log() * batch.is_covered).sum())
         num_voxels += int(batch.is_covered.count_nonzero())
     return total / num_voxels
+
+
+def _dice(masks: Tensor, references: Tensor, reference_sizes: Tensor) -> Tensor:
+    """Return `PredictedCrops.dice`. References without a batch axis are those of all masks."""
+    overlaps = _count_voxels(masks[:, None] & references)
+    totals = _count_voxels(masks)[:, None] + reference_sizes
+    dice = torch.from_numpy(dice_of_counts(overlaps.numpy(), totals.numpy(), if_empty=np.nan))
+    return torch.where(reference_sizes > 0, dice, torch.nan).nanmean(1)
 
 
 def _consensus_masks(store: Store, consensus: Consensus) -> Tensor:

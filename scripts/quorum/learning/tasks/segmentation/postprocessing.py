@@ -9,7 +9,7 @@ Each step is optional, and they run in this order:
 A *choice* is written as its steps joined by `+`, or as `none`.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from itertools import combinations
 
 from numpy.typing import ArrayLike
@@ -56,6 +56,21 @@ def postprocess_mask(mask: BoolArray, choice: str, point: ArrayLike) -> BoolArra
     return clean_mask(
         mask, point, keeps_nearest_component="component" in steps, fills_holes="holes" in steps
     )
+
+
+def postprocess_by_choice(
+    mask: BoolArray, choices: Sequence[str], point: ArrayLike
+) -> list[BoolArray]:
+    """Return the result of `postprocess_mask` for each choice, without repeating shared steps.
+
+    Each choice must come after the one that lacks only its last step, as in `all_choices`.
+    """
+    masks = {NONE: mask}
+    for choice in choices:
+        steps = steps_of(choice)
+        before_last_step = masks[choice_of(steps[:-1])]
+        masks[choice] = postprocess_mask(before_last_step, choice_of(steps[-1:]), point)
+    return [masks[choice] for choice in choices]
 
 
 def all_choices(steps: Collection[str]) -> list[str]:
