@@ -2,6 +2,7 @@
 
 import ast
 import difflib
+import functools
 import inspect
 import itertools
 import re
@@ -166,6 +167,7 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
     )
 
 
+@functools.cache
 def _class_body(owner: type) -> list[ast.stmt]:
     """Return a class's statements; none if it has no source, as in a notebook."""
     try:

@@ -266,8 +266,9 @@ def _is_identity(matrix: FloatArray) -> bool:
 def _as_sparse(weights: FloatArray) -> "scipy.sparse.csr_array":
     # SciPy's own search for the entries takes several times as long.
     entries = np.flatnonzero(weights != 0)
-    places = np.unravel_index(entries, weights.shape)
-    return scipy.sparse.csr_array((weights[places], places), weights.shape)
+    rows, columns = np.unravel_index(entries, weights.shape)
+    row_starts = rows.searchsorted(np.arange(len(weights) + 1))
+    return scipy.sparse.csr_array((weights[rows, columns], columns, row_starts), weights.shape)
 
 
 def _measured_share(is_padding: BoolArray, weights: Sequence[FloatArray]) -> FloatArray:

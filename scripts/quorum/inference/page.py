@@ -1,12 +1,14 @@
 """The page of predictions, with the most doubtful first."""
 
 import bisect
+import functools
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+import jinja2
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
@@ -60,7 +62,7 @@ class ReviewPage:
 
     def render(self, excluded: Mapping[str, DropReason], files: Sequence[str]) -> str:
         """Return the page as HTML, with links to some files."""
-        template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
+        template = _templates().get_template("index.html.j2")
         return template.render(
             style=read_style() + read_style("gallery.css"),
             ensembles=self._ensembles,
@@ -89,6 +91,12 @@ def draw_contours(
     )
     legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
     return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines, center)
+
+
+# Cached, because compiling the template takes longer than filling it.
+@functools.cache
+def _templates() -> jinja2.Environment:
+    return open_templates(_TEMPLATES, is_html=True)
 
 
 def _review_order(case: CaseResult) -> tuple[bool, float, str]:

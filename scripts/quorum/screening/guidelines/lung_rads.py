@@ -12,6 +12,7 @@ from quorum.screening.follow_up.growth import GROWTH_MM
 from quorum.screening.guidelines.recommendations import (
     Facts,
     Recommendation,
+    find_rule,
     for_possible_textures,
     look_up,
 )
@@ -186,4 +187,4 @@ def _is_above(length_mm: float, limit_mm: float) -> bool:
 
 def _answer(nodule: Facts) -> str:
     """Return a category's name. The names sort from the lowest to the highest."""
-    return look_up("lung_rads", nodule).answer
+    return find_rule("lung_rads", nodule).answer

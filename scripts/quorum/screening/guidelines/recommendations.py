@@ -71,6 +71,12 @@ def read_guidelines() -> dict[str, Guideline]:
 
 
 def look_up(guideline_name: str, nodule: Facts) -> Recommendation:
+    """Return the answer of `find_rule`, with the rule in words."""
+    rule = find_rule(guideline_name, nodule)
+    return Recommendation(rule.answer, _describe_rule(read_guidelines()[guideline_name], rule))
+
+
+def find_rule(guideline_name: str, nodule: Facts) -> GuidelineRule:
     """Return the first row of a guideline that fits a nodule.
 
     Raises:
@@ -79,7 +85,7 @@ def look_up(guideline_name: str, nodule: Facts) -> Recommendation:
     guideline = read_guidelines()[guideline_name]
     for rule in guideline.rows:
         if nodule.meet(rule.when):
-            return Recommendation(rule.answer, _describe_rule(guideline, rule))
+            return rule
     raise InputError(
         f"{guideline.name} {guideline.version} has no rule for {vars(nodule)}",
         "rules for every nodule",
