@@ -91,7 +91,8 @@ def pytest_make_collect_report(
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, None, None]:
     """Mark the integration tests, and run the slowest tests first.
 
-    One worker makes the tiny run; tests that need it come later, so that no other worker waits.
+    One worker makes the tiny run. Tests that need it come later, so that no other worker waits,
+    and so do those that can take LIDC-IDRI's tables from it.
     """
     for item in items:
         if is_integration(item.path) or "real_data" in item.fixturenames:
@@ -99,6 +100,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, N
 
     files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}
     files_with_real_data = {item.path for item in items if "real_data" in item.fixturenames}
+    files_with_real_tables = {item.path for item in items if hasattr(item.module, "real_tables")}
 
     def rank(path: Path) -> int:
         """Return a file's turn; the lowest comes first."""
@@ -107,7 +109,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, N
             return -1 if path.stem == "test_tiny_run" else INTEGRATION_FOLDERS.index("browser")
         if path.parent.name in INTEGRATION_FOLDERS:
             return INTEGRATION_FOLDERS.index(path.parent.name)
-        return len(INTEGRATION_FOLDERS)
+        return len(INTEGRATION_FOLDERS) + (path in files_with_real_tables)
 
     def sort_key(item: pytest.Item) -> tuple[int, bool, int]:
         """Within a rank, files that read real data come first, and then the largest."""

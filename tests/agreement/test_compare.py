@@ -90,7 +90,11 @@ def test_the_consensus_of_twelve_readers_keeps_their_grid_format_and_labels(tmp_
     np.testing.assert_allclose(sitk.GetArrayFromImage(soft), expected)
 
 
-def test_models_get_their_verdicts_and_change_nothing_about_the_readers(tmp_path, capsys):
+def test_models_get_their_verdicts_and_change_nothing_about_the_readers(
+    tmp_path, capsys, monkeypatch
+):
+    # The table `power` isn't looked at, so the smallest study is enough.
+    monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", (10,))
     readers = write_cases(tmp_path / "in", {"ann": 10, "bob": 14}, 10)
     write_cases(tmp_path, {"good": 12, "poor": 3}, 10)
     write_cases(tmp_path, {"rare": 12}, 3)

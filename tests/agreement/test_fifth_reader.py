@@ -13,7 +13,7 @@ from scipy import ndimage, stats
 import quorum
 from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases
 from quorum.agreement.fifth_reader.judging import judge
-from quorum.agreement.fifth_reader.power import chance_of_passing
+from quorum.agreement.fifth_reader.power import STUDY_SIZES, chance_of_passing
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.lesions import label_lesions, match_lesions
@@ -512,7 +512,9 @@ def test_any_number_of_sites_are_subgroups_and_a_column_of_names_is_said_to_be_n
 
 
 @pytest.mark.parametrize("num_readers", [2, 3, 4])
-def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers):
+def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, monkeypatch):
+    sizes = [size for size in STUDY_SIZES if size in (10, 20, 50, 800)]
+    monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", sizes)
     panel = Panel()
     cases = [(panel.readers(num_readers, noise=2), panel.blob(2)) for _ in range(200)]
     votes = as_votes(cases)

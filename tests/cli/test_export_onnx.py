@@ -20,7 +20,12 @@ from quorum.screening.models.loading import load_models
 
 @pytest.fixture(scope="module")
 def segmenter():
-    return load_model(pretrained_path("segmentation"))
+    """The pretrained segmenter, with a smaller network and crop that are quicker to export."""
+    model = load_model(pretrained_path("segmentation"))
+    network = {"name": "compact_unet", "channels": [4, 8]}
+    run = model.run.with_settings(network=network, crop_vox=[16, 16, 16])
+    weights = create_task(run).build_network(seed=0).state_dict()
+    return dataclasses.replace(model, run=run, weights=weights)
 
 
 def save(model, folder, **changes):

@@ -46,6 +46,8 @@ from quorum.results.prediction.quality import ensemble_digest
 # A bright box on dark ground, off-centre along every axis.
 BOX = (slice(3, 9), slice(12, 30), slice(4, 16))
 BOX_VOX = 6 * 18 * 12
+# For tests of files and labels, which need no more than a few windows.
+LARGE_CROP = (8, 32, 32)
 
 
 LOAD_NETWORK = TrainedModel.load_network
@@ -145,7 +147,7 @@ def test_dicom_series_get_masks_named_after_their_folders_unless_truncated(image
     truncated = paths[2]
     truncated.write_bytes(truncated.read_bytes()[:-500])
     with caplog.at_level("INFO"):
-        out = segment(images, make_run())
+        out = segment(images, make_run(LARGE_CROP))
     assert [path.name for path in out.glob("masks/*.nii.gz")] == ["p1_ct.nii.gz"]
     assert "1 excluded (series excluded), such as p2: truncated" in caplog.text
     mask = sitk.ReadImage(out / "masks/p1_ct.nii.gz")
@@ -171,7 +173,7 @@ def test_padding_outside_the_field_of_view_is_replaced_and_has_no_coverage(image
 def test_a_slice_stands_for_its_series_whose_dicom_mask_equals_the_nifti(images, kind):
     uids = {"StudyInstanceUID": "2.25.7", "FrameOfReferenceUID": "2.25.8"}
     paths = write_series(images, range(14), bright_box(), **uids)
-    out = segment(paths[3], make_run(), dicom=kind)
+    out = segment(paths[3], make_run(LARGE_CROP), dicom=kind)
     written = out / "dicom/images.dcm"
     assert pydicom.dcmread(written).Modality == kind.upper()
     assert b"SEMIAUTOMATIC" not in written.read_bytes()
@@ -345,7 +347,7 @@ def test_masks_have_the_users_labels_and_a_region_includes_its_core(images, monk
     hu[5:7, 15:20, 8:12] = 300
     write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))
     legend = Legend(structures=(Structure("whole", (1, 2), 2), Structure("core", (1,), 1)))
-    out = segment(images, make_run(structures=["whole", "core"], legend=legend))
+    out = segment(images, make_run(LARGE_CROP, structures=["whole", "core"], legend=legend))
     labels = sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/a.nii.gz"))
     assert np.array_equal(labels, np.select([hu == 300, hu == 0], [1, 2]))
     sizes = read_table(out / "structures.csv", "segmented_images")
@@ -368,7 +370,7 @@ def test_exclusive_labels_compete_by_probability(images, monkeypatch, is_argmax,
     hu[5:7, 15:20, 8:12] = 300
     write_axial(images / "a.nii.gz", hu, (1.0, 1.0, 2.0))
     legend = Legend(structures=(Structure("large", (3,), 3), Structure("small", (7,), 7)))
-    run = make_run(structures=["large", "small"], legend=legend)
+    run = make_run(LARGE_CROP, structures=["large", "small"], legend=legend)
     out = segment(images, run, num_models=2, is_argmax=is_argmax)
     labels = sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/a.nii.gz"))
     # After a softmax, 0.4 only beats the background where the small structure takes its share.
@@ -414,7 +416,8 @@ def test_an_examinations_series_are_joined_only_if_their_names_are_the_channels(
             FrameOfReferenceUID=f"1.4.{folder[1]}",
         )
     legend = Legend((Channel("T2", "relative"), Channel("T1", "relative")))
-    out = segment(images, make_run(intensity_window=(0, 1000), num_channels=2, legend=legend))
+    run = make_run(LARGE_CROP, intensity_window=(0, 1000), num_channels=2, legend=legend)
+    out = segment(images, run)
     cases = read_table(out / "cases.csv", "predicted_cases").set_index("image")
     assert cases.loc["p1", "source"] == "1.2.1; 1.2.0"
     assert cases.loc["p2", "reason"] == "unclear channels"
@@ -435,7 +438,8 @@ def save_folds(results, run, calibration):
 
 def classifier_run(classes):
     task = {"name": "classification", "label": "class"}
-    run = photograph_run(name="classes", task=task, network={"name": "class_map"})
+    network = {"name": "class_map", "channels": [4, 8], "strides": [2, 2]}
+    run = photograph_run(name="classes", task=task, network=network)
     return run.replace(classes=classes, structures=[])
 
 

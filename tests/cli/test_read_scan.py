@@ -21,6 +21,7 @@ from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.cli.read_scan import read_scan
 from quorum.core.command_line import parse_flags
 from quorum.core.errors import InputError
+from quorum.core.onnx_sessions import open_session
 from quorum.core.paths import PRETRAINED
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
@@ -47,6 +48,8 @@ CROP = (16, 32, 32)
 CONFIG = ReadingConfig()
 # Every report embeds the same megabytes of libraries.
 pack_once = functools.lru_cache(maxsize=16)(page._gzip_base64)
+# The pretrained detector takes long to open.
+open_once = functools.cache(open_session)
 
 
 @pytest.fixture(scope="module")
@@ -149,6 +152,13 @@ def no_report(monkeypatch) -> None:
 
 
 @pytest.fixture
+def no_viewer(monkeypatch) -> None:
+    """Leave the viewer's code out of report.html, in a test that looks only at its text."""
+    monkeypatch.setattr(page, "_library_files", lambda *_: {"wasm.mjs": b""})
+    monkeypatch.setattr(page, "bundle_script", lambda *_: "")
+
+
+@pytest.fixture
 def read(models, out, monkeypatch):
     """A function that runs the step with the tiny network, and returns the table of findings."""
     monkeypatch.setattr(page, "_gzip_base64", pack_once)
@@ -192,6 +202,10 @@ def replace_detector(monkeypatch, candidates):
     """Add a detector to the fixture `models` that finds these candidates in any scan."""
     monkeypatch.setattr("quorum.screening.reading.find_nodules", lambda *_: candidates)
     shutil.copy(PRETRAINED / "detection.onnx", loading.PRETRAINED)
+    monkeypatch.setattr(
+        "quorum.screening.models.network.open_session",
+        lambda path, threads: open_once(path.read_bytes(), threads),
+    )
 
 
 def draw_cube(image_hu, region):
@@ -295,7 +309,9 @@ def test_a_whole_scan_is_predicted_on_its_grid_and_its_components_are_listed(
 
 
 @pytest.mark.usefixtures("no_report")
-def test_a_boxs_prediction_stays_inside_the_box(read, nodule, cube, out):
+def test_a_boxs_prediction_stays_inside_the_box(read, nodule, cube, out, monkeypatch):
+    # Measuring the tiny network's many specks would take most of the time.
+    monkeypatch.setattr(RegionPrediction, "nodules", lambda _: [])
     low = nodule.geometry.origin_lps_mm + np.array([10, 12, 4])
     high = low + np.array([20, 8, 6])
     read(cube, box_lps_mm=[(*low, *high)])
@@ -310,6 +326,7 @@ def test_a_boxs_prediction_stays_inside_the_box(read, nodule, cube, out):
         assert (corner_lps_mm < high + 0.51).all()
 
 
+@pytest.mark.usefixtures("no_report")
 def test_dicom_slices_are_read_from_any_subfolder(read, tmp_path, out):
     folder = tmp_path / "series"
     write_series(folder / "deep", 2.5 * np.arange(9))
@@ -428,7 +445,12 @@ def test_a_real_series_is_read_and_its_crop_is_centred_on_the_click(
     assert np.percentile(hu, 2) < -700
 
 
-def test_the_report_repeats_the_tables_findings_and_states_its_limitations(read, chest, out):
+def test_the_report_repeats_the_tables_findings_and_states_its_limitations(
+    read, chest, out, monkeypatch
+):
+    # The tiny network marks hundreds of specks. Only the largest are worth measuring.
+    all_nodules = RegionPrediction.nodules
+    monkeypatch.setattr(RegionPrediction, "nodules", lambda self: all_nodules(self)[:10])
     box = (55, -15, -15, 85, 15, 15)  # two corners, 15 mm to each side of the nodule
     findings = read(chest, box_lps_mm=[box], config=CONFIG.replace(max_findings=3))
     assert 0 < len(findings) <= 3
@@ -446,6 +468,7 @@ def test_the_report_repeats_the_tables_findings_and_states_its_limitations(read,
     ("candidates", "phrase"),
     [([], "No finding is listed"), ([Candidate(NODULE_LPS_MM, 0.9)], "for that finding alone")],
 )
+@pytest.mark.usefixtures("no_viewer")
 def test_report_and_console_warn_of_known_misses_with_or_without_findings(
     read, chest, out, monkeypatch, capsys, candidates, phrase
 ):
@@ -505,6 +528,7 @@ def assert_similar_nodules_are_from_training(row, cohort, samples):
     assert set(row["similar_nodules"]) <= set(samples.sample_id[is_trained])
 
 
+@pytest.mark.usefixtures("no_viewer")
 def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
     """Not even with `max_findings=1`. `draw_cube` segments 9 x 9 x 9 voxels of 1 mm."""
     replace_network(monkeypatch, draw_cube)
@@ -530,11 +554,12 @@ def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
     report = report_in(out)
     assert "Right lung: a candidate with a probability of 0.60" in report
     assert "no whole nodule could be segmented there" in report
-    threshold = load_models().detection.metadata.min_probability
+    threshold = load_models(threads=1).detection.metadata.min_probability
     assert f"Candidates with a probability below {threshold:.2g} aren’t listed" in report
 
 
 @pytest.mark.parametrize("num_candidates", [99, 100])
+@pytest.mark.usefixtures("no_viewer")
 def test_the_limit_of_candidates_is_reported(read, chest, out, monkeypatch, num_candidates):
     replace_network(monkeypatch, draw_cube)
     replace_detector(monkeypatch, [Candidate((70, 0, 0), 0.9)] * num_candidates)
@@ -618,6 +643,7 @@ def test_a_scan_without_lungs_is_refused(read, tmp_path):
 @pytest.mark.parametrize(
     ("lungs", "warning"), [((), "No lungs found"), (["left"], "Little or no aerated lung")]
 )
+@pytest.mark.usefixtures("no_viewer")
 def test_a_click_works_with_doubtful_lungs_and_the_report_warns(
     read, out, tmp_path, monkeypatch, lungs, warning
 ):
@@ -639,6 +665,7 @@ def fail_with(error: Exception):
 @pytest.mark.parametrize(
     ("writer", "missing"), [("write_report", "report.html"), ("write_volume", "regions")]
 )
+@pytest.mark.usefixtures("no_viewer")
 def test_if_one_output_fails_the_others_are_still_written(
     read, chest, out, monkeypatch, caplog, capsys, writer, missing
 ):
@@ -660,6 +687,7 @@ def test_a_full_disk_leaves_no_outputs(read, chest, out, monkeypatch):
     assert not out.exists()
 
 
+@pytest.mark.usefixtures("no_viewer")
 def test_if_a_picture_fails_the_report_is_still_written(read, chest, out, monkeypatch, caplog):
     replace_network(monkeypatch, draw_cube)
     monkeypatch.setattr(
@@ -670,15 +698,13 @@ def test_if_a_picture_fails_the_report_is_still_written(read, chest, out, monkey
     assert "the picture of finding 1 can't be made" in caplog.text
 
 
-def test_a_lesion_of_40_mm_is_called_a_mass_and_gets_no_brock_risk(
-    read, out, tmp_path, monkeypatch
-):
+@pytest.mark.usefixtures("no_viewer")
+def test_a_lesion_of_40_mm_is_called_a_mass_and_gets_no_brock_risk(read, chest, out, monkeypatch):
     def draw_ball_of_40_mm(_image_hu, region):
         return distances_vox(region, region.point_zyx_vox) * region.geometry.spacing_mm[0] < 20
 
     replace_network(monkeypatch, draw_ball_of_40_mm)
-    scan = write_chest(tmp_path / "mass.nii.gz", radius_mm=20)
-    findings = read(scan, point_lps_mm=[NODULE_LPS_MM])
+    findings = read(write_chest(chest, radius_mm=20), point_lps_mm=[NODULE_LPS_MM])
     assert findings["kind"].tolist() == ["mass"]
     assert findings["brock_risk_high"].isna().all()
     caption = report_in(out).partition("<figcaption>")[2].partition("</figcaption>")[0]

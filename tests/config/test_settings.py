@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from image_folders import write
 from pydantic import BaseModel
+from texts import CHARACTERS
 
 from quorum.config.experiment import ExperimentFile, experiment_paths
 from quorum.config.training import TrainingConfig
@@ -162,11 +163,11 @@ def test_a_misspelling_in_an_experiment_is_named_with_the_nearest(experiments, c
 
 
 YAML = st.recursive(
-    st.one_of(st.none(), st.integers(), st.text(max_size=3)),
-    lambda inner: st.dictionaries(st.text(max_size=2), inner, max_size=3),
+    st.one_of(st.none(), st.integers(), st.text(CHARACTERS, max_size=3)),
+    lambda inner: st.dictionaries(st.text(CHARACTERS, max_size=2), inner, max_size=3),
     max_leaves=8,
 )
-BLOCK = st.dictionaries(st.text(max_size=2), YAML, max_size=3)
+BLOCK = st.dictionaries(st.text(CHARACTERS, max_size=2), YAML, max_size=3)
 
 
 @given(BLOCK, BLOCK)

@@ -4,7 +4,6 @@ These tests only read the code, or imitate another system. None has run on macOS
 """
 
 import ast
-import functools
 import os
 import re
 import sys
@@ -18,20 +17,30 @@ ROOT = PROJECT
 SCRIPTS = ROOT / "scripts"
 CT_READING_STEPS = [f"quorum.cli.{name}" for name in ("read_scan", "write_page", "predict")]
 # From "Availability" in Python's documentation; conda-forge's builds lack some on Linux too.
-ONLY_LINUX = re.compile(
-    r"os\.(memfd_create|sched_[gs]et\w+|pidfd_\w+|eventfd\w*|timerfd\w+|copy_file_range|splice"
-    r"|posix_f\w+|fdatasync|pipe2|getrandom|\w+xattr|unshare|setns|O_TMPFILE|O_DIRECT|O_PATH)"
-    r"|select\.epoll|signal\.(SIGRTMIN|SIGPWR|pidfd_\w+|sigtimedwait|sigwaitinfo)"
-    r"|resource\.(prlimit|RLIMIT_AS)|.*\.(prctl|cpu_affinity|io_counters)|/(proc|dev/shm)(/.*)?"
-)
-ONLY_UNIX = re.compile(
-    r"(fcntl|resource|pwd|grp|termios|tty|pty)(\..*)?|select\.poll|/dev/.*"
-    r"|signal\.(SIG(KILL|HUP|CHLD|PIPE|ALRM|USR\d|QUIT|STOP|CONT)|alarm|setitimer|pause)"
-    r"|os\.(fork|killpg|setsid|gete?[ug]id|[gs]etpg\w+|nice|sysconf|statvfs|uname|getloadavg"
-    r"|pread|pwrite|mkfifo|chown|sync|symlink|wait[34]?|O_NOFOLLOW|O_NONBLOCK|O_DIRECTORY)"
+# Both are regular expressions: what precedes a name, and the names.
+ONLY_LINUX = {
+    r"os\.": (
+        r"memfd_create|sched_[gs]et\w+|pidfd_\w+|eventfd\w*|timerfd\w+|copy_file_range|splice"
+        r"|posix_f\w+|fdatasync|pipe2|getrandom|\w+xattr|unshare|setns|O_TMPFILE|O_DIRECT|O_PATH"
+    ),
+    r"select\.": "epoll",
+    r"signal\.": r"SIGRTMIN|SIGPWR|pidfd_\w+|sigtimedwait|sigwaitinfo",
+    r"resource\.": "prlimit|RLIMIT_AS",
+    r".*\.": "prctl|cpu_affinity|io_counters",
+    "/": "proc|dev/shm",
+}
+ONLY_UNIX = {
+    "": "fcntl|resource|pwd|grp|termios|tty|pty",
+    r"select\.": "poll",
+    "/": "dev",
+    r"signal\.": r"SIG(KILL|HUP|CHLD|PIPE|ALRM|USR\d|QUIT|STOP|CONT)|alarm|setitimer|pause",
+    r"os\.": (
+        r"fork|killpg|setsid|gete?[ug]id|[gs]etpg\w+|nice|sysconf|statvfs|uname|getloadavg"
+        r"|pread|pwrite|mkfifo|chown|sync|symlink|wait[34]?|O_NOFOLLOW|O_NONBLOCK|O_DIRECTORY"
+    ),
     # Windows lets nobody else open such a file.
-    r"|tempfile\.NamedTemporaryFile"
-)
+    r"tempfile\.": "NamedTemporaryFile",
+}
 GNU_OR_BASH_4 = re.compile(
     r"\b(sed -[ir]|sed .*\\t|readlink -f|stat -c|date -d|grep -P|xargs -r|du -b|nproc"
     r"|(?<!-)timeout \d"
@@ -52,15 +61,18 @@ def _unguarded_nodes(tree: ast.AST, lines: list[str]) -> Iterator[ast.AST]:
         pending += ast.iter_child_nodes(node)
 
 
-def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
-    """Return the imports, attributes and absolute paths that match a pattern.
+def _unguarded_uses(source: str, features: dict[str, str]) -> list[str]:
+    """Return the imports, attributes and absolute paths that are among a system's features.
 
     Those in a function that looks at `sys.platform` count as guarded, and are left out.
     """
+    if not re.search(rf"\b(?:{'|'.join(features.values())})\b", source):
+        return []  # Most files have none of the names, and needn't be parsed.
+    uses = "|".join(f"{start}({names})" for start, names in features.items())
+    pattern = re.compile(f"({uses})([./].*)?")
     return list(filter(pattern.fullmatch, _unguarded_names(source)))
 
 
-@functools.cache
 def _unguarded_names(source: str) -> tuple[str, ...]:
     """Return the imports, attributes and absolute paths among the `_unguarded_nodes`."""
     names = []

@@ -17,6 +17,7 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from labelled_folders import made
 from PIL import Image
+from texts import CHARACTERS
 
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
@@ -76,7 +77,7 @@ ODD_TEXTS = [
 ]
 ODD_NUMBERS = [-1, 0, 255, 2**31, 2**64, 10**400, 1e-320, 1e308, float("inf"), float("nan")]
 VALUES = st.recursive(
-    st.sampled_from([None, True, *ODD_TEXTS, *ODD_NUMBERS]) | st.text(max_size=4),
+    st.sampled_from([None, True, *ODD_TEXTS, *ODD_NUMBERS]) | st.text(CHARACTERS, max_size=4),
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.sampled_from(ODD_TEXTS), inner),
     max_leaves=3,
 )

@@ -1,5 +1,6 @@
 """Masks as models write them. Each kind is from a public bug report, or from a tool's manual."""
 
+import functools
 import json
 import re
 
@@ -20,6 +21,7 @@ AFFINE = np.diag([0.8, 0.8, 2, 1])
 SHAPE = (32, 32, 24)
 
 
+@functools.cache
 def distance(center, shape=SHAPE):
     return np.sqrt(
         sum((axis - at) ** 2 for axis, at in zip(np.indices(shape), center, strict=True))
@@ -114,6 +116,15 @@ def test_swapped_labels_can_be_scored_as_they_are(tmp_path):
     assert lowest_dice(follow_advice(tmp_path, "where", choice=1)) == {"label 1": 0, "label 2": 0}
 
 
+@pytest.fixture(scope="module")
+def two_shells(tmp_path_factory):
+    """The description of a reader's three masks with the labels 1 and 2."""
+    root = tmp_path_factory.mktemp("readers")
+    for k in range(3):
+        save(root / f"case{k}.nii", shells(k, [1, 2]))
+    return describe(root, needs_images=False)
+
+
 @pytest.mark.parametrize(
     "from_one_hot",
     [
@@ -126,13 +137,12 @@ def test_swapped_labels_can_be_scored_as_they_are(tmp_path):
         pytest.param(lambda hot: np.float32(0.85 * hot + 0.05)[..., None, :], id="vector image"),
     ],
 )
-def test_a_channel_per_class_takes_the_argmax(tmp_path, from_one_hot):
-    save_all(tmp_path / "readers", lambda k: shells(k, [1, 2]))
-    for k in range(NUM_CASES):
+def test_a_channel_per_class_takes_the_argmax(tmp_path, two_shells, from_one_hot):
+    for k in range(len(two_shells.cases)):
         image = nibabel.Nifti1Image(from_one_hot(np.eye(3)[shells(k, [1, 2])]), AFFINE)
         image.header.set_intent("vector" if image.ndim == 5 else "none")
         nibabel.save(image, made(tmp_path / f"model/case{k}.nii"))
-    description = with_model(tmp_path)
+    description = add_reader(two_shells, "net", tmp_path / "model")
     assert lowest_dice(description) == {"label 1": 1, "label 2": 1}
     assert "the highest wins" in said(description)
 
@@ -296,9 +306,10 @@ def test_unusable_files_are_missing_with_their_reasons_and_the_rest_is_scored(tm
     save(tmp_path / "model/case1.nii", shells(1, [1])[::2, ::2])
     save(tmp_path / "model/case2.nii", shells(2, [1]), np.eye(4))
     description = with_model(tmp_path)
-    reasons = [masks_of(description, k).why_missing("net", "roi").reason for k in range(3)]
+    masks = [masks_of(description, k) for k in range(NUM_CASES)]
+    reasons = [one.why_missing("net", "roi").reason for one in masks[:3]]
     assert reasons == ["truncated", "other size", "other position"]
-    scored = ["net" in masks_of(description, k).drawn["roi"] for k in range(NUM_CASES)]
+    scored = ["net" in one.drawn["roi"] for one in masks]
     assert scored == [False] * 3 + [True] * 3
 
 

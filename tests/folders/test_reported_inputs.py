@@ -234,8 +234,9 @@ def test_bids_with_raters_among_its_derivatives(root):
         save(root / f"{stem}.nii.gz", ct(number))
         for rater in ("rater1", "rater2"):
             save(root / f"derivatives/labels/{stem}_seg-{rater}.nii.gz", ORGAN)
-    assert describe(root).readers == ("rater1", "rater2")
-    assert sizes_in(root) == [{"roi": 2 * ORGAN.sum()}] * 2
+    description = describe(root)
+    assert description.readers == ("rater1", "rater2")
+    assert sizes_of(description) == [{"roi": 2 * ORGAN.sum()}] * 2
 
 
 def test_two_images_with_a_label_per_cell_are_asked_about(root):
@@ -590,8 +591,9 @@ def test_bids_with_sessions_and_masks_called_manual(root):
         stem = f"sub-{subject}/ses-0{session}/anat/sub-{subject}_ses-0{session}_T2star"
         save(root / f"{stem}.nii.gz", ct(seed))
         save(root / f"derivatives/labels/{stem}_lesion-manual.nii.gz", ORGAN)
-    assert [case.patient for case in describe(root).cases] == ["sub-a", "sub-a", "sub-b"]
-    assert sizes_in(root) == [ROI] * 3
+    description = describe(root)
+    assert [case.patient for case in description.cases] == ["sub-a", "sub-a", "sub-b"]
+    assert sizes_of(description) == [ROI] * 3
 
 
 def test_pet_and_ct_in_a_folder_per_patient_and_study(root):

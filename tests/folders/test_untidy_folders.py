@@ -19,6 +19,7 @@ from labelled_folders import (
     save_pairs,
     save_segments,
     sizes_in,
+    sizes_of,
 )
 from scipy import ndimage
 
@@ -67,9 +68,10 @@ def test_a_table_gives_patients_and_parts_however_it_names_the_files(tmp_path, h
     save_pairs(tmp_path, [FLAT] * 3, photo, ".png")
     rows = [f"{cells.format(k)},{rest}" for k, rest in enumerate(["07,train", "07,val", "08,Test"])]
     (tmp_path / "meta.csv").write_text("\n".join([f"{header},Patient ID,split", *rows]))
-    found = [(case.patient, case.published_part) for case in describe(tmp_path).cases]
+    description = describe(tmp_path)
+    found = [(case.patient, case.published_part) for case in description.cases]
     assert found == [("07", "train"), ("07", "train"), ("08", "test")]
-    assert sizes_in(tmp_path) == [{"roi": FLAT.sum()}] * 3
+    assert sizes_of(description) == [{"roi": FLAT.sum()}] * 3
 
 
 def test_a_table_of_file_names_and_labels_gives_classes(tmp_path):

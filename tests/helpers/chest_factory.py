@@ -51,9 +51,9 @@ def write_chest(
     return path
 
 
-def crop_volume(path: Path, *, x=slice(None), z=slice(None)) -> Path:
-    """Overwrite a volume's file with some of its columns (x) and slices (z); return its path."""
-    sitk.WriteImage(sitk.ReadImage(path)[x, :, z], path)
+def crop_volume(path: Path, *, x=slice(None), y=slice(None), z=slice(None)) -> Path:
+    """Overwrite a volume's file with some columns (x), rows (y) and slices (z); return its path."""
+    sitk.WriteImage(sitk.ReadImage(path)[x, y, z], path)
     return path
 
 

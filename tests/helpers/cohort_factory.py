@@ -11,7 +11,13 @@ from pydicom.uid import generate_uid
 
 
 def write_chest_series(
-    folder: Path, *, patient_id: str, series_uid: str, date: str = "20240101", **elements: object
+    folder: Path,
+    *,
+    patient_id: str,
+    series_uid: str,
+    date: str = "20240101",
+    slices: slice = slice(None),
+    **elements: object,
 ) -> list[Path]:
     """Write the chest of `write_chest` as a DICOM series, and return its files.
 
@@ -20,11 +26,12 @@ def write_chest_series(
         patient_id: Its PatientID.
         series_uid: Its SeriesInstanceUID.
         date: Its StudyDate. A patient's series of one date are one study.
+        slices: Which of the chest's 41 slices to write.
         **elements: Further DICOM elements, by keyword.
     """
     with tempfile.TemporaryDirectory() as temporary:
         image = sitk.ReadImage(write_chest(Path(temporary, "chest.nii")))
-    hu = sitk.GetArrayFromImage(image)
+    hu = sitk.GetArrayFromImage(image)[slices]
     voxel_mm = image.GetSpacing()[0]
     defaults = {
         "PatientID": patient_id,

@@ -7,7 +7,6 @@ annotations = {"1": (UID, block())}        # a block around the nodule's centre
 from collections.abc import Iterable
 from pathlib import Path
 
-import annotation_factory
 import dicom_factory
 import numpy as np
 import pandas as pd
@@ -118,11 +117,13 @@ def make_inputs(
     write_filled(folder / "issues.csv", "issues", [result])
 
     annotations = annotations or make_annotations(sizes=((4,),))  # one nodule, four readers
-    contours = annotation_factory.write_tables(folder / "annotations", annotations)["contours"]
-    nodules = _as_one_nodule(annotations)
+    contours = make_contours(annotations)
+    contours_path = folder / "annotations" / "contours.parquet"
+    write_table(contours, contours_path, "contours")
+    nodules = _as_one_nodule(annotations, contours)
     write_table(nodules, folder / "nodules.csv", "nodules")
     return {
-        "assignment": write_assignment(folder / "assignment.parquet", nodules, contours),
+        "assignment": write_assignment(folder / "assignment.parquet", nodules, contours_path),
         "description": write_source_description(folder / "description.json", {"kind": "local"}),
         "slices": folder / "slices.parquet",
         "issues": folder / "issues.csv",
@@ -162,9 +163,8 @@ def _slice_row(path: str, hu: np.ndarray, position: PositionLps, direction: Dire
     }
 
 
-def _as_one_nodule(annotations: Annotations) -> pd.DataFrame:
-    """Return a table `nodules` in which all annotations are one nodule."""
-    contours = make_contours(annotations)
+def _as_one_nodule(annotations: Annotations, contours: pd.DataFrame) -> pd.DataFrame:
+    """Return a table `nodules` in which all annotations, with these contours, are one nodule."""
     rows = np.concatenate(contours["rows"].to_list())
     columns = np.concatenate(contours["columns"].to_list())
     z_mm = contours["z_mm"]

@@ -25,6 +25,16 @@ AXIAL = (1.0, 0.0, 0.0, 0.0, 1.0, 0.0)
 ROWS = 40
 COLUMNS = 36
 
+# The elements in which the slices of a series differ.
+_OF_A_SLICE = (
+    "SOPInstanceUID",
+    "InstanceNumber",
+    "ImagePositionPatient",
+    "Rows",
+    "Columns",
+    "PixelData",
+)
+
 # Markers of JPEG (ITU-T T.81, table B.1).
 _START_OF_IMAGE = b"\xff\xd8"
 _END_OF_IMAGE = b"\xff\xd9"
@@ -49,23 +59,17 @@ def ct_dataset(
         pixels: Its stored values, int16 (y, x).
         **changes: Elements by keyword, set last; None removes one.
     """
-    pixels = stored_values(index) if pixels is None else pixels
     meta = FileMetaDataset()
     meta.MediaStorageSOPClassUID = CTImageStorage
-    meta.MediaStorageSOPInstanceUID = f"{changes.get('SeriesInstanceUID', SERIES_UID)}.{index + 1}"
     meta.TransferSyntaxUID = ExplicitVRLittleEndian
     data = FileDataset("", {}, file_meta=meta, preamble=b"\0" * 128)
     data.SOPClassUID = CTImageStorage
-    data.SOPInstanceUID = meta.MediaStorageSOPInstanceUID
     data.SeriesInstanceUID = SERIES_UID
     data.Modality = "CT"
     data.PatientID = "P1"
-    data.InstanceNumber = index + 1
-    data.ImagePositionPatient = [-20.0, -30.0, float(z_mm)]
     data.ImageOrientationPatient = list(AXIAL)
     data.PixelSpacing = [0.7, 0.7]
     data.SliceThickness = 5.0  # never the spacing, so that code that uses it fails its test
-    data.Rows, data.Columns = pixels.shape
     data.SamplesPerPixel = 1
     data.PhotometricInterpretation = "MONOCHROME2"
     data.BitsAllocated = data.BitsStored = 16
@@ -73,9 +77,8 @@ def ct_dataset(
     data.PixelRepresentation = 1
     data.RescaleSlope = 1
     data.RescaleIntercept = -24
-    data.PixelData = pixels.tobytes()
-    data["PixelData"].VR = "OW"
-    _apply_changes(data, changes)
+    _apply_changes(data, {key: value for key, value in changes.items() if key not in _OF_A_SLICE})
+    _set_slice(data, index, z_mm, pixels, changes)
     return data
 
 
@@ -92,9 +95,10 @@ def write_series(
     """
     folder = Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
+    data = ct_dataset(0, 0.0, **changes)
     paths = []
     for index, z_mm in enumerate(z_values):
-        data = ct_dataset(index, z_mm, None if pixels is None else pixels[index], **changes)
+        _set_slice(data, index, z_mm, None if pixels is None else pixels[index], changes)
         paths.append(folder / f"1-{len(z_values) - index:03d}.dcm")
         data.save_as(paths[-1])
     return paths
@@ -230,6 +234,25 @@ def make_rtstruct(
     rtstruct.file_meta = FileMetaDataset()
     rtstruct.file_meta.TransferSyntaxUID = ExplicitVRLittleEndian
     return rtstruct
+
+
+def _set_slice(
+    data: FileDataset,
+    index: int,
+    z_mm: float,
+    pixels: np.ndarray | None,
+    changes: dict[str, object],
+) -> None:
+    """Set the elements `_OF_A_SLICE`, given the arguments of `ct_dataset`."""
+    pixels = stored_values(index) if pixels is None else pixels
+    instance_uid = f"{changes.get('SeriesInstanceUID', SERIES_UID)}.{index + 1}"
+    data.file_meta.MediaStorageSOPInstanceUID = instance_uid
+    data.SOPInstanceUID = instance_uid
+    data.InstanceNumber = index + 1
+    data.ImagePositionPatient = [-20.0, -30.0, float(z_mm)]
+    data.Rows, data.Columns = pixels.shape
+    data.add_new("PixelData", "OW", pixels.tobytes())
+    _apply_changes(data, {key: value for key, value in changes.items() if key in _OF_A_SLICE})
 
 
 def _item(**elements) -> Dataset:

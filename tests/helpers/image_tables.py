@@ -1,5 +1,7 @@
 """The tables that find_images and check_images read, for a series made by dicom_factory."""
 
+import functools
+import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -46,10 +48,19 @@ def write_filled(path: Path, table: str, rows: Sequence[Mapping[str, object]]) -
 
 def write_tables(folder: Path, z_by_series: Mapping[str, Sequence[float]]) -> SeriesTables:
     """Write the tables of annotated series, given the z of each one's slices [mm] by its UID."""
+    pairs = tuple((uid, tuple(sorted(set(z_values)))) for uid, z_values in z_by_series.items())
+    folder.mkdir(parents=True, exist_ok=True)
+    for name, content in _table_files(pairs).items():
+        (folder / name).write_bytes(content)
+    return SeriesTables(folder / "series.csv", folder / "slices.parquet")
+
+
+@functools.cache
+def _table_files(z_by_series: tuple[tuple[str, tuple[float, ...]], ...]) -> dict[str, bytes]:
+    """Return the files of `write_tables` by their names. Most tests ask for the same ones."""
     series = []
     slices = []
-    for series_uid, z_values in z_by_series.items():
-        z_values = sorted(set(z_values))
+    for series_uid, z_values in z_by_series:
         series.append(
             {
                 "series_uid": series_uid,
@@ -64,10 +75,10 @@ def write_tables(folder: Path, z_by_series: Mapping[str, Sequence[float]]) -> Se
             {"series_uid": series_uid, "slice_index": index, "z_mm": z_mm}
             for index, z_mm in enumerate(z_values)
         ]
-    tables = SeriesTables(folder / "series.csv", folder / "slices.parquet")
-    write_table(fill_rows("series", series), tables.series, "series")
-    write_table(fill_rows("slices", slices), tables.slices, "slices")
-    return tables
+    with tempfile.TemporaryDirectory() as folder:
+        write_table(fill_rows("series", series), Path(folder, "series.csv"), "series")
+        write_table(fill_rows("slices", slices), Path(folder, "slices.parquet"), "slices")
+        return {path.name: path.read_bytes() for path in Path(folder).iterdir()}
 
 
 def listed_nodule(

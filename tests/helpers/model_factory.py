@@ -67,6 +67,8 @@ TINY = {
     "speed": {"precision": "fp32", "is_channels_last": True, "is_compiled": False},
     "is_deterministic": True,
 }
+# Changes for a segmenter whose masks may be poor.
+QUICK = {"crop_vox": [8, 16, 16], "postprocess": []}
 EVERY_AUGMENTATION = {key.partition(".")[0]: {"probability": 0.5} for key in PROBABILITY_KEYS}
 
 

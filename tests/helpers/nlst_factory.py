@@ -33,16 +33,21 @@ class Ball(NamedTuple):
         return np.linalg.norm(positions_mm - self.center_mm, axis=-1) <= self.radius_mm
 
 
-def write_ct(folder: Path, patient: int, nodules: list[Ball]) -> list[Path]:
-    """Write a patient's series of lung with some nodules below `folder`; return its files."""
+def write_ct(
+    folder: Path, patient: int, nodules: list[Ball], num_slices: int = SHAPE_VOX[0]
+) -> list[Path]:
+    """Write a patient's series of lung with some nodules below `folder`; return its files.
+
+    It ends after `num_slices`.
+    """
     image_hu = np.random.default_rng(patient).normal(_LUNG_HU, _NOISE_HU, SHAPE_VOX)
     for nodule in nodules:
         image_hu[nodule.mask()] += _NODULE_HU - _LUNG_HU
     series_uid = f"1.2.840.5.{patient}"
     return write_series(
         folder / series_uid,
-        np.arange(SHAPE_VOX[0]) * SPACING_MM[0],
-        image_hu.astype(np.int16),
+        np.arange(num_slices) * SPACING_MM[0],
+        image_hu[:num_slices].astype(np.int16),
         SeriesInstanceUID=series_uid,
         RescaleIntercept=0,
         SeriesDescription=DESCRIPTION,
@@ -60,7 +65,7 @@ def write_read(slices: list[Path], patient: int, read: int, masks: list[Ball]) -
     series_uid = f"1.2.276.5.{patient}.{read}"
     seg = make_seg(
         slices,
-        segments,
+        segments[: len(slices)],
         series_uid,
         labels=["Lung", *["Nodule"] * len(masks)],
         SeriesDescription=f"SEG,{DESCRIPTION}",

@@ -25,6 +25,9 @@ ELSEWHERE = ((88, 88), (50, 88), (74, 72))
 Case = tuple[Sequence[np.ndarray | None], np.ndarray | None]
 """The masks of the readers in `NAMES`, and the model's. None is a mask without a file."""
 
+# Panels of one seed draw the same masks in many tests.
+_VOTES_BY_MASKS: dict[tuple, Votes] = {}
+
 
 class Panel:
     """Draws wobbly discs (1, y, x). `noise` is the scatter of their edge [pixels]."""
@@ -99,7 +102,12 @@ def _count_votes(case: Case) -> Votes:
     def cropped(masks):
         return {name: mask[:, rows, columns] for name, mask in masks.items()}
 
-    return Votes.count(cropped(readers), cropped(models), np.ones(3))
+    readers, models = cropped(readers), cropped(models)
+    masks = np.array([*readers.values(), *models.values()])
+    key = (*readers, *models, masks.shape, np.packbits(masks).tobytes())
+    if key not in _VOTES_BY_MASKS:
+        _VOTES_BY_MASKS[key] = Votes.count(readers, models, np.ones(3))
+    return _VOTES_BY_MASKS[key]
 
 
 def _named(case: Case) -> tuple[dict[str, np.ndarray], dict[str, np.ndarray]]:

@@ -75,14 +75,14 @@ def make_sized_cohort(folder: Path) -> Cohort:
     return make_cohort(folder, radii_mm=[3.0, 7.5] * 6)
 
 
-def train_classifier(folder: Path) -> TrainedRuns:
-    """Train a classifier of suspicion on each of two folds."""
-    return train_runs(make_sized_cohort(folder), folder, "suspicion", folds=(0, 1), **CLASSIFIER)
+def train_classifier(folder: Path, folds: Sequence[int] = (0, 1)) -> TrainedRuns:
+    """Train a classifier of suspicion once per fold."""
+    return train_runs(make_sized_cohort(folder), folder, "suspicion", folds, **CLASSIFIER)
 
 
-def train_rater(folder: Path) -> TrainedRuns:
-    """Train a rating network on each of two folds."""
-    return train_runs(make_sized_cohort(folder), folder, "rating", folds=(0, 1), **RATER)
+def train_rater(folder: Path, folds: Sequence[int] = (0, 1)) -> TrainedRuns:
+    """Train a rating network once per fold."""
+    return train_runs(make_sized_cohort(folder), folder, "rating", folds, **RATER)
 
 
 def assert_scored_on_held_out_folds(scores: pd.DataFrame, cohort: Cohort) -> None:

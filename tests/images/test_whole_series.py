@@ -75,8 +75,10 @@ def check_ball(mask, geometry):
     """Assert that a mask (z, y, x) is the ball: in its place, of its size, and round."""
     mask = axial_array(mask, geometry)
     geometry = axial_geometry(geometry)
-    index = np.argwhere(mask)
-    points = np.array([geometry.index_to_lps(voxel_index) for voxel_index in index])
+    z_mm, y_mm, x_mm = (
+        axis.centers_mm[index] for axis, index in zip(geometry.axes, np.nonzero(mask), strict=True)
+    )
+    points = geometry.origin_lps_mm + np.column_stack([x_mm, y_mm, z_mm]) @ geometry.direction.T
     voxel = np.array(geometry.spacing_mm)[::-1]
     assert (np.abs(points.mean(axis=0) - CENTER) < voxel / 2).all()
     volume = 4 / 3 * np.pi * RADIUS_MM**3

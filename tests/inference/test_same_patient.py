@@ -1,5 +1,6 @@
 """What doesn't change the patient doesn't change the result, from files to masks."""
 
+import functools
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from dicom_factory import ct_dataset
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from labelled_folders import made
-from sample_steps import make_data_set
+from sample_steps import make_single_shard
 from scipy import ndimage
 from scipy.spatial.transform import Rotation
 
@@ -72,8 +73,7 @@ def write_folder(root: Path, directions, spacing_mm=THICK_MM):
 
 def make_samples(folder: Path, directions, spacing_mm=THICK_MM, grid_mm=None):
     root = write_folder(folder / "data", directions, spacing_mm)
-    samples, _ = make_data_set(folder / "out", spacing_mm=grid_mm, kind="folder", root=root)
-    return samples
+    return make_single_shard(folder / "out", spacing_mm=grid_mm, kind="folder", root=root)
 
 
 class ShiftingNetwork(Networks):
@@ -116,14 +116,25 @@ PLANES = {
 }
 
 
+@pytest.fixture(scope="module")
+def samples_of(tmp_path_factory):
+    """Return a function that makes a plane's samples once, however often `study` is set up."""
+
+    @functools.cache
+    def make(plane):
+        direction, spacing_mm = PLANES[plane]
+        directions = [turned(direction, "xyz", tilt, -tilt, tilt) for tilt in (-3, 0, 3)]
+        grid_mm = (spacing_mm[0], 1.5, 1.5)
+        return make_samples(tmp_path_factory.mktemp("study"), directions, spacing_mm, grid_mm)
+
+    return make
+
+
 @pytest.fixture(scope="module", params=PLANES)
-def study(request, tmp_path_factory):
+def study(request, samples_of):
     """Return a model's predictor, its samples, and the direction and spacing of its images."""
-    direction, spacing_mm = PLANES[request.param]
-    directions = [turned(direction, "xyz", tilt, -tilt, tilt) for tilt in (-3, 0, 3)]
-    grid_mm = (spacing_mm[0], 1.5, 1.5)
-    samples = make_samples(tmp_path_factory.mktemp("study"), directions, spacing_mm, grid_mm)
-    return predictor_for(samples), samples, direction, spacing_mm
+    samples = samples_of(request.param)
+    return predictor_for(samples), samples, *PLANES[request.param]
 
 
 def predict_file(predictor, image, path, stored_axes=AS_IT_IS):
@@ -287,7 +298,7 @@ def test_left_and_right_come_from_the_patient(tmp_path, direction, first, second
         for folder, array in {"images": patient(seed)[0], "masks": mask}.items():
             path = made(tmp_path / "data" / folder / f"p{seed}.nii.gz")
             sitk.WriteImage(as_image(array, direction), path)
-    samples, _ = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data")
+    samples = make_single_shard(tmp_path / "out", kind="folder", root=tmp_path / "data")
     assert bool(extract_fingerprint(samples, range(2), (0, 1)).left_right_pair) == is_pair
 
 

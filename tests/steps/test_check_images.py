@@ -54,10 +54,16 @@ def check(tmp_path, z_values, nodules=None, expected=None, **changes):
 
     `expected` are the z of the annotated slices, by default the same. `changes` are DICOM elements.
     """
-    write_series(tmp_path / "images", z_values, **changes)
+    files = [
+        {"images_uid": SERIES_UID, "series_uid": SERIES_UID, "path": path.name, "kind": "dicom"}
+        | {"sop_instance_uid": path.name, "data_kind": "scan"}
+        for path in sorted(write_series(tmp_path / "images", z_values, **changes))
+    ]
     nodules = nodules or [listed_nodule("n", 10.0, 14.0)]
     expected = z_values if expected is None else expected
-    issues, slices = run_check(tmp_path / "t", tmp_path / "images", {SERIES_UID: expected}, nodules)
+    issues, slices = run_check(
+        tmp_path / "t", tmp_path / "images", {SERIES_UID: expected}, nodules, files
+    )
     return issues.loc[SERIES_UID], slices
 
 

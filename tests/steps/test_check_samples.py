@@ -16,6 +16,8 @@ from quorum.data.samples.shards import open_shards
 from quorum.steps.check_samples import check_samples
 
 ENOUGH_TO_ALIGN = (7, 6)
+# Room for the largest nodule and, along x, for its masks beside it.
+SHAPE = (26, 30, 72)
 
 
 def make_inputs(folder, shards=(4, 1), *, dropped=()):
@@ -24,7 +26,7 @@ def make_inputs(folder, shards=(4, 1), *, dropped=()):
     `shards` has each shard's number of nodules. `dropped` are ids that are listed, but in no shard.
     """
     paths = [
-        make_shard(folder / f"shard{number:02d}.h5", count, first=sum(shards[:number]))
+        make_shard(folder / f"shard{number:02d}.h5", count, shape=SHAPE, first=sum(shards[:number]))
         for number, count in enumerate(shards)
     ]
     cubes = open_shards(paths)
@@ -40,7 +42,7 @@ def make_inputs(folder, shards=(4, 1), *, dropped=()):
         {
             "sample_id": sample.sample_id,
             "patient_id": sample.patient_id,
-            "size_vox": [40, 80, 80],
+            "size_vox": list(SHAPE),
             "window": [-900.0, 100.0],
         }
         for sample in made
@@ -150,8 +152,8 @@ def blank_image(shard):
 
 
 def lost_coverage(shard):
-    """Mark a large part of every sample as not scanned."""
-    shard["coverage"][:, :, :40] = 0
+    """Mark half of every sample as not scanned."""
+    shard["coverage"][:, :, : SHAPE[1] // 2] = 0
 
 
 def moved_center(shard):

@@ -18,11 +18,12 @@ from quorum.steps.explain_predictions import explain_predictions
 def cohort(tmp_path_factory):
     """A cohort with a tiny network's model and predictions in its folder."""
     cohort = make_cohort(tmp_path_factory.mktemp("explained"))
-    experiment = cohort.write_experiment("tiny")
+    experiment = cohort.write_experiment("tiny", crop_vox=[16, 16, 16])
     cohort.train(experiment, cohort.folder)
     # After a short training, little is segmented, so use every voxel that isn't surely outside.
     with h5py.File(cohort.predict(experiment, cohort.folder), "r+") as file:
-        file.attrs["threshold"] = float(np.median(file["probability"][0, 0]))
+        probability = file["probability"][0, 0]
+        file.attrs["threshold"] = float(probability[probability > 0].min())
     return cohort
 
 

@@ -20,6 +20,7 @@ def train_encoder(cohort, name, auroc):
         network={"name": "masked", "channels": [4, 8], "strides": [2, 2], "block": "plain"},
         crop_vox=[16, 24, 24],
         has_validation_fold=False,
+        max_steps=2,
     )
     folder = cohort.folder / name
     cohort.train(experiment, folder)

@@ -56,8 +56,14 @@ def toy(tmp_path_factory):
     DATASETS._plugins.pop("toy", None)
 
 
-def test_each_sample_is_in_a_shard_or_dropped_with_its_reason(tmp_path):
-    samples, folder = make_data_set(tmp_path, num_shards=3, kind="toy")
+@pytest.fixture(scope="module")
+def in_three_shards(tmp_path_factory, toy):
+    """The toys' samples, and the folder of their tables."""
+    return make_data_set(tmp_path_factory.mktemp("toys"), num_shards=3, kind="toy")
+
+
+def test_each_sample_is_in_a_shard_or_dropped_with_its_reason(in_three_shards):
+    samples, folder = in_three_shards
     table = read_table(folder / "samples.csv", "samples")
     dropped = read_table(folder / "dropped.csv", "dropped_samples")
     # `TOY` lists nine samples, and can't read number 3.
@@ -66,15 +72,15 @@ def test_each_sample_is_in_a_shard_or_dropped_with_its_reason(tmp_path):
     assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [["s3", "no image"]]
 
 
-def test_shards_have_the_shape_of_the_largest_sample(tmp_path):
-    samples, _ = make_data_set(tmp_path, num_shards=3, kind="toy")
+def test_shards_have_the_shape_of_the_largest_sample(in_three_shards):
+    samples, _ = in_three_shards
     # The largest toy, number 8, has 6 + 8 rows. All have two channels.
     assert samples.shape_vox == (1, 14, 5)
     assert samples.arrays["image"] == (2, 1, 14, 5)
 
 
-def test_all_samples_of_a_patient_are_in_one_shard(tmp_path):
-    samples, _ = make_data_set(tmp_path, num_shards=3, kind="toy")
+def test_all_samples_of_a_patient_are_in_one_shard(in_three_shards):
+    samples, _ = in_three_shards
     shards_per_patient = samples.table().groupby("patient_id")["shard"].nunique()
     assert (shards_per_patient == 1).all()
 

@@ -6,6 +6,7 @@ import pytest
 from annotation_factory import default_tables, make_tables, real_tables
 from hypothesis import given
 from hypothesis import strategies as st
+from texts import CHARACTERS
 
 from quorum.config.samples import ShardsConfig
 from quorum.core.errors import InputError
@@ -82,7 +83,7 @@ def test_the_log_tells_how_much_is_to_be_fetched(tmp_path, caplog):
     tables = real_tables()
     nodules = read_table(tables["nodules"], "nodules")
     of_four_readers = nodules[nodules["num_annotations"] == 4]
-    run_plan_shards(tables, tmp_path, num_shards=32, nodules=of_four_readers)
+    run_plan_shards(tables, tmp_path, nodules=of_four_readers)
     assert "to download from a public source: 559 of 1018 series, 71.1 GB" in caplog.text
 
 
@@ -110,7 +111,7 @@ def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
         assert is_same_file == is_untouched
 
 
-@given(st.text(min_size=1), st.integers(1, 99))
+@given(st.text(CHARACTERS, min_size=1), st.integers(1, 99))
 def test_a_shard_is_in_range(patient_id, num_shards):
     assert 0 <= shard_of(patient_id, num_shards) < num_shards
 

@@ -4,7 +4,7 @@ import dataclasses
 
 import numpy as np
 import pytest
-from model_factory import SHAPE, TINY, make_cohort
+from model_factory import QUICK, SHAPE, TINY, make_cohort
 from needs import ROOT
 
 from quorum.core.errors import InputError
@@ -29,7 +29,7 @@ def cohort(tmp_path_factory):
     tiny = cohort.write_experiment("tiny")
     cohort.train(tiny, cohort.folder / "tiny0")
     experiments = {
-        "plain": cohort.write_experiment("plain", max_steps=2, postprocess=[]),
+        "plain": cohort.write_experiment("plain", max_steps=2, **QUICK),
         "ball": cohort.write_experiment("ball", method="ball"),
     }
     for name, experiment in experiments.items():
@@ -190,7 +190,7 @@ def sampled(cohort):
         losses={"dice": 0.0, "cross_entropy": 1.0},
         network={"name": "prob_unet", "channels": [4, 8], "latent_channels": [4], "num_samples": 3},
         max_steps=2,
-        postprocess=[],
+        **QUICK,
     )
     cohort.train(experiment, cohort.folder / "sampling0")
     return [
@@ -223,9 +223,7 @@ def test_a_second_click_does_not_change_the_sampled_masks(sampled):
 
 
 def test_each_clinical_input_is_omitted_in_turn(cohort, tmp_path):
-    experiment = cohort.write_experiment(
-        "clinical", clinical=["diameter_mm"], max_steps=2, postprocess=[]
-    )
+    experiment = cohort.write_experiment("clinical", clinical=["diameter_mm"], max_steps=2, **QUICK)
     cohort.train(experiment, cohort.folder / "clinical0")
     predict(cohort, "clinical", tmp_path, out_left_out=tmp_path / "left_out.csv")
     rows = read_table(tmp_path / "left_out.csv", "left_out")

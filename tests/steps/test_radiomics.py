@@ -92,9 +92,10 @@ def test_features_on_which_readers_agree_predict_the_ratings(tmp_path):
     rows = []
     in_fold3 = pd.read_csv(cohort.splits).query("part == 'fold3'")["patient_id"].tolist()
     for index, name in enumerate(samples.sample_id):
+        reader_bits = samples.readers(index)
         for reader in range(4):
             # The number of voxels in which this reader's bit is set.
-            size = float((samples.readers(index) >> reader & 1).sum())
+            size = float((reader_bits >> reader & 1).sum())
             values = {"volume": size, "noise": generator.normal()}
             # In fold 3, it differs widely between nodules and not at all between readers.
             values["far"] = (

@@ -152,7 +152,8 @@ def test_two_runs_write_the_same_bytes(tmp_path):
     assert run_read_annotations(tmp_path, tables["series"]) == before
 
 
-def test_annotations_of_unlisted_series_are_refused(tmp_path):
+def test_annotations_of_unlisted_series_are_refused(tmp_path, monkeypatch, contours):
+    monkeypatch.setattr("quorum.steps.read_annotations.read_contours", lambda: contours)
     path = tmp_path / "series.csv"
     series = read_table(real_tables()["series"], "series")
     write_table(series.iloc[:10], path, "series")

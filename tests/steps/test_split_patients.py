@@ -1,6 +1,7 @@
 """A locked test set and folds: disjoint by patient, balanced, seeded."""
 
 import functools
+from collections import defaultdict
 from pathlib import Path
 
 import numpy as np
@@ -9,13 +10,12 @@ import pytest
 from annotation_factory import default_tables, make_tables, real_tables
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from sample_steps import write_assignment
 
 from quorum.config.cohort import SplitConfig
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import read_table, write_table
-from quorum.data.datasets.lidc.nodules import nodule_strata
+from quorum.data.datasets.lidc.nodules import list_nodules, nodule_strata
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.pseudonyms import pseudonymize
 from quorum.data.samples.sample import ListedSample
@@ -32,7 +32,9 @@ from quorum.steps.split_patients import split_patients
 @functools.cache
 def listing_of(nodules: Path) -> Path:
     """List the samples of a table `nodules` beside it, and return the list's path."""
-    return write_assignment(nodules.with_suffix(".parquet"), read_table(nodules, "nodules"))
+    path = nodules.with_suffix(".parquet")
+    write_listing(list_nodules(read_table(nodules, "nodules"), contours_of=defaultdict(list)), path)
+    return path
 
 
 def run_split_patients(nodules, out, test_fraction=0.2, num_folds=5, seed=0) -> pd.DataFrame:
@@ -50,6 +52,14 @@ def four(tmp_path_factory):
     return path
 
 
+@pytest.fixture(scope="module")
+def split_of_four(four):
+    """The path of their table `splits`, with the seed 0."""
+    path = four.with_name("splits.csv")
+    run_split_patients(four, path, seed=0)
+    return path
+
+
 def random_nodules(numbers: list[int], seed: int) -> pd.DataFrame:
     """Return nodules with random strata; `numbers` says how many each patient has."""
     rng = np.random.default_rng(seed)
@@ -64,8 +74,8 @@ def random_nodules(numbers: list[int], seed: int) -> pd.DataFrame:
     return pd.DataFrame({"patient_id": patients, "strata": strata, "class": None})
 
 
-def test_each_patient_of_lidc_idri_is_in_exactly_one_part(tmp_path, four):
-    splits = run_split_patients(four, tmp_path / "splits.csv")
+def test_each_patient_of_lidc_idri_is_in_exactly_one_part(four, split_of_four):
+    splits = read_table(split_of_four, "splits")
     nodules = read_table(four, "nodules")
     assert splits["patient_id"].is_unique
     assert set(splits["patient_id"]) == set(nodules["patient_id"])
@@ -75,8 +85,8 @@ def test_each_patient_of_lidc_idri_is_in_exactly_one_part(tmp_path, four):
     )
 
 
-def test_the_parts_of_lidc_idri_are_balanced_in_size_diameter_and_malignancy(tmp_path, four):
-    splits = run_split_patients(four, tmp_path / "splits.csv")
+def test_the_parts_of_lidc_idri_are_balanced_in_size_diameter_and_malignancy(four, split_of_four):
+    splits = read_table(split_of_four, "splits")
     nodules = read_table(four, "nodules")
     parts = nodules.merge(splits, on="patient_id").groupby("part")
     shares = parts.size() / len(nodules)
@@ -119,9 +129,9 @@ def test_every_part_holds_a_patient_and_every_patient_is_in_one(numbers, folds, 
     assert ("test" in shares) == (fraction > 0)
 
 
-def test_the_seed_alone_changes_the_split(tmp_path, four):
-    first = run_split_patients(four, tmp_path / "a.csv")
-    assert (tmp_path / "a.csv").read_bytes() == bytes_of(four, tmp_path / "b.csv", seed=0)
+def test_the_seed_alone_changes_the_split(tmp_path, four, split_of_four):
+    first = read_table(split_of_four, "splits")
+    assert split_of_four.read_bytes() == bytes_of(four, tmp_path / "b.csv", seed=0)
     other = run_split_patients(four, tmp_path / "c.csv", seed=1)
     num_moved_patients = (first["part"] != other["part"]).sum()
     assert num_moved_patients > 100
@@ -133,12 +143,12 @@ def bytes_of(nodules, out, seed) -> bytes:
     return out.read_bytes()
 
 
-def test_order_of_rows_changes_nothing(tmp_path, four):
+def test_order_of_rows_changes_nothing(tmp_path, four, split_of_four):
     nodules = read_table(four, "nodules")
     shuffled = nodules.sample(frac=1, random_state=3)
     write_table(shuffled, tmp_path / "shuffled.csv", "nodules")
     same = run_split_patients(tmp_path / "shuffled.csv", tmp_path / "b.csv")
-    pd.testing.assert_frame_equal(run_split_patients(four, tmp_path / "a.csv"), same)
+    pd.testing.assert_frame_equal(read_table(split_of_four, "splits"), same)
 
 
 def test_published_folds_are_kept_and_must_be_as_many_as_the_studys():

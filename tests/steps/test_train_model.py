@@ -3,7 +3,7 @@
 import h5py
 import pandas as pd
 import pytest
-from model_factory import history_of
+from model_factory import QUICK, history_of
 
 from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
@@ -14,7 +14,9 @@ from quorum.steps.train_model import train_model
 
 
 def test_a_network_run_writes_model_history_and_record(cohort, tmp_path):
-    flags = cohort.train_flags(cohort.write_experiment("written"), tmp_path)
+    flags = cohort.train_flags(
+        cohort.write_experiment("written", crop_vox=QUICK["crop_vox"]), tmp_path
+    )
     call_with_flags(train_model, [*flags, "--threads", "1"])
 
     history = read_table(tmp_path / "history.csv", "history")
@@ -38,7 +40,7 @@ def test_a_network_run_writes_model_history_and_record(cohort, tmp_path):
 
 
 def test_the_seed_alone_changes_the_run(cohort, tmp_path):
-    experiment = cohort.write_experiment(max_steps=2, postprocess=[])
+    experiment = cohort.write_experiment(max_steps=2, **QUICK)
 
     def losses_of(name, seed):
         cohort.train(experiment, tmp_path / name, seed=seed)
@@ -56,12 +58,12 @@ def test_the_seed_alone_changes_the_run(cohort, tmp_path):
         {"target": "random_reader", "inputs": "coverage"},
         {"target": "staple", "accumulate_batches": 2},
         {"target": "soft", "optimizer": {"name": "sgd"}, "ema_decay": 0.0},
-        {"training_crop_vox": [8, 16, 16], "max_gradient_norm": None},
+        {"crop_vox": [16, 32, 32], "training_crop_vox": [8, 16, 16], "max_gradient_norm": None},
         {"optimizer": {"name": "muon"}},
     ],
 )
 def test_other_targets_optimizers_and_crops_train_without_nan(cohort, tmp_path, changes):
-    cohort.train(cohort.write_experiment(max_steps=2, postprocess=[], **changes), tmp_path)
+    cohort.train(cohort.write_experiment(max_steps=2, **QUICK | changes), tmp_path)
     assert history_of(tmp_path)["loss"].notna().all()
 
 
@@ -84,7 +86,7 @@ def test_a_run_can_learn_from_some_samples_only(cohort, tmp_path, caplog):
     caplog.set_level("INFO")
     patients = sorted(read_table(cohort.splits, "splits").query("part == 'fold2'")["patient_id"])
     experiment = cohort.write_experiment(
-        max_steps=1, has_validation_fold=False, training_samples={"patient_id": patients}
+        max_steps=1, has_validation_fold=False, training_samples={"patient_id": patients}, **QUICK
     )
     cohort.train(experiment, tmp_path)
     # Each patient has two nodules. Without a validation fold, the training samples are validated.
@@ -112,7 +114,7 @@ def test_it_stops_early_when_nothing_gets_better(cohort, tmp_path):
         max_steps=50,
         validate_every_steps=2,
         optimizer={"learning_rate": 1e-12},
-        postprocess=[],
+        **QUICK,
     )
     cohort.train(experiment, tmp_path)
     # The validation after step 2 is the best, and those after steps 4 and 6 use up the patience.

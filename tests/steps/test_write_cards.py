@@ -1,6 +1,7 @@
 """Cards, checklists and references contain the run's own numbers, and valid links."""
 
 import re
+import shutil
 from pathlib import Path
 
 import pandas as pd
@@ -38,10 +39,14 @@ def write(folder, inputs) -> Path:
 
 
 @pytest.fixture(scope="module")
-def phantom(tmp_path_factory):
+def phantom_inputs(tmp_path_factory) -> dict[str, object]:
+    return make_card_inputs(tmp_path_factory.mktemp("inputs"))
+
+
+@pytest.fixture(scope="module")
+def phantom(phantom_inputs, tmp_path_factory):
     """The files of a phantom run."""
-    folder = tmp_path_factory.mktemp("phantom")
-    return write(folder, make_card_inputs(folder))
+    return write(tmp_path_factory.mktemp("phantom"), phantom_inputs)
 
 
 @pytest.fixture(scope="module")
@@ -221,8 +226,10 @@ def test_text_from_dicom_headers_is_escaped(real):
     assert "<script" not in page
 
 
-def test_a_run_without_scores_is_refused(tmp_path):
-    inputs = make_card_inputs(tmp_path)
+def test_a_run_without_scores_is_refused(phantom_inputs, tmp_path):
+    tables = phantom_inputs["tables"]
+    shutil.copytree(tables[0].parent, tmp_path, dirs_exist_ok=True)
+    inputs = phantom_inputs | {"tables": [tmp_path / path.name for path in tables]}
     for path in tmp_path.glob("scores-*.csv"):
         path.write_text(path.read_text().splitlines()[0] + "\n")
     with pytest.raises(InputError, match="the scores contain no nodule"):

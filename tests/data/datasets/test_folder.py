@@ -18,7 +18,7 @@ import SimpleITK as sitk
 from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
 from image_folders import make_seg, write
 from pydicom.fileset import FileSet
-from sample_steps import make_data_set
+from sample_steps import make_data_set, make_single_shard, read_dropped
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -87,10 +87,15 @@ def describe(root: Path, **more):
     (root / "dataset.json").write_text(json.dumps(description))
 
 
-def make_folder_samples(root: Path, **source) -> FolderSamples:
+def samples_of(root: Path, **source) -> SampleSet:
     """Make a folder's samples, in the folder `out` beside it."""
+    return make_single_shard(root.parent / "out", kind="folder", root=root, **source)
+
+
+def make_folder_samples(root: Path, num_shards: int = 2) -> FolderSamples:
+    """Make and check a folder's samples, in the folder `out` beside it."""
     out = root.parent / "out"
-    samples, _ = make_data_set(out, num_shards=2, kind="folder", root=root, **source)
+    samples, _ = make_data_set(out, num_shards, kind="folder", root=root)
     return FolderSamples(
         samples,
         table=read_table(out / "samples.csv", "samples"),
@@ -145,7 +150,7 @@ def test_the_decathlons_format_has_all_channels_in_one_file(tmp_path):
         "labels": {"0": "background", "1": "edema", "2": "tumour"},
     }
     (root / "dataset.json").write_text(json.dumps(description))
-    samples = make_folder_samples(root).samples
+    samples = samples_of(root)
     assert samples.arrays["image"] == (4, *SHAPE)
     assert samples.structures == ["edema", "tumour"]
     # MR has no unit, so each channel is scaled separately: the factors 1 and 4 cancel out.
@@ -161,12 +166,12 @@ def test_a_case_of_another_spacing_is_resampled_to_the_median_with_its_mask(nnun
     image, mask = (np.repeat(array, 2, axis=2) for array in make_case(0))
     write(nnunet / "imagesTr/case_0_0000.nii.gz", image, (0.5, 1.0, 3.0))
     write(nnunet / "labelsTr/case_0.nii.gz", mask, (0.5, 1.0, 3.0))
-    samples = make_folder_samples(nnunet).samples
+    samples = samples_of(nnunet)
     index = list(samples.sample_id).index("case_0")
     assert samples.shape_vox == SHAPE
     assert samples.readers(index)[0].sum() == 4 * 12 * 14
     # A given spacing (z, y, x) overrules the median: pixels of 2 mm halve the rows and columns.
-    coarser = make_folder_samples(nnunet, spacing_mm=(3, 2, 2)).samples
+    coarser = samples_of(nnunet, spacing_mm=(3, 2, 2))
     assert coarser.shape_vox == (6, 10, 12)
 
 
@@ -229,9 +234,9 @@ def test_a_pair_with_another_ending_than_dataset_json_declares_is_counted(nnunet
     image, mask = make_case(7)
     write(nnunet / "imagesTr/case_7_0000.nii", image)
     write(nnunet / "labelsTr/case_7.nii", mask)
-    made = make_folder_samples(nnunet)
-    assert len(made.table) == 6
-    assert made.samples.structures == ["liver", "tumour"]
+    samples = samples_of(nnunet)
+    assert len(samples) == 6
+    assert samples.structures == ["liver", "tumour"]
     summary = FolderSource(kind="folder", root=str(nnunet)).summary()
     assert "unused files: 2 outside the layout" in summary
 
@@ -285,7 +290,7 @@ def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
     make_rtstruct(with_rtstruct, corners, z_mm=3.0).save_as(
         root / "rt.dcm", enforce_file_format=True
     )
-    samples, table, dropped, *_, names = make_folder_samples(root)
+    samples, table, dropped, *_, names = make_folder_samples(root, num_shards=1)
     patient_of = names.set_index("sample_id")["original_patient_id"].to_dict()
     assert sorted(map(patient_of.get, table["sample_id"])) == [with_seg, with_rtstruct]
     assert [patient_of[name] for name in dropped["sample_id"]] == [without_mask]
@@ -344,7 +349,7 @@ def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, segments):
         for number in range(2):
             seg = make_seg(series, masks[..., number], f"1.2.5.{number}")
             seg.save_as(root / f"seg{number}.dcm")
-    samples = make_folder_samples(root, segments=segments).samples
+    samples = samples_of(root, segments=segments)
     assert samples.num_readers.tolist() == [2]
     readers = samples.readers(0)[0]
     # Two slices of 10 x 10 pixels by one reader, one by the other, and no third reader.
@@ -413,11 +418,11 @@ def spoil_all(root):
 )
 def test_one_bad_file_leaves_out_its_case_with_the_reason(nnunet, spoil, reason, message):
     spoil(nnunet)
-    made = make_folder_samples(nnunet)
-    row = made.dropped.set_index("sample_id").loc["case_1"]
+    samples = samples_of(nnunet)
+    row = read_dropped(nnunet.parent / "out").set_index("sample_id").loc["case_1"]
     assert row["reason"] == reason
     assert message in row["detail"]
-    assert len(made.samples) > 0
+    assert len(samples) > 0
 
 
 def test_an_unusable_folder_gives_a_one_line_error_and_no_shard(nnunet):

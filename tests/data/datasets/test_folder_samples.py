@@ -19,7 +19,7 @@ from labelled_folders import (
 )
 from model_factory import tiny_run_spec
 from PIL import Image
-from sample_steps import make_data_set, split
+from sample_steps import list_data_set, make_data_set, make_single_shard, shard_outputs, split
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -42,15 +42,17 @@ def data(tmp_path):
 
 def make(data, **settings):
     """Make a folder's samples as the target `samples` does; return them and their masks' table."""
-    samples, out = make_data_set(data.parent / "out", kind="folder", root=data, **settings)
+    out = data.parent / "out"
+    samples = make_single_shard(out, kind="folder", root=data, **settings)
+    tables = shard_outputs(out)
     require_samples(
         description=out / "description.json",
-        samples=[out / "samples.csv"],
-        structure_agreement=[out / "structure_agreement.csv"],
-        dropped=[out / "dropped.csv"],
+        samples=[tables["out_samples"]],
+        structure_agreement=[tables["out_structure_agreement"]],
+        dropped=[out / "left_out.csv", tables["out_dropped"]],
         out_dropped=out / "all_dropped.csv",
     )
-    return samples, read_table(out / "structure_agreement.csv", "structure_agreement")
+    return samples, read_table(tables["out_structure_agreement"], "structure_agreement")
 
 
 def test_a_single_lost_speck_is_listed_and_the_cost_is_measured(data):
@@ -126,7 +128,7 @@ def test_copies_share_a_part_although_resized(data):
             np.array(Image.fromarray(photo(number)).resize((80, 72))),
         )
         save(data / f"masks/d{number}.png", np.kron(ORGAN[SLICE], np.ones((2, 2), bool)))
-    make(data)
+    list_data_set(data.parent / "out", kind="folder", root=data)
     parts = split(data.parent / "out")
     assert parts.nunique() == 3
     assert all(parts[f"c{number}"] == parts[f"d{number}"] for number in range(6))
@@ -159,14 +161,15 @@ def test_good_structures_do_not_hide_a_poor_one(data, caplog):
     assert "after resampling, label 2 in c0 has a Dice of 0.67" in caplog.text
 
     masks["round_trip_dice"] = np.where(masks["structure"] == "label 2", 0.45, 1)
+    sample_table = read_table(shard_outputs(data.parent / "out")["out_samples"], "samples")
     with pytest.raises(InputError, match="label 2 is mostly lost in 2 of 2 cases"):
-        require_no_losses(read_table(data.parent / "out/samples.csv", "samples"), masks)
+        require_no_losses(sample_table, masks)
 
 
 def test_the_window_holds_a_small_bright_structure_of_few_cases(data):
     spot = box(*np.s_[4:5, 10:11, 10:12])
     masks = [ORGAN.astype(np.uint8) + spot, ORGAN, ORGAN]
     save_pairs(data, masks, image=lambda seed: np.where(spot & (seed == 0), 2000, ct(seed)))
-    make(data)
-    grid = read_table(data.parent / "out" / "grid.csv", "grid").set_index("property")
+    _, out = make_data_set(data.parent / "out", kind="folder", root=data)
+    grid = read_table(out / "grid.csv", "grid").set_index("property")
     assert grid["values"]["window"][1] == 2000

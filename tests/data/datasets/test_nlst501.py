@@ -3,7 +3,7 @@
 import numpy as np
 import pandas as pd
 import pytest
-from nlst_factory import ORIGIN_ZYX_MM, SPACING_MM, Ball, write_ct, write_read
+from nlst_factory import ORIGIN_ZYX_MM, SHAPE_VOX, SPACING_MM, Ball, write_ct, write_read
 
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
@@ -20,9 +20,9 @@ LOWER = Ball(center_mm=(12, 14, 35), radius_mm=5)
 UPPER = Ball(center_mm=(34, 35, 14), radius_mm=4)
 
 
-def list_scan(folder, reads: list[list[Ball]]):
+def list_scan(folder, reads: list[list[Ball]], num_slices: int = SHAPE_VOX[0]):
     """Write one scan with these reads; return its data set and the samples that it lists."""
-    slices = write_ct(folder, PATIENT, [LOWER, UPPER])
+    slices = write_ct(folder, PATIENT, [LOWER, UPPER], num_slices)
     for read, masks in enumerate(reads):
         write_read(slices, PATIENT, read, masks)
     source = DATASETS.parse({"kind": "nlst501", "root": str(folder)})
@@ -64,7 +64,7 @@ def test_nodules_without_one_mask_per_read_are_dropped_with_their_reason(tmp_pat
     ("reads", "reason"), [([[]] * 4, "no nodule"), ([[LOWER]] * 3, "not four reads")]
 )
 def test_a_scan_without_nodules_or_without_four_reads_is_dropped(tmp_path, reads, reason):
-    _, (scan,) = list_scan(tmp_path, reads)
+    _, (scan,) = list_scan(tmp_path, reads, num_slices=10)  # these hold all of LOWER
     assert scan.dropped.reason == reason
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 from labelled_folders import ORGAN, save_pairs
 from own_folders import HOSPITAL_ID_PREFIX, series_with_segmentations
-from sample_steps import make_data_set
+from sample_steps import make_single_shard, read_dropped
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -33,7 +33,7 @@ def cases_of_run(data, out, fold, **source) -> tuple[set[str], set[str]]:
     """Return the cases that a run learns from or chooses anything on, and those it is scored on."""
     source |= {"kind": "folder", "root": str(data)}
     study = Study.from_config({"source": source})
-    samples, _ = make_data_set(out, **source)
+    samples = make_single_shard(out, **source)
     config = study.config.split_patients
     split_patients(samples=out / "listed.parquet", out_splits=out / "splits.csv", config=config)
     run = run_samples(
@@ -91,7 +91,7 @@ def test_a_single_fold_is_kept_and_a_case_outside_the_file_is_counted(data, tmp_
     out = tmp_path / "out"
     seen, scored = cases_of_run(data, out, fold=0, splits=str(tmp_path / "mine.json"))
     assert (seen, scored) == ({"c0", "c2", "c3", "c4"}, {"c1"})
-    dropped = read_table(out / "dropped.csv", "dropped_samples")
+    dropped = read_dropped(out)
     assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [["c5", "not in the split"]]
 
 

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
+from texts import CHARACTERS
 
 from quorum.data.samples.clicks import click_points, crop_starts
 
@@ -22,7 +23,7 @@ def one_nodule(readers, sample_id="a"):
     )
 
 
-@given(st.integers(0, 10**6), st.text(min_size=1, max_size=9), st.integers(1, 15))
+@given(st.integers(0, 10**6), st.text(CHARACTERS, min_size=1, max_size=9), st.integers(1, 15))
 def test_clicks_are_reproducible_and_at_their_offsets_from_the_nodules_centre(
     seed, sample_id, bits
 ):

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 from labelled_folders import ORGAN, SLICE, follow_advice, photo, save, save_pairs
-from sample_steps import make_data_set, split
+from sample_steps import list_data_set, make_data_set, make_single_shard, split
 
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
@@ -43,7 +43,7 @@ def noisy_ball(seed: int) -> np.ndarray:
 
 def make(folder, masks, **settings):
     save_pairs(folder / "data", masks, noisy_ball)
-    return make_data_set(folder / "out", kind="folder", root=folder / "data", **settings)[0]
+    return make_single_shard(folder / "out", kind="folder", root=folder / "data", **settings)
 
 
 @pytest.mark.parametrize(
@@ -91,7 +91,11 @@ def test_dots_of_background_are_few_and_far_from_the_structure(tmp_path):
 
 @pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNDRAWN)])
 def test_the_fingerprint_sees_the_structure_and_not_the_strokes(tmp_path, labels):
-    samples = make(tmp_path, [labels, BALL.astype(np.uint8)], ignore=UNDRAWN)
+    save_pairs(tmp_path / "data", [labels, BALL.astype(np.uint8)], noisy_ball)
+    # With check_samples, which takes the fingerprint of both together.
+    samples, _ = make_data_set(
+        tmp_path / "out", kind="folder", root=tmp_path / "data", ignore=UNDRAWN
+    )
     sparse, full = (extract_fingerprint(samples, [index], (0, 1)) for index in range(2))
     assert sparse.has_sparse_masks
     assert not full.has_sparse_masks
@@ -184,12 +188,9 @@ def test_one_sparse_structure_is_enough_and_a_single_slice_is_named(tmp_path):
 
 
 def test_only_fully_drawn_patients_are_held_out(tmp_path):
-    make(
-        tmp_path,
-        [scribbles()] * 2 + [BALL.astype(np.uint8)] * 3,
-        ignore=UNDRAWN,
-        joins_copies=False,
-    )
+    root = tmp_path / "data"
+    save_pairs(root, [scribbles()] * 2 + [BALL.astype(np.uint8)] * 3, noisy_ball)
+    list_data_set(tmp_path / "out", kind="folder", root=root, ignore=UNDRAWN, joins_copies=False)
     parts = split(tmp_path / "out", num_folds=3)
     assert parts[["c0", "c1"]].tolist() == ["train", "train"]
     assert sorted(parts[["c2", "c3", "c4"]]) == ["fold0", "fold1", "fold2"]

@@ -16,14 +16,14 @@ from quorum.images.dicom_masks.structures import NamedMask, write_rtstruct, writ
 from quorum.images.scans import ScanIndex
 
 # Noise has holes, islands, and pixels at the image's edge.
-SHARES = np.random.default_rng(0).random((12, 16, 24), np.float32)
+SHARES = np.random.default_rng(0).random((6, 16, 24), np.float32)
 
 
 @pytest.fixture
 def scan(tmp_path):
     pixels = (1000 * SHARES - 900).astype(np.int16)
     uids = {"StudyInstanceUID": "2.25.7", "FrameOfReferenceUID": "2.25.8"}
-    paths = write_series(tmp_path, range(12), pixels, PixelSpacing=[0.6, 0.9], **uids)
+    paths = write_series(tmp_path, range(len(pixels)), pixels, PixelSpacing=[0.6, 0.9], **uids)
     uid = pydicom.dcmread(paths[0]).SeriesInstanceUID
     files = pd.DataFrame({"path": [path.name for path in paths]})
     files = files.assign(images_uid=uid, series_uid=uid, kind="dicom", data_kind="scan")

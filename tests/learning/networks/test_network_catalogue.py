@@ -213,7 +213,7 @@ def test_a_network_learns_two_nodules_by_heart(name):
 @torch.no_grad()
 def test_samples_of_a_probabilistic_network_differ_and_are_seeded():
     network, _ = network_for_crop("prob_unet", VOLUME)
-    image = torch.randn(1, 1, 16, 32, 32)
+    image = torch.randn(1, 1, 8, 16, 16)
 
     def sample(seed):
         return network.eval().sample(image, torch.Generator().manual_seed(seed))
@@ -228,13 +228,13 @@ def test_samples_of_a_probabilistic_network_differ_and_are_seeded():
 @torch.no_grad()
 def test_the_posterior_sees_the_mask_and_uncovered_voxels_count_for_nothing():
     network, _ = network_for_crop("prob_unet", VOLUME)
-    image = torch.randn(2, 1, 16, 32, 32)
+    image = torch.randn(2, 1, 16, 16, 16)
     voxel_weights = torch.ones_like(image)
     voxel_weights[:, :, 8:] = 0  # only the first eight slices are covered
 
     def loss(slices_with_nodule):
         mask = torch.zeros_like(image)
-        mask[:, :, slices_with_nodule, 10:20, 10:20] = 1
+        mask[:, :, slices_with_nodule, 5:10, 5:10] = 1
         torch.manual_seed(0)
         return float(network.segmentation_loss(image, mask, voxel_weights, LOSS))
 
@@ -246,7 +246,7 @@ def test_the_posterior_sees_the_mask_and_uncovered_voxels_count_for_nothing():
 @torch.no_grad()
 def test_the_position_changes_the_output_of_the_network_that_takes_it():
     network, num_inputs = network_for_crop("position_unet", VOLUME)
-    here = torch.randn(1, num_inputs, 16, 32, 32)
+    here = torch.randn(1, num_inputs, 8, 16, 16)
     # The first channel is the image, and the others hold the position.
     here[:, 1:] = -0.5
     there = here.clone()

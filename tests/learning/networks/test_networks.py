@@ -96,7 +96,8 @@ def test_a_seed_gives_the_recorded_initial_weights(name, expected):
     torch.manual_seed(0)
     digest = hashlib.sha256()
     for key, weight in build(name).state_dict().items():
-        digest.update(key.encode() + weight.contiguous().numpy().tobytes())
+        digest.update(key.encode())
+        digest.update(weight.contiguous().numpy())
     assert digest.hexdigest()[:16] == expected
 
 

@@ -73,7 +73,7 @@ def test_a_classifier_that_was_trained_in_bf16_is_scored_in_fp32(runs, tmp_path,
     monkeypatch.setattr(
         "quorum.results.prediction.loading.choose_device", lambda: torch.device("cpu")
     )
-    in_bf16 = CLASSIFIER | {"speed": {"precision": "bf16"}}
+    in_bf16 = CLASSIFIER | {"speed": {"precision": "bf16"}, "max_steps": 2}
     experiment = runs.cohort.write_experiment("in_bf16", **in_bf16)
     model = load_model(runs.cohort.train(experiment, tmp_path))
     crops = torch.rand(2, 1, *model.settings.crop_vox)
@@ -148,7 +148,7 @@ def classify_invented_columns(cohort, folder, label):
             for name, values in columns.items():
                 file[name] = values[numbers // 12 == shard_number]
     cohort = dataclasses.replace(cohort, folder=folder, shards=shards)
-    changes = CLASSIFIER | {"task": {"name": "classification", "label": label}}
+    changes = CLASSIFIER | {"task": {"name": "classification", "label": label}, "max_steps": 2}
     return train_runs(cohort, folder, "invented", folds=(0, 1), **changes).score(folder / "tables")
 
 

@@ -180,7 +180,7 @@ def test_deeper_outputs_count_half_of_the_one_before():
 )
 def test_a_network_that_offers_deep_supervision_is_trained_on_several_outputs(name, settings):
     network = build(name, deep_supervision=True, **settings)
-    image = torch.randn(1, 1, 16, 32, 32)
+    image = torch.randn(1, 1, 16, 16, 32)
     outputs = network.train()(image)
     assert len(outputs) > 1
     assert outputs[0].shape == image.shape
@@ -189,7 +189,7 @@ def test_a_network_that_offers_deep_supervision_is_trained_on_several_outputs(na
 
     final = network.eval()(image)
     assert final.shape == image.shape
-    assert torch.allclose(network.train()(image)[0], final, atol=1e-4), "the final one comes first"
+    assert torch.allclose(outputs[0], final, atol=1e-4), "the final one comes first"
 
 
 @pytest.mark.parametrize("num_readers", [2, 5])

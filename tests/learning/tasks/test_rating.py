@@ -23,6 +23,13 @@ def runs(tmp_path_factory):
     return train_rater(tmp_path_factory.mktemp("rated"))
 
 
+@pytest.fixture(scope="module")
+def masks(runs, tmp_path_factory):
+    """A segmenter's predictions for each of the runs' folds."""
+    folder = tmp_path_factory.mktemp("masks")
+    return [write_first_readers_masks(runs.cohort, folder, fold) for fold in (0, 1)]
+
+
 def test_a_distribution_over_readers_gives_their_mean_and_spread():
     values = np.array([[1, 1, 3, SCALES[name][-1]] for name in RATINGS])
     # Ratings are (nodule, rating, reader); four of eight readers are present.
@@ -71,8 +78,7 @@ def assert_unknown_diagnosis_is_left_out(scores: pd.DataFrame) -> None:
     assert first_row["num_patients"] == len(diagnoses) - 1
 
 
-def test_a_run_is_scored_with_the_masks_of_the_readers_and_of_a_model(runs, tmp_path):
-    masks = [write_first_readers_masks(runs.cohort, tmp_path, fold) for fold in (0, 1)]
+def test_a_run_is_scored_with_the_masks_of_the_readers_and_of_a_model(runs, masks, tmp_path):
     tables = runs.score(tmp_path / "tables", masks=masks)
     scores = tables["rating_scores"]
     # Eight held-out nodules, each with the readers' mask and with the model's.
@@ -87,11 +93,10 @@ def test_a_run_is_scored_with_the_masks_of_the_readers_and_of_a_model(runs, tmp_
     assert_unknown_diagnosis_is_left_out(scores)
 
 
-def test_masks_of_another_fold_are_refused(runs, tmp_path):
+def test_masks_of_another_fold_are_refused(runs, masks, tmp_path):
     """There are runs of folds 0 and 1, but no file of masks contains the samples of fold 1."""
-    masks = write_first_readers_masks(runs.cohort, tmp_path, fold=0)
     with pytest.raises(InputError, match="contains the samples of fold 1"):
-        runs.score(tmp_path / "tables", masks=[masks])
+        runs.score(tmp_path / "tables", masks=masks[:1])
 
 
 def pairs_of_equal_volume() -> pd.DataFrame:

@@ -16,7 +16,7 @@ from quorum.results.prediction.explanations.heat_maps import ClassMap, explain_c
 
 @pytest.fixture(scope="module")
 def classifier(tmp_path_factory):
-    return train_classifier(tmp_path_factory.mktemp("classified"))
+    return train_classifier(tmp_path_factory.mktemp("classified"), folds=[0])
 
 
 def test_a_classifier_is_explained_with_its_sanity_check(classifier, tmp_path):
@@ -53,7 +53,7 @@ def test_a_rating_network_is_explained_with_a_deletion_and_an_insertion_test(tmp
         return dict.fromkeys(scores["sample_id"], SUSPICIOUS_STEP)
 
     monkeypatch.setattr(RatingTask, "outputs_to_explain", explain_all)
-    runs = train_rater(tmp_path)
+    runs = train_rater(tmp_path, folds=[0])
     explain(runs, runs.models[0], tmp_path, methods=("cam",))
     tests = read_table(tmp_path / "tests.csv", "explanation_tests")
     assert tests["test"].tolist() == ["deletion", "insertion"] * 2

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 import torch
-from model_factory import NUM_FOLDS, history_of, tiny_settings, tiny_task, weights_of
+from model_factory import NUM_FOLDS, QUICK, history_of, tiny_settings, tiny_task, weights_of
 from task_runs import trainer_on
 
 from quorum.core.errors import InputError
@@ -24,6 +24,7 @@ from quorum.learning.training.store import load_store
 
 # No augmentation, dropout, schedule, averaging or post-processing: only the batches are random.
 WITHOUT_EXTRAS = {
+    "crop_vox": QUICK["crop_vox"],
     "flip_axes": [],
     "max_shift_vox": [0, 0, 0],
     "network": {"dropout": 0.0},
@@ -195,7 +196,7 @@ def test_each_epoch_ends_with_a_checkpoint_unless_the_last_one_is_too_recent(
     monkeypatch.setattr(state, "MIN_CHECKPOINT_AGE_S", min_age_s)
     monkeypatch.setattr(loop, "save_checkpoint", note_and_save)
     rarely = {"checkpoint_every_steps": 100, "validate_every_steps": 100}
-    cohort.train(cohort.write_experiment(max_steps=14, postprocess=[], **rarely), tmp_path)
+    cohort.train(cohort.write_experiment(max_steps=14, **QUICK, **rarely), tmp_path)
     # Twelve training nodules in batches of two make epochs of six steps.
     assert history_of(tmp_path)["epoch"].tolist() == [0] * 6 + [1] * 6 + [2] * 2
     assert saved_steps == expected

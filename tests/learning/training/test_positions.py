@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
-from model_factory import tiny_experiment, tiny_settings
+from model_factory import QUICK, tiny_experiment, tiny_settings
 
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
@@ -90,9 +90,7 @@ def test_the_position_network_needs_position_inputs():
 
 def test_a_network_that_is_told_its_position_trains_and_predicts(cohort, tmp_path, slices):
     network = {"name": "position_unet", "channels": [4, 8], "width": 4}
-    experiment = cohort.write_experiment(
-        inputs="position", max_steps=3, network=network, postprocess=[]
-    )
+    experiment = cohort.write_experiment(inputs="position", max_steps=3, network=network, **QUICK)
     cohort.train(experiment, tmp_path, slices=slices)
     cohort.predict(experiment, tmp_path, slices=slices)
     with open_predictions(tmp_path / "predictions.h5") as predictions:

@@ -5,6 +5,7 @@ import sys
 
 import pytest
 import yaml
+from model_factory import QUICK
 from needs import ROOT
 
 from quorum.core.files import sha256_file
@@ -16,7 +17,7 @@ from quorum.learning.training.records import GitState, load_record
 def record_path(cohort, tmp_path_factory):
     """The record of a run of one step."""
     out = tmp_path_factory.mktemp("recorded")
-    experiment = cohort.write_experiment("recorded", max_steps=1)
+    experiment = cohort.write_experiment("recorded", max_steps=1, **QUICK)
     content = yaml.safe_load(experiment.read_text()) | {"changes": {"max_steps": 1}}
     experiment.write_text(yaml.safe_dump(content))
     cohort.train(experiment, out)

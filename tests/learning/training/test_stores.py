@@ -11,7 +11,7 @@ import h5py
 import numpy as np
 import pytest
 import torch
-from model_factory import SHAPE, assert_same_run, tiny_task
+from model_factory import QUICK, SHAPE, assert_same_run, tiny_task
 from needs import ROOT
 from shard_factory import make_shard
 
@@ -45,7 +45,7 @@ def has_read_whole_samples(store: StreamedStore) -> bool:
 
 def test_streamed_cubes_give_the_very_same_run(cohort, tmp_path):
     experiment = cohort.write_experiment(
-        max_steps=4, accumulate_batches=2, target="staple", postprocess=[]
+        max_steps=4, accumulate_batches=2, target="staple", **QUICK
     )
     digests = set()
     for loading in ("memory", "workers"):

@@ -11,7 +11,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 import skimage.data
 import torch
-from model_factory import assert_same_run, tiny_settings, weights_of
+from model_factory import QUICK, assert_same_run, tiny_settings, weights_of
 from needs import ROOT
 from network_factory import build
 from safetensors.torch import save_file
@@ -115,14 +115,14 @@ def test_the_hubs_cache_is_used_and_a_truncated_file_is_refused(tmp_path, monkey
 
 def test_weights_from_a_url_are_verified_by_their_sha256(tmp_path):
     out = tmp_path / "downloaded.weights"
-    features = build("resnet", depth=10).features.state_dict()
+    network = build("resnet", num_outputs=3, depth=10)
+    features = {name: value + 1 for name, value in network.features.state_dict().items()}
     assert len(features) == 72, "as in the published file"
     path = tmp_path / "resnet_10.pth"
     # This is MedicalNet's format.
     torch.save({"state_dict": {f"module.{name}": value for name, value in features.items()}}, path)
     digest = sha256_file(path)
 
-    network = build("resnet", num_outputs=3, depth=10)
     with served(tmp_path) as server:
         url = f"{server}/resnet_10.pth"
         with pytest.raises(InputError, match="has no SHA-256"):
@@ -192,9 +192,7 @@ def test_a_tensor_named_weights_is_not_taken_for_a_state_dict(tmp_path):
 
 def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(cohort, tmp_path):
     start_from = {"weights": "pretrained", "frozen_steps": 1}
-    experiment = cohort.write_experiment(
-        start_from=start_from, max_steps=1, ema_decay=0.0, postprocess=[]
-    )
+    experiment = cohort.write_experiment(start_from=start_from, max_steps=1, ema_decay=0.0, **QUICK)
     model = load_model(cohort.train(experiment, tmp_path))
     pretrained = load_model(transfer.find_start(model.settings), task="segmentation")
     assert model.run.encoder == pretrained.settings.network

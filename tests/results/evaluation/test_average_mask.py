@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 from labelled_folders import save
-from sample_steps import make_data_set
+from sample_steps import make_single_shard
 
 from quorum.results.evaluation.average_mask import AverageMask
 
@@ -18,7 +18,7 @@ def test_it_knows_where_a_structure_usually_is_in_images_of_any_size(tmp_path):
         image = np.random.default_rng(number).integers(0, 255, mask.shape, np.uint8)
         save(tmp_path / f"data/images/c{number}.png", image)
         save(tmp_path / f"data/masks/c{number}.png", mask)
-    samples, _ = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data")
+    samples = make_single_shard(tmp_path / "out", kind="folder", root=tmp_path / "data")
     indices = [samples.index_of[f"c{number}"] for number in range(7)]
     average = AverageMask(samples, indices[:3], "majority")
     dice = [average.dice(index)[0] for index in indices[3:]]

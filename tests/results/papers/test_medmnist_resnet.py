@@ -29,6 +29,13 @@ TINY_IMAGES = LabelledImages(
 )
 
 
+@pytest.fixture
+def few_channels(monkeypatch) -> None:
+    """Spare a test the millions of weights that it doesn't count."""
+    module = "quorum.results.papers.protocols.medmnist_resnet.network"
+    monkeypatch.setattr(f"{module}._WIDTHS", (4, 8, 16, 32))
+
+
 def tiny_training() -> ResNetTraining:
     """Return a new training of the paper's 2D network, with one step per epoch."""
     return ResNetTraining(BREAST, BREAST.networks[0], 0, train=TINY_IMAGES, validation=TINY_IMAGES)
@@ -54,6 +61,7 @@ def test_a_network_has_the_known_number_of_weights(depth, convolution, num_weigh
     ("convolution", "kernel_shapes"),
     [("2.5d", [(1, 3, 3)]), ("3d", [(3, 3, 3)]), ("acs", [(1, 3, 3), (3, 1, 3), (3, 3, 1)])],
 )
+@pytest.mark.usefixtures("few_channels")
 def test_a_network_for_volumes_has_its_kernels_and_takes_odd_sizes(convolution, kernel_shapes):
     network = make_resnet(ResNetVariant(depth=18, convolution=convolution), num_classes=2).eval()
     first_convolution = network[0][0]
@@ -66,6 +74,7 @@ def test_the_learning_rate_falls_after_50_and_75_epochs():
     assert rates == pytest.approx([1e-3, 1e-3, 1e-4, 1e-4, 1e-5, 1e-5])
 
 
+@pytest.mark.usefixtures("few_channels")
 def test_the_best_epoch_keeps_its_weights_when_a_later_one_only_ties(monkeypatch):
     module = "quorum.results.papers.protocols.medmnist_resnet.training"
     monkeypatch.setattr(f"{module}.roc_auc_score", lambda *_: 0.9)

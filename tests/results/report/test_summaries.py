@@ -134,7 +134,11 @@ def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
         (classes(0.56, 0.49), "no better than always “benign”"),
     ],
 )
-def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(tables, shortfall):
+def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(
+    tables, shortfall, monkeypatch
+):
+    # The lines don't need the chart, which is slow to draw.
+    monkeypatch.setattr("quorum.results.report.sections.answer._draw_intervals", lambda *_: None)
     (file,) = MainResults(ReportInputs(tables=tables)).build().files
     *warnings, result = file.content.splitlines()
     assert result.startswith("result: ")

@@ -12,7 +12,7 @@ from quorum.screening.series.opening import open_series
 
 @pytest.fixture
 def path(tmp_path):
-    return tmp_path / "chest.nii.gz"
+    return tmp_path / "chest.nii"
 
 
 def read(path):
@@ -21,6 +21,11 @@ def read(path):
     lungs = lungs_of(scan)
     limitations = limitations_of(scan, lungs)
     return lungs, [text for text in limitations if not text.startswith("Thick slices")]
+
+
+def read_with_little_air(path):
+    """Return `read` of a chest without most of the air around its body, which only takes time."""
+    return read(crop_volume(path, x=slice(4, 67), y=slice(8, 53)))
 
 
 def stated_volume_ml(warning):
@@ -39,7 +44,7 @@ def test_whole_lungs_get_no_warning_and_bound_the_masks(path):
     ("scale", "phrase"), [(0.6, "ml of lung were found: a child"), (1.6, "Implausible lungs")]
 )
 def test_lungs_of_an_implausible_volume_get_a_warning_with_that_volume(path, scale, phrase):
-    lungs, (warning,) = read(write_chest(path, scale=scale))
+    lungs, (warning,) = read_with_little_air(write_chest(path, scale=scale))
     assert phrase in warning
     # Two ellipsoids with semi-axes of 50, 75 and 90 mm hold 2827 ml.
     assert stated_volume_ml(warning) == pytest.approx(2827 * scale**3, rel=0.1)
@@ -48,7 +53,7 @@ def test_lungs_of_an_implausible_volume_get_a_warning_with_that_volume(path, sca
 
 @pytest.mark.parametrize(("present", "missing"), [("left", "right"), ("right", "left")])
 def test_a_side_without_lung_is_named(path, present, missing):
-    lungs, (warning,) = read(write_chest(path, lungs=[present]))
+    lungs, (warning,) = read_with_little_air(write_chest(path, lungs=[present]))
     assert warning.startswith(f"Little or no aerated lung was found on the {missing}:")
     assert lungs.reach.all(), "doubtful lungs must not cut masks"
 
@@ -59,7 +64,7 @@ def test_a_side_without_lung_is_named(path, present, missing):
     ids=["fluid at the back", "a collapsed lower lobe"],
 )
 def test_a_lung_that_is_partly_airless_is_named(path, airless):
-    lungs, (warning,) = read(fill_with_tissue(write_chest(path), airless))
+    lungs, (warning,) = read_with_little_air(fill_with_tissue(write_chest(path), airless))
     assert "of the aerated lung is on the left: a lobe may be removed or collapsed" in warning
     assert lungs.reach.all(), "a click in the airless part must work"
 
@@ -74,5 +79,5 @@ def test_a_field_of_view_that_cuts_a_lung_is_reported(path):
     [(slice(10, None), "lower"), (slice(31), "upper"), (slice(10, 31), "lower and upper")],
 )
 def test_lungs_that_continue_beyond_the_scan_are_reported(path, slices, ends):
-    _, warnings = read(crop_volume(write_chest(path), z=slices))
+    _, warnings = read_with_little_air(crop_volume(write_chest(path), z=slices))
     assert warnings == [f"Partial scan: the lungs continue beyond its {ends} end."]

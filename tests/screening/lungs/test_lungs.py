@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from quorum.chest.lungs import Image, find_lungs
+from quorum.chest.lungs import Image, Mask, find_lungs
 
 _SPACING_MM = (2.0, 2.0, 2.0)
 _LUNG_HU = -850
@@ -18,6 +18,11 @@ def _body() -> Image:
     image[80:84, 28:32, 40:50] = -1000  # the main bronchi
     image[80:125, 28:32, 43:47] = -1000  # the trachea
     return image
+
+
+@pytest.fixture(scope="module")
+def plain_lungs() -> Mask:
+    return find_lungs(_body(), _SPACING_MM)
 
 
 @pytest.mark.parametrize("opening", [86, 120], ids=["tracheostomy", "nose"])
@@ -62,10 +67,10 @@ def test_a_lung_that_the_field_of_view_cuts_is_found() -> None:
 
 
 @pytest.mark.parametrize("content_hu", [-1000, -800], ids=["gas", "faeces"])
-def test_bowel_is_not_lung(content_hu: int) -> None:
+def test_bowel_is_not_lung(content_hu: int, plain_lungs: Mask) -> None:
     image = _body()
     image[2:30, 12:48, 12:78] = content_hu
-    assert np.array_equal(find_lungs(image, _SPACING_MM), find_lungs(_body(), _SPACING_MM))
+    assert np.array_equal(find_lungs(image, _SPACING_MM), plain_lungs)
 
 
 def test_gas_that_seems_to_touch_a_lung_is_not_lung() -> None:
@@ -78,10 +83,10 @@ def test_gas_that_seems_to_touch_a_lung_is_not_lung() -> None:
     assert not lungs[:36].any(), "the bubble"
 
 
-def test_a_hollow_under_the_chin_is_not_lung() -> None:
+def test_a_hollow_under_the_chin_is_not_lung(plain_lungs: Mask) -> None:
     image = _body()
     image[100:112, :20, 15:35] = _LUNG_HU
-    assert np.array_equal(find_lungs(image, _SPACING_MM), find_lungs(_body(), _SPACING_MM))
+    assert np.array_equal(find_lungs(image, _SPACING_MM), plain_lungs)
 
 
 def test_a_part_of_a_lung_that_a_tumour_cuts_off_is_found() -> None:

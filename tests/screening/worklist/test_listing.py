@@ -1,5 +1,6 @@
 """Listing a cohort: every series gets a row, and new scans cost only themselves."""
 
+import functools
 import shutil
 from pathlib import Path
 
@@ -22,16 +23,18 @@ THIN_UID = "2.25.11"
 THICK_UID = "2.25.12"
 FOLLOW_UP_UID = "2.25.13"
 OTHER_PATIENTS_UID = "2.25.21"
+# Listing opens every file, so a series has only the chest's middle slices.
+write_short_series = functools.partial(write_chest_series, slices=slice(18, 23))
 
 
 @pytest.fixture(scope="module")
 def original_scans(tmp_path_factory) -> Path:
     """P1 has a study of two series, in folders apart, and a follow-up. P2 has one series."""
     folder = tmp_path_factory.mktemp("scans")
-    write_chest_series(folder / "a", patient_id="P1", series_uid=THIN_UID)
-    write_chest_series(folder / "b", patient_id="P1", series_uid=THICK_UID, SliceThickness=7)
-    write_chest_series(folder / "c", patient_id="P1", series_uid=FOLLOW_UP_UID, date="20250101")
-    write_chest_series(folder / "d", patient_id="P2", series_uid=OTHER_PATIENTS_UID)
+    write_short_series(folder / "a", patient_id="P1", series_uid=THIN_UID)
+    write_short_series(folder / "b", patient_id="P1", series_uid=THICK_UID, SliceThickness=7)
+    write_short_series(folder / "c", patient_id="P1", series_uid=FOLLOW_UP_UID, date="20250101")
+    write_short_series(folder / "d", patient_id="P2", series_uid=OTHER_PATIENTS_UID)
     return folder
 
 
@@ -71,7 +74,7 @@ def test_each_study_is_read_once_and_only_several_dates_make_a_timeline(scans):
 
 def test_a_new_scan_opens_only_its_own_files_and_changes_no_other_shard(scans, monkeypatch):
     _, before = list_folder(scans)
-    new_files = write_chest_series(scans / "0", patient_id="P0", series_uid="2.25.1")
+    new_files = write_short_series(scans / "0", patient_id="P0", series_uid="2.25.1")
     identified = []
     surveyed = []
     survey_files = folder_survey.survey_files
@@ -113,7 +116,7 @@ def test_a_series_in_an_archive_is_chosen_and_damaged_scans_are_listed_as_unusab
     shutil.make_archive(str(scans / "cd"), "zip", scans / "d")
     shutil.rmtree(scans / "d")
     (scans / "broken.zip").write_bytes((scans / "cd.zip").read_bytes()[:1000])
-    for path in write_chest_series(scans / "cut", patient_id="P3", series_uid="2.25.31"):
+    for path in write_short_series(scans / "cut", patient_id="P3", series_uid="2.25.31"):
         path.write_bytes(path.read_bytes()[:-100])
     series, _ = list_folder(scans)
 
@@ -159,9 +162,9 @@ def test_a_ct_with_its_mask_is_no_cohort(tmp_path):
 
 
 def test_studies_without_a_patient_id_are_a_cohort(tmp_path):
-    write_chest_series(tmp_path / "a", patient_id="", series_uid="2.25.1", date="20230101")
+    write_short_series(tmp_path / "a", patient_id="", series_uid="2.25.1", date="20230101")
     assert not has_several_patients(tmp_path)
-    write_chest_series(tmp_path / "b", patient_id="", series_uid="2.25.2", date="20240101")
+    write_short_series(tmp_path / "b", patient_id="", series_uid="2.25.2", date="20240101")
     assert has_several_patients(tmp_path)
 
 
