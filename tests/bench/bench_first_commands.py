@@ -2,29 +2,57 @@
 
     python tests/bench/bench_first_commands.py OLD_CLONE NEW_CLONE run test
 
-Both clones must be fresh, without results. Their installs aren't counted. The two run one after the
-other. The machine must be idle: threads that wait for a busy core tripled a training's CPU time.
+Both clones must be fresh, without results. Their installs aren't counted. The two take turns of a
+few seconds, because a virtual machine's speed can change by a tenth from one run to the next. The
+machine must be idle: threads that wait for a busy core tripled a training's CPU time.
 """
 
 import argparse
 import os
+import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 INSTALLS = {"run": "env", "test": "test-env"}
+TURN_S = 2
 
 
-def cpu_seconds(clone: Path, target: str) -> float:
-    """Make a target in a clone, and return the CPU time of all its processes [s]."""
-    log = clone / "build" / f"{target}.log"
-    log.parent.mkdir(exist_ok=True)
-    with open(log, "w") as stream:
-        process = subprocess.Popen(["make", target], cwd=clone, stdout=stream, stderr=stream)
-        _, status, usage = os.wait4(process.pid, 0)
-    if status:
-        print(f"make {target} failed, so its time may mislead; see {log}", file=sys.stderr)
-    return usage.ru_utime + usage.ru_stime
+class Make:
+    """A target that is being made in a clone, and that only runs during its turns."""
+
+    def __init__(self, clone: Path, target: str) -> None:
+        self.log = clone / "build" / f"{target}.log"
+        self.log.parent.mkdir(exist_ok=True)
+        with open(self.log, "w") as stream:
+            self.process = subprocess.Popen(
+                ["make", target], cwd=clone, stdout=stream, stderr=stream, process_group=0
+            )
+        os.killpg(self.process.pid, signal.SIGSTOP)
+        self.cpu_s: float | None = None
+        """The CPU time of all its processes, once it has ended."""
+
+    def take_turn(self) -> None:
+        """Let it run for `TURN_S`."""
+        os.killpg(self.process.pid, signal.SIGCONT)
+        time.sleep(TURN_S)
+        has_ended, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+        if not has_ended:
+            os.killpg(self.process.pid, signal.SIGSTOP)
+            return
+        self.cpu_s = usage.ru_utime + usage.ru_stime
+        if status:
+            print(f"make failed, so its time may mislead; see {self.log}", file=sys.stderr)
+
+
+def cpu_seconds(clones: list[Path], target: str) -> list[float]:
+    """Make a target in all clones in turns, and return each one's CPU time [s]."""
+    makes = [Make(clone, target) for clone in clones]
+    while running := [make for make in makes if make.cpu_s is None]:
+        for make in running:
+            make.take_turn()
+    return [make.cpu_s for make in makes]
 
 
 def main() -> None:
@@ -40,7 +68,7 @@ def main() -> None:
     for target in options.targets:
         for clone in options.clones:
             subprocess.run(["make", "--quiet", INSTALLS[target]], cwd=clone, check=True)
-        old_s, new_s = (cpu_seconds(clone, target) for clone in options.clones)
+        old_s, new_s = cpu_seconds(options.clones, target)
         print(f"make {target}: {new_s:.0f} of {old_s:.0f} CPU s, {new_s / old_s:.2f}", flush=True)
 
 
