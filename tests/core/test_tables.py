@@ -106,6 +106,13 @@ def test_text_that_looks_like_a_spreadsheet_formula_is_escaped_in_csv(tmp_path, 
     assert text_line == written
 
 
+def test_a_name_that_parquet_cannot_hold_is_named(tmp_path):
+    latin_1_name = b"M\xfcller".decode(errors="surrogateescape")
+    frame = one_row().assign(name=pd.Series([latin_1_name], dtype=object))
+    with pytest.raises(InputError, match=r"M\\udcfcller.*UTF-8"):
+        tables.write_table(frame, tmp_path / "things.parquet", "things")
+
+
 @pytest.mark.parametrize("suffix", [".csv", ".parquet"])
 def test_missing_values_stay_missing(tmp_path, suffix):
     path = tmp_path / f"things{suffix}"

@@ -270,7 +270,11 @@ def _write_parquet(values: _Columns, path: Path, columns: list[Column]) -> None:
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    arrow_table = pa.Table.from_pandas(_as_frame(values), preserve_index=False)
+    try:
+        arrow_table = pa.Table.from_pandas(_as_frame(values), preserve_index=False)
+    except UnicodeEncodeError as error:
+        what = f"the table {path.name} would have the text {error.object!a}"
+        raise InputError(what, "text in UTF-8", "rename the file that it comes from") from error
     metadata = {**(arrow_table.schema.metadata or {}), "quorum": json.dumps(_metadata(columns))}
     arrow_table = arrow_table.replace_schema_metadata(metadata)
     has_lists = any(column.dtype in _ITEM_TYPES for column in columns)

@@ -17,6 +17,7 @@ from quorum.core.yaml_files import Block
 from quorum.images.dicom.files import read_elements
 from quorum.images.dicom.pixels import local_path
 from quorum.images.dicom.series_info import SEXES, age_years, names_contrast_agent
+from quorum.images.limits import UNDEFINED_LENGTH
 
 UNKNOWN = "not known"
 
@@ -110,7 +111,8 @@ def _remove_bulk_data(dataset: Dataset) -> None:
     """Delete the elements with long values, such as overlays, in place. Sequences stay."""
     for tag in list(dataset.keys()):
         element = dataset.get_item(tag, keep_deferred=True)
-        is_long = isinstance(element, RawDataElement) and element.length > _MAX_VALUE_BYTES
+        length = element.length if isinstance(element, RawDataElement) else 0
+        is_long = length > _MAX_VALUE_BYTES and length != UNDEFINED_LENGTH
         if is_long and dataset[tag].VR != "SQ":
             del dataset[tag]
 

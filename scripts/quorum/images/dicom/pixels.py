@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import numpy as np
 import pandas as pd
@@ -283,16 +283,18 @@ def _read_file(
     """Yield slices of a file: the row, its stored values, and which are padding; raises BadFile."""
     if pixels.shape != (rows[0].num_rows, rows[0].num_columns):
         raise BadFile("changed", f"now {pixels.shape[0]} x {pixels.shape[1]} pixels")
-    frame_indices = [row.frame_index for row in rows]
-    indices = None if pd.isna(frame_indices[0]) else np.array(frame_indices, int).tolist()
+    if pd.isna(rows[0].frame_index) and pixels.num_frames > 1:
+        raise BadFile("changed", f"now {pixels.num_frames} frames")
+    frame_indices: list[Any] = [row.frame_index for row in rows]
+    indices = [0 if pd.isna(index) else int(index) for index in frame_indices]
     with unreadable():
         for row, frame in zip(rows, _decode(path, pixels, indices), strict=True):
             stored = _drop_unused_bits(frame.reshape(pixels.shape), pixels.bits_stored)
             yield row, stored, _find_padding(stored, row.padding_value, row.padding_limit)
 
 
-def _decode(path: Path, pixels: StoredPixels, indices: list[int] | None) -> Iterator[Array]:
-    """Yield some or all frames of a grey file."""
+def _decode(path: Path, pixels: StoredPixels, indices: list[int]) -> Iterator[Array]:
+    """Yield some frames of a grey file. An index may occur several times."""
     # A deflated file can't be read frame by frame, and big-endian pixels depend on their VR.
     if pixels.transfer_syntax in (DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian):
         yield from iter_pixels(read_dicom(path), indices=indices, raw=True)
