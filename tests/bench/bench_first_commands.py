@@ -49,9 +49,15 @@ class Make:
 def cpu_seconds(clones: list[Path], target: str) -> list[float]:
     """Make a target in all clones in turns, and return each one's CPU time [s]."""
     makes = [Make(clone, target) for clone in clones]
-    while running := [make for make in makes if make.cpu_s is None]:
-        for make in running:
-            make.take_turn()
+    try:
+        while running := [make for make in makes if make.cpu_s is None]:
+            for make in running:
+                make.take_turn()
+    finally:
+        # Ctrl-C doesn't reach them, and one would stay paused forever.
+        for make in makes:
+            if make.cpu_s is None:
+                os.killpg(make.process.pid, signal.SIGKILL)
     return [make.cpu_s for make in makes]
 
 
