@@ -260,6 +260,7 @@ def test_a_resampled_mr_among_cts_is_asked_about(tmp_path):
     save_pairs(tmp_path, [ORGAN] * 3)
     save(tmp_path / "images/c1.nii.gz", resampled_mr())
     follow_advice(tmp_path, "c1 don't look like HU")
+    assert describe(tmp_path).cases, "the offered line settles the question"
 
 
 @pytest.mark.parametrize("lowest_hu", [-1000, -150])
