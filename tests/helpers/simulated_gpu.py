@@ -142,10 +142,25 @@ def _refuse_mixed_devices(operation, args: tuple[object, ...], kwargs: dict[str,
         raise RuntimeError(f"Expected tensors on the same device (simulated): {operation}")
 
 
-def _convolve_in_bf16(*args: Any) -> torch.Tensor:
-    """Return `aten.convolution` of CPU tensors, computed in bf16, in the type of its input."""
-    rounded = tree_map_only(torch.Tensor, torch.Tensor.bfloat16, args)
-    return _aten.convolution(*rounded).to(args[0].dtype)
+def _convolve_pointwise(
+    image: torch.Tensor,
+    weight: torch.Tensor,
+    bias: torch.Tensor | None,
+    stride: list[int],
+    padding: list[int],
+    dilation: list[int],
+    *others: Any,
+) -> torch.Tensor:
+    """Return `aten.convolution` of CPU tensors, as if only the kernel's centre weren't zero.
+
+    The result has the usual shape. A kernel that isn't padded by half of its size is used whole.
+    """
+    sizes = weight.shape[2:]
+    axes = zip(sizes, padding, dilation, strict=True)
+    if all(size % 2 and pad == step * (size // 2) for size, pad, step in axes):
+        weight = weight[..., *(slice(size // 2, size // 2 + 1) for size in sizes)]
+        padding = [0] * len(sizes)
+    return _aten.convolution(image, weight, bias, stride, padding, dilation, *others)
 
 
 def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> Any:
@@ -170,8 +185,8 @@ def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> 
     args, kwargs = tree_map_only(GpuTensor, lambda tensor: tensor.on_host, (args, kwargs))
     if target is not None:
         kwargs["device"] = devices.CPU
-    if operation is _aten.convolution.default and _Dispatcher.convolves_in_bf16:
-        return GpuTensor(_convolve_in_bf16(*args))
+    if operation is _aten.convolution.default and _Dispatcher.convolves_pointwise:
+        return GpuTensor(_convolve_pointwise(*args))
     results = operation(*args, **kwargs)
     if target == devices.CPU:
         return results
@@ -191,7 +206,7 @@ class _Dispatcher(TorchDispatchMode):
     """Catches the operations that create a tensor on the GPU, or move one there."""
 
     owner_pid = os.getpid()
-    convolves_in_bf16 = False
+    convolves_pointwise = False
     is_apple = False
 
     def __torch_dispatch__(self, operation, types, args=(), kwargs=None):
@@ -226,7 +241,7 @@ def simulated_gpu(
     memory_mb: int = MEMORY_MB,
     *,
     total_mb: int = MEMORY_MB,
-    convolves_in_bf16: bool = False,
+    convolves_pointwise: bool = False,
     is_apple: bool = False,
 ) -> Iterator[torch.device]:
     """Give this process a GPU, which Quorum then chooses as it would a real one.
@@ -234,8 +249,8 @@ def simulated_gpu(
     Args:
         memory_mb: Free memory that the GPU reports, in MiB.
         total_mb: All of its memory.
-        convolves_in_bf16: Whether convolutions round to bf16, as on tensor cores. On a CPU that has
-            bf16, a large network then takes a third of the time.
+        convolves_pointwise: Whether convolutions use only their kernel's centre. A large network is
+            then quick on any CPU, and its tensors keep their shapes, but its output means nothing.
         is_apple: Whether it is Apple's GPU, and not NVIDIA's.
 
     Yields:
@@ -254,7 +269,9 @@ def simulated_gpu(
         for name, replacement in replacements.items():
             stack.enter_context(mock.patch(name, replacement))
         stack.enter_context(mock.patch.object(_Dispatcher, "owner_pid", os.getpid()))
-        stack.enter_context(mock.patch.object(_Dispatcher, "convolves_in_bf16", convolves_in_bf16))
+        stack.enter_context(
+            mock.patch.object(_Dispatcher, "convolves_pointwise", convolves_pointwise)
+        )
         stack.enter_context(mock.patch.object(_Dispatcher, "is_apple", is_apple))
         # Choosing Apple's GPU adds a hook for all modules, which other tests mustn't inherit.
         stack.enter_context(mock.patch.dict(torch.nn.modules.module._global_forward_pre_hooks))

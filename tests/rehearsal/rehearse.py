@@ -4,10 +4,13 @@ All 559 series are simulated, small, and served by a local S3 server. The study 
 conda-forge's Python, through a real SLURM whose two nodes have a simulated GPU each and reach
 nothing but their controller. Halfway through the shards, the run is killed and started again. Only
 the number of steps and the disk budget differ from the study's own settings. The profile
-also gives heat maps a GPU. To meet its time limit, it needs two idle cores that have bf16.
+also gives heat maps a GPU. To meet its time limit, it needs two idle cores.
 
-It needs Linux, root, and micromamba, mamba or conda. The networks learn nothing, so the report's
-numbers mean nothing. `--patients 12` is a short trial, with four shards and one run per experiment.
+The networks learn nothing, and the simulated GPU convolves with only the centre of each kernel, so
+the report's numbers mean nothing.
+
+It needs Linux, root, and micromamba, mamba or conda. `--patients 12` is a short trial, with four
+shards and one run per experiment.
 """
 
 import argparse
@@ -38,7 +41,6 @@ from workflow_copy import ON_SIMULATED_GPU, ROOT, change, copy_project, failed_l
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.download.disk_space import CUBE_MB
-from quorum.learning.training.precision import has_fast_bf16
 
 LIMIT_MINUTES = 90
 NUM_SERIES = 559
@@ -85,7 +87,7 @@ class Rehearsal:
         return inherited | {
             "PATH": f"{self.python.parent}{os.pathsep}{os.environ['PATH']}",
             "PYTHONPATH": os.pathsep.join(import_folders),
-            "SIMULATED_GPU_BF16": str(int(has_fast_bf16("cpu"))),
+            "SIMULATED_GPU_POINTWISE": "1",
         }
 
     def start(self, *flags: str) -> subprocess.Popen:

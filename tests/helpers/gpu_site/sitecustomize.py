@@ -3,7 +3,7 @@
 Only scripts with QUORUM_DEVICE=cuda get one: on a cluster, those that ask for a GPU. The simulation
 starts when they import the module that chooses the device, so that other jobs don't load torch.
 The probe at a run's start gets one too. SIMULATED_GPU_MB sets the GPU's free memory, and
-SIMULATED_GPU_BF16=1 makes its convolutions coarser and faster.
+SIMULATED_GPU_POINTWISE=1 makes its convolutions fast and wrong; see `simulated_gpu`.
 """
 
 import contextlib
@@ -21,8 +21,8 @@ def start_simulation():
     from simulated_gpu import MEMORY_MB, simulated_gpu
 
     memory_mb = int(os.environ.get("SIMULATED_GPU_MB", MEMORY_MB))
-    convolves_in_bf16 = os.environ.get("SIMULATED_GPU_BF16") == "1"
-    _open_contexts.enter_context(simulated_gpu(memory_mb, convolves_in_bf16=convolves_in_bf16))
+    convolves_pointwise = os.environ.get("SIMULATED_GPU_POINTWISE") == "1"
+    _open_contexts.enter_context(simulated_gpu(memory_mb, convolves_pointwise=convolves_pointwise))
 
 
 class SimulatingFinder:

@@ -1,5 +1,6 @@
 """The choice of device for each kind of machine, and what a job is told if it has no GPU."""
 
+import copy
 import logging
 import os
 import runpy
@@ -170,6 +171,19 @@ def test_importing_the_package_on_a_mac_enables_torchs_fallback_to_the_cpu(monke
     monkeypatch.setattr(os, "environ", {})
     runpy.run_path(str(ROOT / "scripts/quorum/__init__.py"))
     assert os.environ["PYTORCH_ENABLE_MPS_FALLBACK"] == "1"
+
+
+@pytest.mark.parametrize("kind", [torch.nn.Conv3d, torch.nn.ConvTranspose3d])
+def test_the_rehearsals_gpu_convolves_with_only_the_kernels_centre(kind):
+    convolution = kind(2, 4, kernel_size=3, stride=2, padding=1).requires_grad_(False)
+    image = torch.rand(1, 2, 5, 6, 7)
+    with simulated_gpu(convolves_pointwise=True) as gpu:
+        result = copy.deepcopy(convolution).to(gpu)(image.to(gpu)).cpu()
+
+    is_centre = torch.zeros(3, 3, 3)
+    is_centre[1, 1, 1] = 1
+    convolution.weight *= is_centre
+    torch.testing.assert_close(result, convolution(image))
 
 
 def test_the_cpu_can_be_requested_but_no_unknown_device(choose_on):
