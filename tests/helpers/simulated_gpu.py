@@ -153,7 +153,8 @@ def _convolve_pointwise(
 ) -> torch.Tensor:
     """Return `aten.convolution` of CPU tensors, as if only the kernel's centre weren't zero.
 
-    The result has the usual shape. A kernel that isn't padded by half of its size is used whole.
+    The result has the usual shape. To keep that, a kernel is used whole if its size is even, or if
+    the image isn't padded by half of it.
     """
     sizes = weight.shape[2:]
     axes = zip(sizes, padding, dilation, strict=True)
@@ -249,8 +250,9 @@ def simulated_gpu(
     Args:
         memory_mb: Free memory that the GPU reports, in MiB.
         total_mb: All of its memory.
-        convolves_pointwise: Whether convolutions use only their kernel's centre. A large network is
-            then quick on any CPU, and its tensors keep their shapes, but its output means nothing.
+        convolves_pointwise: Whether the forward pass uses only each kernel's centre. The network of
+            `lidc` then takes a third of the time. Its tensors keep their shapes, but its output and
+            its gradients mean nothing.
         is_apple: Whether it is Apple's GPU, and not NVIDIA's.
 
     Yields:

@@ -174,8 +174,10 @@ def test_importing_the_package_on_a_mac_enables_torchs_fallback_to_the_cpu(monke
 
 
 @pytest.mark.parametrize("kind", [torch.nn.Conv3d, torch.nn.ConvTranspose3d])
-def test_the_rehearsals_gpu_convolves_with_only_the_kernels_centre(kind):
-    convolution = kind(2, 4, kernel_size=3, stride=2, padding=1).requires_grad_(False)
+@pytest.mark.parametrize("dilation", [1, 2])
+def test_the_rehearsals_gpu_convolves_with_only_the_kernels_centre(kind, dilation):
+    convolution = kind(2, 4, kernel_size=3, stride=2, padding=dilation, dilation=dilation)
+    convolution.requires_grad_(False)
     image = torch.rand(1, 2, 5, 6, 7)
     with simulated_gpu(convolves_pointwise=True) as gpu:
         result = copy.deepcopy(convolution).to(gpu)(image.to(gpu)).cpu()
@@ -183,6 +185,16 @@ def test_the_rehearsals_gpu_convolves_with_only_the_kernels_centre(kind):
     is_centre = torch.zeros(3, 3, 3)
     is_centre[1, 1, 1] = 1
     convolution.weight *= is_centre
+    torch.testing.assert_close(result, convolution(image))
+
+
+@pytest.mark.parametrize(("kernel_size", "padding"), [(3, 0), (2, 1)])
+def test_the_rehearsals_gpu_uses_an_unpadded_or_even_kernel_whole(kernel_size, padding):
+    convolution = torch.nn.Conv3d(2, 4, kernel_size, padding=padding).requires_grad_(False)
+    image = torch.rand(1, 2, 5, 6, 7)
+    with simulated_gpu(convolves_pointwise=True) as gpu:
+        result = copy.deepcopy(convolution).to(gpu)(image.to(gpu)).cpu()
+
     torch.testing.assert_close(result, convolution(image))
 
 
