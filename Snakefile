@@ -1,27 +1,28 @@
 # From LIDC-IDRI's CTs and four radiologists' contours to a fifth reader. The stages, and their rules:
 #
-#   1. download     download_images, check_images
-#                   The CT series that have a selected nodule, one shard at a time.
-#   2. filter       read_annotations, group_annotations, select_nodules
-#                   Keeps the 897 nodules that all four readers marked; it needs no image.
-#                   select_cohort in scripts/quorum/data/splits/criteria.py
-#   3. consensus    make_samples
-#                   Keeps each reader's mask as one bit of an array, and adds their STAPLE. From these
-#                   bits, train_model counts the consensus that it learns (`train_model.target`), and
-#                   score_segmentations the one that it scores against (`consensus`).
+#   1. filter     read_annotations, group_annotations, select_nodules
+#                 Keeps the 897 nodules that all four readers marked; it needs no image.
+#                 select_cohort in scripts/quorum/data/splits/criteria.py
+#   2. download   download_images, check_images
+#                 The CT series that have a selected nodule, one shard at a time.
+#   3. samples    make_samples, check_samples
+#                 One job does three things, so that its CTs can be deleted at once:
+#                 - Consensus. It keeps each reader's mask as one bit of an array, and adds their
+#                   STAPLE. From these bits, train_model counts the consensus that it learns
+#                   (`train_model.target`), and score_segmentations the one that it scores against
+#                   (`consensus`).
 #                   consensus_mask in scripts/quorum/agreement/consensus.py
 #                   make_targets in scripts/quorum/learning/tasks/segmentation/targets.py
-#   4. 1 mm cubes   make_samples
-#                   Resamples the image and the masks to a cube around each nodule.
+#                 - 1 mm cubes. It resamples the image and the masks to a cube around each nodule.
 #                   cut_cube in scripts/quorum/data/samples/cubes.py
-#   5. shards       make_samples, check_samples
-#                   HDF5 files. Stages 3 to 5 are one job, so that its CTs can be deleted at once.
-#   6. train        split_patients, plan_experiment, train_model
-#   7. evaluate     predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
-#   8. report       write_report
+#                 - Shards. It writes the cubes to HDF5 files.
+#   4. train      split_patients, plan_experiment, train_model
+#   5. evaluate   predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
+#   6. report     write_report
 #
-# The rules are in workflow/rules/training, and their settings in config/studies/lidc.yaml. Other
-# images, such as your own, take the same way from make_samples on. This file has the targets.
+# A stage has its rules in workflow/rules/STAGE.smk, and their scripts in scripts/STAGE. The settings
+# are in config/studies/lidc.yaml. Other images, such as your own, take the same way from
+# make_samples on. This file has the targets.
 import copy
 import sys
 from pathlib import Path

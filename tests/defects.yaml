@@ -6,7 +6,7 @@
   file: scripts/quorum/data/datasets/lidc/xml_parser.py
   old: is_inclusion, tuple(rows), tuple(columns))
   new: is_inclusion, tuple(columns), tuple(rows))
-  tests: [tests/steps/test_read_xml.py::test_contours_are_rows_and_columns_as_they_stand]
+  tests: [tests/steps/filter/test_read_xml.py::test_contours_are_rows_and_columns_as_they_stand]
 
 - name: One reader is counted twice in the same nodule
   file: scripts/quorum/data/datasets/lidc/reader_grouping.py
@@ -19,20 +19,20 @@
   old: '>= config.min_annotations'
   new: '> config.min_annotations'
   tests:
-    - tests/steps/test_select_nodules.py::test_the_default_keeps_897_and_says_where_the_others_went
+    - tests/steps/filter/test_select_nodules.py::test_the_default_keeps_897_and_says_where_the_others_went
 
 - name: Malignancy labels are inverted, suspicious nodules are called unsuspicious
   file: scripts/quorum/data/datasets/lidc/ratings.py
   old: SUSPICIOUS if average > MIDDLE else UNSUSPICIOUS
   new: SUSPICIOUS if average < MIDDLE else UNSUSPICIOUS
-  tests: [tests/steps/test_label_malignancy.py::test_each_rule_gives_its_label_to_the_same_ratings]
+  tests: [tests/steps/filter/test_label_malignancy.py::test_each_rule_gives_its_label_to_the_same_ratings]
 
 # Images
 - name: A series whose slices are seen from above is stacked upside down
   file: scripts/quorum/images/dicom/series_geometry.py
   old: return normal if normal[2] >= 0 else -normal
   new: return normal
-  tests: [tests/steps/test_check_images.py::test_slices_seen_from_above_are_stacked_towards_the_head]
+  tests: [tests/steps/download/test_check_images.py::test_slices_seen_from_above_are_stacked_towards_the_head]
 
 - name: Images with ImageOrientationPatient -1 0 0 0 -1 0 come out mirrored
   file: scripts/quorum/images/scans.py
@@ -45,14 +45,14 @@
   old: hu[index] = stored[box] * np.float64(row.slope) + row.intercept
   new: hu[index] = stored[box] * np.float64(row.slope) + slices["intercept"].iloc[0]
   tests:
-    - tests/steps/test_check_images.py::test_each_slice_has_its_own_rescale_and_only_the_box_is_returned
+    - tests/steps/download/test_check_images.py::test_each_slice_has_its_own_rescale_and_only_the_box_is_returned
 
 - name: A gap of missing slices is filled with invented image
   file: scripts/quorum/images/dicom/series_geometry.py
   old: halves_mm = np.where(is_gap, half_spacing_mm, steps_mm / 2)
   new: halves_mm = steps_mm / 2
   tests:
-    - tests/steps/test_check_images.py::test_slices_never_overlap_and_never_reach_over_half_a_gap
+    - tests/steps/download/test_check_images.py::test_slices_never_overlap_and_never_reach_over_half_a_gap
 
 # Masks and consensus
 - name: Masks are shifted by one voxel against the image
@@ -81,7 +81,7 @@
 
 # Shards and splits
 - name: Nodules that can't be cut out vanish without a reason
-  file: scripts/quorum/steps/make_samples.py
+  file: scripts/quorum/steps/samples/make_samples.py
   old: tables.dropped.append(dropped_row(entry, dropped, source))
   new: continue
   tests: [tests/data/datasets/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
@@ -96,7 +96,7 @@
   file: scripts/quorum/data/splits/stratification.py
   old: indicators.groupby(samples["patient_id"].to_numpy(dtype=object))
   new: indicators.groupby(samples["images"].str[0].to_numpy(dtype=object))
-  tests: [tests/steps/test_split_patients.py::test_patients_with_two_scans_are_in_one_part]
+  tests: [tests/steps/train/test_split_patients.py::test_patients_with_two_scans_are_in_one_part]
 
 - name: The validation fold is trained on as well
   file: scripts/quorum/data/splits/split.py
@@ -106,11 +106,11 @@
     - tests/data/splits/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
 
 - name: The locked test set is scored without a frozen analysis plan
-  file: scripts/quorum/steps/score_segmentations.py
+  file: scripts/quorum/steps/evaluate/score_segmentations.py
   old: 'if run.part == TEST_PART:'
   new: 'if run.part == TEST_PART and frozen_plan:'
   tests:
-    - tests/steps/test_score_segmentations.py::test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged
+    - tests/steps/evaluate/test_score_segmentations.py::test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged
 
 # Batches and losses
 - name: Augmentation flips the image and leaves the mask as it is
@@ -154,7 +154,7 @@
   file: scripts/quorum/learning/training/loop.py
   old: _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
   new: torch.seed()
-  tests: [tests/steps/test_train_model.py::test_the_seed_alone_changes_the_run]
+  tests: [tests/steps/train/test_train_model.py::test_the_seed_alone_changes_the_run]
 
 - name: The averaged weights (EMA) are computed and never used
   file: scripts/quorum/learning/training/loop.py
@@ -186,14 +186,14 @@
   old: return probability >= self.thresholds
   new: return probability < self.thresholds
   tests:
-    - tests/steps/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
+    - tests/steps/evaluate/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: Predictions are scored against another nodule when shards come in another order
   file: scripts/quorum/results/prediction/prediction_files.py
   old: return [samples.index_of[name] for name in self.sample_id]
   new: return list(range(len(self.sample_id)))
   tests:
-    - tests/steps/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
+    - tests/steps/evaluate/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: HD95 is too low, the better of its two directions is reported
   file: scripts/quorum/agreement/measures.py
@@ -219,7 +219,7 @@
   old: '{% if data_label.is_simulated %}<p class="banner simulated"'
   new: '{% if false %}<p class="banner simulated"'
   tests:
-    - tests/steps/test_write_report.py::test_a_phantom_is_labelled_in_every_page_table_figure_and_picture
+    - tests/steps/report/test_write_report.py::test_a_phantom_is_labelled_in_every_page_table_figure_and_picture
 
 - name: Exported masks are mirrored in series with ImageOrientationPatient -1 0 0 0 -1 0
   file: scripts/quorum/images/series_masks.py
@@ -284,7 +284,7 @@
   file: scripts/quorum/data/download/idc_index.py
   old: return series[series["series_uid"].isin(series_list["series_uid"])]
   new: return series
-  tests: [tests/steps/test_list_dataset.py::test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule]
+  tests: [tests/steps/download/test_list_dataset.py::test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule]
 
 - name: "Studies: the whole brain tumour lacks its oedema"
   file: scripts/quorum/data/datasets/brain/regions.py
@@ -317,13 +317,13 @@
   tests: [tests/workflow/test_paper_studies.py::test_the_subsets_of_luna16_are_its_folds]
 
 - name: "Studies: a baseline occupies a GPU of the cluster"
-  file: workflow/rules/training/models.smk
+  file: workflow/rules/train.smk
   old: '# Measured: 680 MB and 22 s for 476 real nodules.'
   new: '**ON_GPU,'
   tests: [tests/slurm/test_profile.py::test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_request]
 
 - name: "Studies: a detector is scored without the cluster's GPU"
-  file: workflow/rules/training/models.smk
+  file: workflow/rules/train.smk
   old: "**ON_GPU,\n        # Measured: 2.0 GB and 14 minutes"
   new: '# Measured: 2.0 GB and 14 minutes'
   tests: [tests/slurm/test_profile.py::test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one]
@@ -335,7 +335,7 @@
   tests: [tests/cli/test_doctor.py::test_the_rules_own_times_must_fit_the_partitions]
 
 - name: "Studies: a rule passes a flag that its step doesn't have"
-  file: workflow/rules/training/models.smk
+  file: workflow/rules/train.smk
   old: ' --judges '
   new: ' --judge-models '
   tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]

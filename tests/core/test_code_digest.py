@@ -1,5 +1,6 @@
 """The code digest, which decides whether changed code triggers a rerun."""
 
+from script_files import step_modules
 import pytest
 
 from quorum.core import code_digest as code
@@ -260,4 +261,4 @@ def test_no_bundled_step_depends_on_the_whole_package(root, monkeypatch):
     """It would if it imported by a computed name, and every upgrade would then repeat it."""
     forget_files()
     monkeypatch.setattr(code, "_whole_package", pytest.fail)
-    code.code_digest(*(f"quorum.steps.{path.stem}" for path in root.glob("scripts/*.py")))
+    code.code_digest(*step_modules(root))

@@ -1,5 +1,6 @@
 """Bad images: one-line errors, no partial outputs, limited memory, other series unaffected."""
 
+from script_files import script_files
 import resource
 import subprocess
 import sys
@@ -36,7 +37,7 @@ MEMORY_BYTES = 2 << 30  # of address space, with libraries; the sizes claimed be
 def run_script(script, flags):
     """Run a script as a user would, with limited memory; return the finished process."""
     return subprocess.run(
-        [sys.executable, ROOT / "scripts" / f"{script}.py", *arguments(flags)],
+        [sys.executable, script_files(ROOT)[script], *arguments(flags)],
         capture_output=True,
         text=True,
         timeout=120,

@@ -21,9 +21,9 @@ from quorum.config.cohort import GroupingConfig
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.datasets.lidc.annotations import describe_annotations
-from quorum.steps.group_annotations import group_annotations
-from quorum.steps.list_series import list_series
-from quorum.steps.read_annotations import read_annotations
+from quorum.steps.filter.group_annotations import group_annotations
+from quorum.steps.filter.list_series import list_series
+from quorum.steps.filter.read_annotations import read_annotations
 
 SliceContour = tuple[float, np.ndarray, np.ndarray]
 """z [mm], rows and columns."""

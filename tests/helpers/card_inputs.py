@@ -20,7 +20,7 @@ from quorum.learning.training.records import (
 )
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.comparison import NO_CLAIM
-from quorum.steps.describe_splits import describe_splits
+from quorum.steps.report.describe_splits import describe_splits
 from quorum.study_config import StudyConfig
 
 SHAPE = (20, 40, 40)

@@ -13,7 +13,7 @@ from quorum.core.files import MANIFEST_NAME, sha256_file
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.download.series import DownloadConfig
 from quorum.data.samples.listing import write_listing
-from quorum.steps.download_images import download_images
+from quorum.steps.download.download_images import download_images
 
 SHARD = "shard00"
 
@@ -83,7 +83,7 @@ class RemoteShard:
         """Return the command line that does the same as `download`."""
         values = self.write_inputs() | {"source": "idc", "endpoint": self.endpoint} | settings
         flags = {f"--{name.replace('_', '-')}": value for name, value in values.items()}
-        return [sys.executable, str(ROOT / "scripts" / "download_images.py"), *arguments(flags)]
+        return [sys.executable, str(ROOT / "scripts/download/download_images.py"), *arguments(flags)]
 
     def digests(self) -> dict[tuple[str, str], str]:
         """Return each downloaded file's SHA-256 by series and name; the manifest must agree."""

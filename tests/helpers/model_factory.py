@@ -156,7 +156,7 @@ class Cohort:
         }
 
     def train_flags(self, experiment: Path, out: Path) -> list[str]:
-        """Return `train_arguments` as a command line for scripts/train_model.py."""
+        """Return `train_arguments` as a command line for scripts/train/train_model.py."""
         flags = []
         for name, value in self.train_arguments(experiment, out).items():
             values = value if isinstance(value, list) else [value]
@@ -165,7 +165,7 @@ class Cohort:
 
     def train(self, experiment: Path, out: Path, **arguments) -> Path:
         """Run the step train_model, with some arguments replaced; return the model's path."""
-        from quorum.steps.train_model import train_model
+        from quorum.steps.train.train_model import train_model
 
         train_model(**self.train_arguments(experiment, out) | arguments)
         return out / "model.pt"
@@ -183,7 +183,7 @@ class Cohort:
 
         `offsets` [mm] and `flips` are its settings, and `arguments` replace any of its arguments.
         """
-        from quorum.steps.predict_samples import predict_samples
+        from quorum.steps.evaluate.predict_samples import predict_samples
 
         defaults = {
             "experiment": experiment,

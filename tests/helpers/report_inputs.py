@@ -28,8 +28,8 @@ from quorum.learning.tasks.classification.measures import (
     confusion_matrix,
     summarize,
 )
-from quorum.steps.compare_experiments import compare_experiments
-from quorum.steps.score_segmentations import score_segmentations
+from quorum.steps.evaluate.compare_experiments import compare_experiments
+from quorum.steps.evaluate.score_segmentations import score_segmentations
 from quorum.study_config import StudyConfig
 
 EXPERIMENTS = ("threshold", "unet")

@@ -1,5 +1,6 @@
 """The step that each rule's script calls, and whether it accepts the rule's command."""
 
+from script_files import script_files
 import importlib
 import re
 
@@ -8,11 +9,8 @@ from steps_in_process import Command
 
 from quorum.core.command_line import parse_flags
 
-SCRIPTS = {
-    path.stem: path
-    for pattern in ("scripts/*.py", "workflow/extensions/*/scripts/*.py")
-    for path in sorted(ROOT.glob(pattern))
-}
+EXTENSION_SCRIPTS = sorted(ROOT.glob("workflow/extensions/*/scripts/*.py"))
+SCRIPTS = script_files(ROOT) | {path.stem: path for path in EXTENSION_SCRIPTS}
 
 
 def step_module(rule: str) -> str:

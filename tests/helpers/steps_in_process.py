@@ -20,8 +20,8 @@ from quorum.jobs.hooks import JOB_VARIABLES
 
 REPORT_RULES = ("explain_predictions", "write_cards", "write_report")
 _MAX_CHECKPOINTS = 2
-# Such as `python scripts/split_patients.py --seed 0 > split_patients.log 2>&1`.
-_COMMAND = re.compile(r"python (\S*scripts/\w+\.py) (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$", re.M)
+# Such as `python scripts/train/split_patients.py --seed 0 > split_patients.log 2>&1`.
+_COMMAND = re.compile(r"python (\S*scripts/\S+\.py) (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$", re.M)
 
 
 class Command(NamedTuple):

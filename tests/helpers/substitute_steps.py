@@ -1,5 +1,6 @@
 """Steps that only create their outputs, to test the real rules and Snakemake in a few seconds."""
 
+from script_files import script_files
 from pathlib import Path
 
 EVENTS = "events.txt"
@@ -25,7 +26,7 @@ with open("{EVENTS}", "a") as events:
 
 def substitute_steps(project: Path):
     """Replace all scripts in a copy of the project."""
-    for script in project.glob("scripts/*.py"):
+    for script in script_files(project).values():
         script.write_text(SCRIPT)
 
 

@@ -1,5 +1,6 @@
 """Each rule's command fits its step's signature, and steps start quickly."""
 
+from script_files import script_files
 import re
 import subprocess
 import sys
@@ -111,7 +112,7 @@ def commands(tmp_path_factory) -> list[Command]:
 
 def test_every_rule_has_a_script_and_the_scripts_folder_has_no_others():
     assert set(SCRIPTS) >= RULES
-    assert {path.stem for path in ROOT.glob("scripts/*.py")} <= RULES
+    assert set(script_files(ROOT)) <= RULES
 
 
 def test_the_dry_runs_cover_every_rule(commands):

@@ -83,14 +83,14 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
     assert "download_images" in rules_run(project)
 
     rules = project / "workflow" / "rules"
-    edit(rules / "training" / "splits.smk", '" --out-splits ', '" --edited --out-splits ')
-    edit(rules / "training" / "download.smk", '" --out-manifest ', '" --edited --out-manifest ')
-    edit(rules / "training" / "samples.smk", '" --out-pairs ', '" --edited --out-pairs ')
+    edit(rules / "train.smk", '" --out-splits ', '" --edited --out-splits ')
+    edit(rules / "download.smk", '" --out-manifest ', '" --edited --out-manifest ')
+    edit(rules / "samples.smk", '" --out-pairs ', '" --edited --out-pairs ')
     printed = succeed(snakemake(project, *flags), project)
     assert rules_run(project) == ["split_patients"]
     assert printed.count("--forcerun make_samples") == 1
 
-    edit(project / "scripts" / "split_patients.py", "0.03", "0.02")
+    edit(project / "scripts/train/split_patients.py", "0.03", "0.02")
     succeed(snakemake(project, *flags), project)
     assert rules_run(project) == ["split_patients"]
 

@@ -65,7 +65,7 @@ def test_the_first_study_runs_in_the_environment_that_conda_builds(project, tmp_
     prefix = Path(os.environ.get("SNAKEMAKE_CONDA_PREFIX", tmp_path / "envs"))
     (project / "config/tiny.yaml").write_text(TINY)
     # Snakemake's own Python has the same packages, so the training has to say which one runs it.
-    script = project / "scripts/train_model.py"
+    script = project / "scripts/train/train_model.py"
     script.write_text("import sys; print(sys.prefix)\n" + script.read_text())
 
     flags = ["--sdm", "conda", "--conda-prefix", prefix]

@@ -1,5 +1,6 @@
 """The complete pipeline on four patients: its outputs, and what reruns after a change."""
 
+from script_files import step_file
 import json
 import re
 import shutil
@@ -153,7 +154,7 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     ],
 )
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
-    add_a_constant(tiny_copy / "scripts/quorum/steps" / f"{script}.py")
+    add_a_constant(step_file(tiny_copy, script))
     assert dry_run(tiny_copy) == jobs
 
 

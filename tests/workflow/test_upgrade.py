@@ -1,5 +1,6 @@
 """What a run repeats after Quorum was upgraded."""
 
+from script_files import step_file, step_modules
 import re
 import sys
 
@@ -53,7 +54,7 @@ def edit(project, module: str, old: str, new: str):
 
 def code_digests(project) -> dict[str, str]:
     """Return the digest of each step, and of the modules in the key of a training's checkpoints."""
-    steps = [f"quorum.steps.{path.stem}" for path in project.glob("scripts/*.py")]
+    steps = step_modules(project)
     modules = [*steps, "quorum.learning.training.fit", "quorum.learning.tasks.segmentation.task"]
     code = f"from quorum.core.code_digest import code_digest; print(*map(code_digest, {modules}))"
     printed = call(project, sys.executable, "-c", code, PYTHONPATH="scripts").stdout
@@ -81,8 +82,8 @@ def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
     edit(project, "learning/training/checkpoints.py", "_NUM_KEPT = 2", "_NUM_KEPT = 3")
     after = code_digests(project)
     changed = {module for module in before if after[module] != before[module]}
-    assert {"quorum.steps.train_model", "quorum.learning.training.fit"} <= changed
-    assert not {"quorum.steps.make_samples", "quorum.steps.write_report"} & changed
+    assert {"quorum.steps.train.train_model", "quorum.learning.training.fit"} <= changed
+    assert not {"quorum.steps.samples.make_samples", "quorum.steps.report.write_report"} & changed
 
 
 def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server):
@@ -92,13 +93,13 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
     edit(project, "__init__.py", __version__, "99.0")
     edit(project, "core/errors.py", "is unknown", "isn't known")
     edit(project, "core/errors.py", "to fix it, ", "remedy: ")
-    edit(project, "../../workflow/rules/training/download.smk", " 2>&1 | tee", " 2>&1  | tee")
+    edit(project, "../../workflow/rules/download.smk", " 2>&1 | tee", " 2>&1  | tee")
     assert "Nothing to be done" in make_samples(project, source)
     study = ("--configfile", "config/studies/lung_tumours.yaml", "served.yaml")
     assert "Nothing to be done" in snakemake(project, "samples", "--dry-run", *study).stdout
 
     for step in ("list_dataset", "plan_shards", "download_images", "make_samples"):
-        edit(project, f"steps/{step}.py", "@step", "NEW = 1\n@step")
+        edit(project, step_file(project, step), "@step", "NEW = 1\n@step")
     edit(project, "images/settings.py", "    max_tilt_deg:", "    new: int = 1\n    max_tilt_deg:")
     printed = make_samples(project, source)
     assert printed.startswith("will be repeated, because their code has changed: list_dataset\n")

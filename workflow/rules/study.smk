@@ -13,24 +13,15 @@ container: "docker://condaforge/miniforge3:25.3.1-0"
 
 
 include: "common.smk"
-# Training: from images and readers' marks to evaluated models.
-include: "training/annotations.smk"
-include: "training/selection.smk"
-include: "training/readers.smk"
-include: "training/splits.smk"
-include: "training/download.smk"
-include: "training/series.smk"
-include: "training/samples.smk"
-include: "training/models.smk"
-include: "training/nnunet.smk"
-include: "training/evaluation.smk"
-include: "training/explanations.smk"
-include: "training/cards.smk"
-include: "training/papers.smk"
-# Reading: the pretrained models read a cohort's chest CTs.
-include: "reading/worklist.smk"
-# Comparing: how well readers' masks agree, and any model's with theirs.
-include: "comparing/comparison.smk"
+# The pipeline's stages. The last one, the report, follows the extensions, which add to it.
+include: "filter.smk"
+include: "download.smk"
+include: "samples.smk"
+include: "train.smk"
+include: "evaluate.smk"
+# Apart from the pipeline: reading a cohort's chest CTs, and comparing readers' masks.
+include: "ct_reader.smk"
+include: "compare.smk"
 
 
 for extension_rules in extension_files("rules.smk"):
@@ -38,7 +29,7 @@ for extension_rules in extension_files("rules.smk"):
     include: str(extension_rules)
 
 
-include: "training/report.smk"
+include: "report.smk"
 
 
 wildcard_constraints:

@@ -64,7 +64,7 @@ def export_model(
 def _require_same_code(record: RunRecord) -> None:
     """Raise an InputError if the code of train_model has changed since the run was trained."""
     trained_digest = record.made_by.get("code_digest")
-    current_digest = code_digest("quorum.steps.train_model")
+    current_digest = code_digest("quorum.steps.train.train_model")
     if trained_digest != current_digest:
         raise InputError(
             "the model was trained with different code "

@@ -52,11 +52,6 @@ def run_step(step: Callable[..., object]) -> NoReturn:
     """Call a step with the flags of this process, and exit. Every script ends with this."""
     # A job's output is its log.
     LIBRARY_LOG.setLevel(logging.DEBUG)
-    if not sys.flags.safe_path:
-        # Lightning starts this script again for each GPU. Under `as_command`'s PYTHONSAFEPATH,
-        # those processes wouldn't find the package beside it.
-        folders = [os.environ.get("PYTHONPATH"), sys.path[0]]
-        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
     with as_command():
         call_with_flags(step, sys.argv[1:])
     sys.exit(0)

@@ -32,7 +32,7 @@ def script(rule: str, project: Path = PROJECT) -> Callable[["Wildcards", "Resour
 
     Like `untracked_flags`, it reruns nothing if Quorum is installed in another place.
     """
-    path = project_file(f"scripts/{rule}.py", project)
+    path = project_file(_find_script(rule, project), project)
     return untracked(lambda wildcards: path)
 
 
@@ -51,10 +51,16 @@ def step_code(rule: str, *other_modules: str) -> str:
     """Return the digest of a step's code. As a param, it reruns the rule when the code changes.
 
     Args:
-        rule: The step's module in `quorum.steps`.
+        rule: One of Quorum's own rules.
         other_modules: Plugins that the step loads by name.
     """
-    return module_code(f"quorum.steps.{rule}", *other_modules)
+    return module_code(step_module(rule), *other_modules)
+
+
+def step_module(rule: str) -> str:
+    """Return the module of one of Quorum's own rules, such as `quorum.steps.train.train_model`."""
+    stage = _find_script(rule, PROJECT).parent.name
+    return f"quorum.steps.{stage}.{rule}"
 
 
 def module_code(*modules: str) -> str:
@@ -63,8 +69,10 @@ def module_code(*modules: str) -> str:
     A step's script, which has the name of its module, counts too.
     """
     names = [module.rpartition(".")[2] for module in modules if ".steps." in module]
-    patterns = [f"scripts/{name}.py" for name in names]
-    scripts = [path for each in patterns for path in (*PROJECT.glob(each), *extension_files(each))]
+    scripts: list[Path] = []
+    for name in names:
+        scripts += PROJECT.glob(f"scripts/*/{name}.py")
+        scripts += extension_files(f"scripts/{name}.py")
     with one_line_errors():
         return CODE_LABEL + code_digest(*modules) + "".join(map(script_digest, scripts))
 
@@ -169,6 +177,11 @@ def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
 def share_among(num_jobs: int) -> int:
     """Return a job's share of a resource that so many jobs may use at once; 0 sets no limit."""
     return _WHOLE_RESOURCE // num_jobs if num_jobs else 0
+
+
+def _find_script(rule: str, project: Path) -> Path:
+    """Quorum's scripts are in a folder for each stage, and an extension's in one folder."""
+    return next(project.glob(f"scripts/*/{rule}.py"), project / "scripts" / f"{rule}.py")
 
 
 def _gpus_per_node(resources: "ResourceList") -> int:

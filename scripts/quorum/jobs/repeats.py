@@ -8,6 +8,7 @@ from pathlib import Path
 from quorum.core import advice
 from quorum.core.code_digest import code_digest
 from quorum.jobs.events import JobStarted
+from quorum.jobs.params import step_module
 from quorum.jobs.snakemake_internals import is_for_new_code, short_reason
 from quorum.jobs.study import Study
 
@@ -41,7 +42,7 @@ def outdated_sample_lines(study: Study, folder: Path) -> list[str]:
     results = folder / study.config.results
     plugins_by_rule = {"check_images": [], "make_samples": [type(source).__module__]}
     for rule, plugins in plugins_by_rule.items():
-        current = code_digest(f"quorum.steps.{rule}", *plugins)
+        current = code_digest(step_module(rule), *plugins)
         paths = results.glob(f"{rule}/*.csv-metadata.json")
         made_by = [json.loads(path.read_bytes())["made_by"] for path in paths]
         if any(each.get("code_digest", current) != current for each in made_by):

@@ -15,7 +15,7 @@ from quorum.data.datasets.medmnist.files import read_part
 from quorum.data.datasets.medmnist.sets import SETS
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.sample import ListedSample
-from quorum.steps.download_files import download_files
+from quorum.steps.download.download_files import download_files
 
 IMAGES_PER_PART = 4
 

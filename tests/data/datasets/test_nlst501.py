@@ -12,7 +12,7 @@ from quorum.data.download.idc_index import analysis_series_uids
 from quorum.data.samples.checks import check_counts
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.source import DATASETS
-from quorum.steps.list_dataset import list_dataset
+from quorum.steps.download.list_dataset import list_dataset
 
 PATIENT = 100206
 # The scan's two nodules.

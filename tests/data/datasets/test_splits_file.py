@@ -11,7 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.splits.split import run_samples
 from quorum.jobs.study import Study
-from quorum.steps.split_patients import split_patients
+from quorum.steps.train.split_patients import split_patients
 
 NAMES = [f"c{number}" for number in range(6)]
 

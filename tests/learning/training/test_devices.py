@@ -253,7 +253,7 @@ def test_a_rule_with_a_gpu_resource_requests_cuda_unless_the_user_chose_a_device
 @pytest.mark.slow
 def test_a_training_without_its_gpu_ends_with_a_one_line_error(cohort, tmp_path):
     flags = cohort.train_flags(cohort.write_experiment(), tmp_path)
-    argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
+    argv = [sys.executable, ROOT / "scripts/train/train_model.py", *flags]
     variables = os.environ | {"QUORUM_DEVICE": "cuda", "CUDA_VISIBLE_DEVICES": ""}
     result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
     assert result.returncode == 1

@@ -44,7 +44,7 @@ def test_two_processes_train_as_one_with_twice_the_batch(
         batch_size=batch_size, accumulate_batches=accumulate_batches, **shared
     )
     flags = [*cohort.train_flags(experiment, together), "--devices", "2"]
-    argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
+    argv = [sys.executable, ROOT / "scripts/train/train_model.py", *flags]
     subprocess.run(argv, env=os.environ | {"OMP_NUM_THREADS": "1"}, check=True, timeout=300)
 
     expected = history_of(alone)

@@ -129,7 +129,7 @@ def test_changed_data_cannot_resume_a_run(cohort, tmp_path):
 
 def start_job(flags: list[str], log: Path) -> subprocess.Popen:
     """Start train_model in its own process group and folder, in a shell as its rule does."""
-    command = shlex.join([sys.executable, str(ROOT / "scripts" / "train_model.py"), *flags])
+    command = shlex.join([sys.executable, str(ROOT / "scripts/train/train_model.py"), *flags])
     working_folder = log.with_suffix(".cwd")
     working_folder.mkdir(parents=True)
     return subprocess.Popen(

@@ -248,7 +248,7 @@ def test_a_training_that_streams_reads_the_copies_and_leaves_none(cohort, tmp_pa
     node.mkdir()
     flags = cohort.train_flags(cohort.write_experiment(max_steps=1), tmp_path / "run")
     result = subprocess.run(
-        [sys.executable, ROOT / "scripts" / "train_model.py", *flags, "--loading", "workers"],
+        [sys.executable, ROOT / "scripts/train/train_model.py", *flags, "--loading", "workers"],
         env=os.environ | {"TMPDIR": str(node)},
         capture_output=True,
         text=True,

@@ -25,7 +25,7 @@ from quorum.learning.training import transfer
 from quorum.learning.training.checkpoints import load_newest
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.transfer import inspect_start, load_pretrained
-from quorum.steps.download_weights import download_weights
+from quorum.steps.train.download_weights import download_weights
 
 ZIP_DIRECTORY_SIGNATURE = b"PK\x01\x02"
 
@@ -243,7 +243,7 @@ def test_only_imagenets_weights_are_known_to_have_seen_no_patient(
 
 def test_without_the_hub_the_error_says_how_to_give_a_file_or_train_from_scratch(tmp_path):
     """The hub's variables are read on import, so this needs a process of its own."""
-    script = ROOT / "scripts" / "download_weights.py"
+    script = ROOT / "scripts/train/download_weights.py"
     flags = ["--weights", "facebook/dinov2-small", "--out-weights", tmp_path / "weights"]
     offline = {"HF_HOME": str(tmp_path / "cache"), "HF_ENDPOINT": "http://127.0.0.1:9"}
     result = subprocess.run(

@@ -23,8 +23,8 @@ from quorum.results.papers.protocols.malignancy_from_ratings.experiment import (
 )
 from quorum.results.papers.protocols.second_reader.scoring import field_of_view, score_pixels
 from quorum.results.papers.verdicts import Reproduction, Verdict
-from quorum.steps.download_files import download_files
-from quorum.steps.run_paper import run_paper
+from quorum.steps.download.download_files import download_files
+from quorum.steps.evaluate.run_paper import run_paper
 
 
 def square(start: int, side: int, *, is_inclusion: bool = True) -> Contour:

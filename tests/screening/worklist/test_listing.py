@@ -17,7 +17,7 @@ from quorum.screening.series.patient_files import has_several_patients, patient_
 from quorum.screening.worklist import folder_survey
 from quorum.screening.worklist.listing import read_series_uids
 from quorum.screening.worklist.shards import ShardAssignment
-from quorum.steps.list_scans import list_scans
+from quorum.steps.ct_reader.list_scans import list_scans
 
 THIN_UID = "2.25.11"
 THICK_UID = "2.25.12"

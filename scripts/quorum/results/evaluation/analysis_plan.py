@@ -268,7 +268,7 @@ def log_test_set_access(
         predictions_sha256=sha256_text(" ".join(map(content_digest, predictions))),
         plan_sha256=frozen.plan_sha256,
         frozen_utc=frozen.frozen_utc,
-        code_digest=code_digest("quorum.steps.score_segmentations"),
+        code_digest=code_digest("quorum.steps.evaluate.score_segmentations"),
     )
     path = folder / f"{now:%Y%m%dT%H%M%S%f}_{experiment}.json"
     write_text(path, access.model_dump_json(indent=1) + "\n")

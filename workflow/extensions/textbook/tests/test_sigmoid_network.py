@@ -5,7 +5,7 @@ import pytest
 
 from quorum.results.papers.measuring import PaperInputs
 from quorum.results.papers.paper import find_paper
-from quorum.steps.download_files import download_files
+from quorum.steps.download.download_files import download_files
 from quorum_textbook.papers.protocols.sigmoid_network.training import SigmoidLayers, summarize_runs
 
 

@@ -1,7 +1,0 @@
-"""Script of the rule accept_samples. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.accept_samples import accept_samples
-
-if __name__ == "__main__":
-    run_step(accept_samples)

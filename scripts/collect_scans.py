@@ -1,7 +1,0 @@
-"""Script of the rule collect_scans. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.collect_scans import collect_scans
-
-if __name__ == "__main__":
-    run_step(collect_scans)

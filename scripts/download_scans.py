@@ -1,7 +1,0 @@
-"""Script of the rule download_scans. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.download_scans import download_scans
-
-if __name__ == "__main__":
-    run_step(download_scans)

@@ -1,7 +1,0 @@
-"""Script of the rule find_images. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.find_images import find_images
-
-if __name__ == "__main__":
-    run_step(find_images)

@@ -1,7 +1,0 @@
-"""Script of the rule follow_nodules. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.follow_nodules import follow_nodules
-
-if __name__ == "__main__":
-    run_step(follow_nodules)

@@ -1,7 +1,0 @@
-"""Script of the rule list_scans. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.list_scans import list_scans
-
-if __name__ == "__main__":
-    run_step(list_scans)

@@ -1,7 +1,0 @@
-"""Script of the rule measure_agreement. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.measure_agreement import measure_agreement
-
-if __name__ == "__main__":
-    run_step(measure_agreement)

@@ -1,0 +1,1 @@
+"""Compare the masks of any readers and models, shard by shard."""

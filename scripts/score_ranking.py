@@ -1,7 +1,0 @@
-"""Script of the rule score_ranking. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.score_ranking import score_ranking
-
-if __name__ == "__main__":
-    run_step(score_ranking)

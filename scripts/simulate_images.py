@@ -1,7 +1,0 @@
-"""Script of the rule simulate_images. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.simulate_images import simulate_images
-
-if __name__ == "__main__":
-    run_step(simulate_images)

@@ -1,7 +1,0 @@
-"""Script of the rule train_model. `--help` describes it."""
-
-from quorum.core.command_line import run_step
-from quorum.steps.train_model import train_model
-
-if __name__ == "__main__":
-    run_step(train_model)

@@ -1,0 +1,151 @@
+"""plan_experiment: an experiment is complete and valid, or nothing is trained."""
+
+import json
+import re
+
+import pytest
+import yaml
+from model_factory import TINY, tiny_experiment
+
+from quorum.config.experiment import Experiment, experiment_paths
+from quorum.config.training import TrainingConfig
+from quorum.core.command_line import call_with_flags
+from quorum.core.errors import InputError
+from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.training.experiments import complete_experiment
+from quorum.steps.train.plan_experiment import plan_experiment
+from quorum.study_config import StudyConfig
+
+
+def test_the_file_holds_all_settings_and_reads_back(tmp_path):
+    out = tmp_path / "tiny.yaml"
+    given = {"name": "tiny", "consensus": 0.75, "settings": TINY, "changes": {"batch_size": 2}}
+    call_with_flags(plan_experiment, ["--experiment", json.dumps(given), "--out-experiment", out])
+    written = yaml.safe_load(out.read_text())
+    assert written == Experiment.read(out).to_dict()
+    assert written == Experiment.parse(given, "the test").to_dict()
+    assert set(written["settings"]) == set(TrainingConfig.model_fields)
+    assert written["settings"]["task"] == {
+        "name": "segmentation",
+        "favours_ground_glass": False,
+        "favours_hard_shapes": False,
+    }
+
+
+def fingerprint_of(largest_vox, median_vox=None, **changes):
+    median_vox = median_vox or largest_vox
+    sizes = {"median_vox": median_vox, "large_vox": median_vox, "largest_vox": largest_vox}
+    return Fingerprint(num_cases=20, spacing_mm=(1, 1, 1), window=(0, 255), **sizes, **changes)
+
+
+def write_fingerprint(path, *sizes_vox):
+    path.write_text(yaml.safe_dump(fingerprint_of(*sizes_vox).to_dict()))
+
+
+@pytest.mark.parametrize(("side", "warns"), [(2048, True), (1000, False)])
+def test_a_classifier_that_sees_only_the_centre_of_outliers_says_so(tmp_path, caplog, side, warns):
+    write_fingerprint(tmp_path / "fingerprint.yaml", [1, side, side], [1, 512, 512])
+    classifier = {"task": {"name": "classification"}, "network": {"name": "class_map"}}
+    settings = TINY | classifier | {"crop_vox": "auto"}
+    plan_experiment(
+        experiment=Experiment(name="flat", consensus="majority", settings=settings),
+        fingerprint=tmp_path / "fingerprint.yaml",
+        out_experiment=tmp_path / "flat.yaml",
+    )
+    assert ("warning: the classifier flat" in caplog.text) == warns
+    assert ("25 % of the largest images" in caplog.text) == warns
+
+
+def test_settings_given_as_auto_are_chosen_from_the_fingerprint(tmp_path):
+    write_fingerprint(tmp_path / "fingerprint.yaml", [1, 64, 48])
+    settings = TINY | {"crop_vox": "auto", "intensity_window": "auto"}
+    plan_experiment(
+        experiment=Experiment(name="flat", consensus="majority", settings=settings),
+        fingerprint=tmp_path / "fingerprint.yaml",
+        out_experiment=tmp_path / "flat.yaml",
+    )
+    chosen = Experiment.read(tmp_path / "flat.yaml").settings
+    assert chosen.crop_vox == (1, 64, 48)
+    assert chosen.intensity_window == (0, 255)
+    assert chosen.network.dimensions == 2
+
+
+@pytest.mark.slow
+def test_every_experiment_of_the_repository_is_valid():
+    names = list(experiment_paths())
+    assert {"unet", "threshold", "ball"} <= set(names)
+    study = StudyConfig()
+    cubes = fingerprint_of((40, 80, 80), are_cubes=True)
+    for name in set(names) - {"dinov2_segmenter"}:
+        complete_experiment(study.experiment(name), cubes)  # raises if it is invalid
+    pictures = fingerprint_of((1, 56, 56))
+    complete_experiment(
+        StudyConfig(train_model={"budget": 1}).experiment("dinov2_segmenter"), pictures
+    )
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"network": {"name": "strided_une"}}, "'strided_unet'"),
+        ({"network": {"chanels": [4, 8]}}, "'channels'"),
+        ({"task": {"name": "segmentatoin"}}, "'segmentatoin' is unknown; expected 'segmentation'"),
+        ({"task": {"name": "classification", "labels": "a"}}, "expected 'label'"),
+        ({"strategy": {"name": "nothing"}}, "the strategy 'nothing' is unknown"),
+        ({"losses": {"dise": 1.0}}, "'dice'"),
+        ({"losses": {"dice": 0.0, "cross_entropy": 0.0}}, "no loss"),
+        ({"max_step": 3}, "'max_steps'"),
+        ({"target": "majorty"}, "majority"),
+        ({"method": "baal"}, "ball"),
+        ({"optimizer": {"name": "adam"}}, "adamw"),
+        ({"crop_vox": [15, 32, 32]}, "multiples of [2, 2, 2]"),
+        ({"training_crop_vox": [16, 32, 34]}, "larger than"),
+        ({"network": {"strides": [2, 2]}}, "one stride fewer"),
+    ],
+)
+def test_invalid_settings_are_refused_in_one_line(changes, message):
+    with pytest.raises(InputError, match=re.escape(message)) as caught:
+        tiny_experiment(**changes)
+    assert "\n" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("network", "crop_vox", "training_crop_vox", "message"),
+    [
+        ("maxpool_unet", [16, 16, 16], None, "one voxel on the deepest level"),
+        ("swin_unetr", [64, 64, 64], [32, 32, 32], "one voxel on the deepest level"),
+        ("unetr", [32, 64, 80], None, "its image_vox, [32, 64, 64]"),
+        ("unetr", [32, 64, 64], [16, 64, 64], "its image_vox, [32, 64, 64]"),
+    ],
+)
+def test_crops_that_a_network_cannot_use_are_refused(network, crop_vox, training_crop_vox, message):
+    with pytest.raises(InputError, match=re.escape(message)) as caught:
+        tiny_experiment(
+            network={"name": network}, crop_vox=crop_vox, training_crop_vox=training_crop_vox
+        )
+    assert "\n" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("network", "crop_vox"),
+    [
+        ({"name": "maxpool_unet"}, (16, 16, 32)),
+        ({"name": "fcn"}, (32, 32, 32)),
+        ({"name": "unetr", "image_vox": [16, 32, 32]}, (16, 32, 32)),
+    ],
+)
+def test_crops_at_the_limit_of_what_a_network_can_use_are_accepted(network, crop_vox):
+    assert tiny_experiment(network=network, crop_vox=crop_vox).settings.crop_vox == crop_vox
+
+
+@pytest.mark.parametrize("content", ["", "a: [", "name: x"])
+def test_an_empty_broken_or_incomplete_file_is_refused_by_name(tmp_path, content):
+    path = tmp_path / "experiment.yaml"
+    path.write_text(content)
+    with pytest.raises(InputError, match=r"experiment\.yaml"):
+        Experiment.read(path)
+
+
+def test_a_missing_file_is_refused(tmp_path):
+    with pytest.raises(InputError, match="can't be read"):
+        Experiment.read(tmp_path / "missing.yaml")

@@ -1,0 +1,236 @@
+# Write what is shared: Table 1, exported models, their cards, and the HTML report.
+
+
+rule describe_splits:
+    """Write Table 1 for each part of the split, and the model's Dice per subgroup."""
+    input:
+        nodules=rules.select_nodules.output.nodules,
+        splits=rules.split_patients.output.splits,
+        series=rules.list_series.output.series,
+        dropped=rules.list_samples.output.dropped,
+        issues=branch(SERIES_RULE, DATA.all_shards("<results>/check_images/{shard}.csv")),
+        headers=branch(
+            SERIES_RULE, DATA.all_shards("<results>/check_images/{shard}.headers.parquet")
+        ),
+        scores=RUNS.all_runs("<results>/score_segmentations/{run}.csv"),
+    output:
+        table1="<results>/describe_splits/table1.csv",
+        performance="<results>/describe_splits/performance.csv",
+    log:
+        "<logs>/describe_splits/describe_splits.log",
+    benchmark:
+        "<benchmarks>/describe_splits/describe_splits.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        # Measured: 1 s of CPU and 200 MB for 61 series; headers are read one shard at a time.
+        mem_mb=per_attempt(1500),
+        runtime=SITE.runtime(10),
+    params:
+        script=script("describe_splits"),
+        code=step_code("describe_splits"),
+        optional=optional_inputs("series", "dropped", "issues", "headers"),
+        flags=as_flags(CONFIG.compare_experiments),
+    shell:
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " --splits {input.splits:q}"
+        " {params.optional}"
+        " --scores {input.scores:q}"
+        " --out-table1 {output.table1:q}"
+        " --out-performance {output.performance:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule export_encoder:
+    """Export the best of several encoders, with a card."""
+    input:
+        summaries=expand("<results>/score_other_tasks/{experiment}", experiment=ENCODERS),
+        models=RUNS.all_runs("<results>/train_model/{run}/model.pt", ENCODERS),
+        splits=rules.split_patients.output.splits,
+    output:
+        weights="<results>/export_encoder/encoder.pt",
+        card="<results>/export_encoder/encoder.md",
+    log:
+        "<logs>/export_encoder/export_encoder.log",
+    benchmark:
+        "<benchmarks>/export_encoder/export_encoder.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("export_encoder"),
+        code=step_code("export_encoder"),
+        templates=files_digest(CARD_TEMPLATES),
+    shell:
+        "python {params.script:q}"
+        " --summaries {input.summaries:q}"
+        " --models {input.models:q}"
+        " --splits {input.splits:q}"
+        " --out-weights {output.weights:q}"
+        " --out-card {output.card:q}"
+        " > {log:q} 2>&1"
+
+
+rule export_pretrained:
+    """Package final models as the pretrained models, with a model card."""
+    input:
+        "<results>/write_report",
+        needed_input(STUDY, needed_reports(STUDY)),
+        models=needed_input(STUDY, [*needed_final_models(STUDY), *FINAL_MODELS]),
+    output:
+        pretrained=directory("<results>/export_pretrained"),
+    log:
+        "<logs>/export_pretrained/export_pretrained.log",
+    benchmark:
+        "<benchmarks>/export_pretrained/export_pretrained.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("export_pretrained"),
+        code=step_code("export_pretrained"),
+        templates=files_digest(CARD_TEMPLATES),
+    shell:
+        "QUORUM_DEVICE=cpu python {params.script:q}"
+        " --models {input.models:q}"
+        " --out-pretrained {output.pretrained:q}"
+        " > {log:q} 2>&1"
+
+
+# The report shows a section for each kind of table that it is given.
+REPORT_TABLES += [path for path in rules.check_samples.output if path.endswith(".csv")]
+REPORT_TABLES += COHORT_TABLES.values()
+REPORT_DOCUMENTS = []
+
+if CONFIG.make_samples.shape_vox is None:
+    REPORT_TABLES += DATA.all_shards("<results>/make_samples/{shard}.pairs.csv")
+
+if RUNS.scored:
+    REPORT_DOCUMENTS += expand("<results>/write_cards/{file}", file=CARD_FILES)
+
+if EXPERIMENTS:
+    REPORT_TABLES += [
+        rules.split_patients.output.splits,
+        *rules.list_runs.output,
+        *RUNS.all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
+        *expand("<results>/score_other_tasks/{experiment}", experiment=OTHER_TASKS),
+        *expand(rules.score_ranking.output, experiment=RUNS.ranked_experiments()),
+        *RUNS.explanations("sanity.csv"),
+        *RUNS.explanations("tests.csv"),
+        *RUNS.explanations("evidence.csv"),
+    ]
+
+if SEGMENTATIONS:
+    REPORT_TABLES += [
+        *RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
+        *RUNS.scored_runs("<results>/score_segmentations/{run}.distributions.csv"),
+        *RUNS.all_runs("<results>/predict_samples/{run}.left_out.csv"),
+        *rules.compare_experiments.output,
+        *rules.judge_fifth_reader.output,
+    ]
+
+if SEGMENTATIONS and COHORT_TABLES:
+    REPORT_TABLES += rules.describe_splits.output
+
+REPORT_TABLES += expand("<results>/score_external_model/{model}", model=CONFIG.external_models)
+
+if IS_XML:
+    REPORT_TABLES.append(rules.read_xml.output.sessions)
+
+if ENCODERS:
+    REPORT_DOCUMENTS.append(rules.export_encoder.output.card)
+
+if "radiomics" in CONFIG.write_report.extras:
+    REPORT_TABLES.append(rules.score_radiomics.output.tables)
+
+
+report: "../report/captions/workflow.rst"
+
+
+rule write_cards:
+    """Write the model card, data card, methods, checklists and references."""
+    input:
+        tables=REPORT_TABLES,
+        shards=SHARD_FILES,
+        records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
+        datasets=config_file("config/datasets.yaml"),
+    output:
+        files=expand("<results>/write_cards/{file}", file=CARD_FILES),
+    log:
+        "<logs>/write_cards/write_cards.log",
+    benchmark:
+        "<benchmarks>/write_cards/write_cards.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        mem_mb=per_attempt(2000),
+        runtime=SITE.runtime(10),
+    params:
+        script=script("write_cards"),
+        code=step_code("write_cards", *plugin_modules(SUMMARIES)),
+        templates=files_digest(CARD_TEMPLATES, REPORT_TEMPLATES),
+        flags=as_flags(study=STUDY.shareable_config()),
+    shell:
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --shards {input.shards:q}"
+        " --records {input.records:q}"
+        " --datasets {input.datasets:q}"
+        " --out-files {output.files:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule write_report:
+    """Write the HTML report."""
+    input:
+        tables=REPORT_TABLES,
+        shards=SHARD_FILES,
+        predictions=[
+            *RUNS.all_runs("<results>/predict_samples/{run}.h5"),
+            *RUNS.nnunet_runs("<results>/train_nnunet/{run}.h5"),
+        ],
+        explanations=RUNS.explanations("h5"),
+        documents=REPORT_DOCUMENTS,
+        datasets=config_file("config/datasets.yaml"),
+    output:
+        report=report(
+            directory("<results>/write_report"),
+            patterns=["assets/figures/{figure}.svg"],
+            caption="../report/captions/figures.rst",
+            category="Figures",
+            labels={"figure": "{figure}"},
+        ),
+    log:
+        "<logs>/write_report/write_report.log",
+    benchmark:
+        "<benchmarks>/write_report/write_report.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        # Measured: 230 MB and 18 s for 706 real nodules and six experiments.
+        mem_mb=RESOURCES.for_samples(2000, bytes_per_vox=25),
+        runtime=SITE.runtime(20),
+    params:
+        script=script("write_report"),
+        code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),
+        templates=files_digest(THEME, PUBLISHED, *report_template_folders()),
+        flags=as_flags(
+            CONFIG.write_report,
+            study=STUDY.shareable_config(),
+            viewer=NIIVUE if NIIVUE.is_file() else None,
+            benchmarks=resolve("<benchmarks>"),
+        ),
+    shell:
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --shards {input.shards:q}"
+        " --predictions {input.predictions:q}"
+        " --explanations {input.explanations:q}"
+        " --documents {input.documents:q}"
+        " --datasets {input.datasets:q}"
+        " --out-report {output.report:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

@@ -1,0 +1,238 @@
+# Split the patients, plan each experiment, and train it for each fold and seed.
+
+
+rule split_patients:
+    """Split patients into a locked test set and balanced folds."""
+    input:
+        optional_path(CONFIG.split_patients.from_file, "split_patients.from_file") or [],
+        samples=rules.list_samples.output.samples,
+        earlier_records=STUDY.earlier.records if STUDY.earlier else [],
+        earlier_assignments=(STUDY.earlier and STUDY.earlier.assignments) or [],
+    output:
+        splits="<results>/split_patients/splits.csv",
+    log:
+        "<logs>/split_patients/split_patients.log",
+    benchmark:
+        "<benchmarks>/split_patients/split_patients.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("split_patients"),
+        code=step_code("split_patients"),
+        optional=optional_inputs("earlier_records", "earlier_assignments"),
+        # It isn't declared as an output, because Snakemake deletes those before each job.
+        assignments=resolve("<results>/split_patients/assignments.json"),
+        folds=untracked_flags(needs_folds=bool(CONFIG.run_folds)),
+        flags=as_flags(CONFIG.split_patients),
+    shell:
+        "python {params.script:q}"
+        " --samples {input.samples:q}"
+        " {params.optional}"
+        " --out-splits {output.splits:q}"
+        " --out-assignments {params.assignments:q}"
+        " {params.folds}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule plan_experiment:
+    """Write an experiment's full settings: the train_model block with the experiment's changes."""
+    input:
+        fingerprint=RUNS.fingerprint,
+    output:
+        experiment="<results>/plan_experiment/{experiment}.yaml",
+    log:
+        "<logs>/plan_experiment/{experiment}.log",
+    benchmark:
+        "<benchmarks>/plan_experiment/{experiment}.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("plan_experiment"),
+        code=step_code("plan_experiment"),
+        optional=optional_inputs("fingerprint"),
+        flags=RUNS.experiment_flag,
+    shell:
+        "python {params.script:q}"
+        " {params.optional}"
+        " --out-experiment {output.experiment:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule download_weights:
+    """Download and check an experiment's starting weights, from the Hugging Face hub or a URL."""
+    input:
+        experiment=RUNS.plan_of_weights,
+    output:
+        weights="<results>/download_weights/{experiment}.weights",
+    log:
+        "<logs>/download_weights/{experiment}.log",
+    benchmark:
+        "<benchmarks>/download_weights/{experiment}.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("download_weights"),
+        optional=optional_inputs("experiment"),
+        flags=RUNS.published_weights_flags,
+    shell:
+        "python {params.script:q}"
+        " {params.optional}"
+        " --out-weights {output.weights:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule train_model:
+    """Train one run, and record its history and provenance."""
+    input:
+        rules.accept_samples.output.accepted,
+        RUNS.weights_of_needed_study,
+        experiment=rules.plan_experiment.output.experiment,
+        splits=rules.split_patients.output.splits,
+        slices=RUNS.position_slices,
+        start=RUNS.starting_model,
+        shards=SHARD_FILES,
+    output:
+        model="<results>/train_model/{experiment}/fold{fold}_seed{seed}/model.pt",
+        history="<results>/train_model/{experiment}/fold{fold}_seed{seed}/history.csv",
+        record="<results>/train_model/{experiment}/fold{fold}_seed{seed}/record.json",
+        tensorboard=directory(
+            "<results>/train_model/{experiment}/fold{fold}_seed{seed}/tensorboard"
+        ),
+    log:
+        "<logs>/train_model/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/train_model/{experiment}/fold{fold}_seed{seed}.tsv"
+    priority: 20
+    conda:
+        "../../envs/quorum.yaml"
+    # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
+    threads: RESOURCES.threads
+    resources:
+        **ON_GPU,
+        # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
+        mem_mb=RESOURCES.for_training(3500),
+        runtime=SITE.runtime(240),
+    params:
+        script=script("train_model"),
+        code=step_code("train_model"),
+        weights=RUNS.digest_of_own_weights,
+        optional=optional_inputs("slices", "start"),
+        plugins=RUNS.plugins_code,
+        python=python,
+        hardware=hardware_flags,
+        checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
+        flags=as_flags(num_folds=CONFIG.split_patients.num_folds),
+    # Only Python gets the SIGTERM: it writes a checkpoint, and tee keeps logging until it exits.
+    shell:
+        "trap '' TERM; {params.python} {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-model {output.model:q}"
+        " --out-history {output.history:q}"
+        " --out-record {output.record:q}"
+        " --out-tensorboard {output.tensorboard:q}"
+        " --checkpoints {params.checkpoints:q}"
+        " --fold {wildcards.fold}"
+        " --seed {wildcards.seed}"
+        " --threads {threads}"
+        " {params.hardware}"
+        " {params.flags}"
+        " 2>&1 | tee {log:q}"
+
+
+# Baselines need no GPU. With rules of their own, they don't get what a profile sets for networks.
+use rule train_model as fit_baseline with:
+    log:
+        "<logs>/fit_baseline/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/fit_baseline/{experiment}/fold{fold}_seed{seed}.tsv"
+    wildcard_constraints:
+        experiment=one_of(BASELINES),
+    resources:
+        # Measured: 680 MB and 22 s for 476 real nodules.
+        mem_mb=per_attempt(3500),
+        runtime=SITE.runtime(60),
+
+
+ruleorder: fit_baseline > train_model
+
+
+rule train_nnunet:
+    """Train nnU-Net on the same samples and folds, with a stated, small budget."""
+    input:
+        rules.accept_samples.output.accepted,
+        branch(RUNS.is_native, DATA.all_shards(IMAGE_FOLDER)),
+        splits=rules.split_patients.output.splits,
+        shards=SHARD_FILES,
+        nodules=branch(RUNS.is_native, rules.select_nodules.output.nodules),
+        slices=branch(RUNS.is_native, DATA.all_shards("<results>/check_images/{shard}.parquet")),
+        contours=branch(RUNS.is_native, rules.read_annotations.output.contours),
+    output:
+        predictions="<results>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.h5",
+        record="<results>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.json",
+    log:
+        "<logs>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.tsv"
+    wildcard_constraints:
+        nnunet="|".join(NNUNET_VARIANTS),
+    conda:
+        "../../envs/quorum.yaml"
+    threads: 2
+    resources:
+        **ON_GPU,
+        mem_mb=per_attempt(8000),
+        runtime=SITE.runtime(1440),
+    params:
+        script=script("train_nnunet"),
+        code=step_code("train_nnunet", "quorum.learning.baselines.nnunet_job"),
+        optional=optional_inputs("nodules", "slices", "contours"),
+        python=python,
+        folder=resolve("<results>/.checkpoints/{nnunet}/fold{fold}_seed{seed}"),
+        flags=RUNS.nnunet_flags,
+    shell:
+        "{params.python} {params.script:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-predictions {output.predictions:q}"
+        " --out-record {output.record:q}"
+        " --folder {params.folder:q}"
+        " --experiment {wildcards.nnunet}"
+        " --fold {wildcards.fold}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule list_runs:
+    """List all runs with settings, hardware and outcome."""
+    input:
+        records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
+    output:
+        runs="<results>/list_runs/runs.csv",
+        plans="<results>/list_runs/plans.csv",
+    log:
+        "<logs>/list_runs/list_runs.log",
+    benchmark:
+        "<benchmarks>/list_runs/list_runs.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("list_runs"),
+        code=step_code("list_runs"),
+    shell:
+        "python {params.script:q}"
+        " --records {input.records:q}"
+        " --out-runs {output.runs:q}"
+        " --out-plans {output.plans:q}"
+        " > {log:q} 2>&1"
