@@ -1,7 +1,7 @@
 """The code digest, which decides whether changed code triggers a rerun."""
 
-from script_files import step_modules
 import pytest
+from script_files import step_modules
 
 from quorum.core import code_digest as code
 from quorum.core.errors import InputError

@@ -1,6 +1,5 @@
 """Bad images: one-line errors, no partial outputs, limited memory, other series unaffected."""
 
-from script_files import script_files
 import resource
 import subprocess
 import sys
@@ -24,6 +23,7 @@ from image_tables import arguments, listed_nodule, run_check, write_tables
 from needs import ROOT
 from pydicom import uid
 from pydicom.sequence import Sequence
+from script_files import script_files
 
 from quorum.images.dicom.files import read_headers, read_identity
 from quorum.images.limits import BadFile

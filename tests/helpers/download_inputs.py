@@ -83,7 +83,11 @@ class RemoteShard:
         """Return the command line that does the same as `download`."""
         values = self.write_inputs() | {"source": "idc", "endpoint": self.endpoint} | settings
         flags = {f"--{name.replace('_', '-')}": value for name, value in values.items()}
-        return [sys.executable, str(ROOT / "scripts/download/download_images.py"), *arguments(flags)]
+        return [
+            sys.executable,
+            str(ROOT / "scripts/download/download_images.py"),
+            *arguments(flags),
+        ]
 
     def digests(self) -> dict[tuple[str, str], str]:
         """Return each downloaded file's SHA-256 by series and name; the manifest must agree."""

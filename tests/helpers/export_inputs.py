@@ -21,8 +21,8 @@ from quorum.data.samples.shards import SampleSet
 from quorum.images.settings import ImageChecksConfig
 from quorum.steps.download.check_images import check_images
 from quorum.steps.download.find_images import find_images
-from quorum.steps.filter.select_nodules import select_nodules
 from quorum.steps.download.simulate_images import simulate_images
+from quorum.steps.filter.select_nodules import select_nodules
 
 TURNED = "LIDC-IDRI-0262"
 """A patient whose rows and columns run backwards."""

@@ -1,10 +1,10 @@
 """The step that each rule's script calls, and whether it accepts the rule's command."""
 
-from script_files import script_files
 import importlib
 import re
 
 from needs import ROOT
+from script_files import script_files
 from steps_in_process import Command
 
 from quorum.core.command_line import parse_flags

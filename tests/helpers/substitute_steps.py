@@ -1,7 +1,8 @@
 """Steps that only create their outputs, to test the real rules and Snakemake in a few seconds."""
 
-from script_files import script_files
 from pathlib import Path
+
+from script_files import script_files
 
 EVENTS = "events.txt"
 SCRIPT = f'''\

@@ -1,6 +1,5 @@
 """Each rule's command fits its step's signature, and steps start quickly."""
 
-from script_files import script_files
 import re
 import subprocess
 import sys
@@ -8,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from rule_steps import SCRIPTS, parse_command, step_module, step_of
+from script_files import script_files
 from steps_in_process import Command, planned_commands
 from workflow_copy import ROOT, copy_project, snakemake
 

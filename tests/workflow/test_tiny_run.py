@@ -1,6 +1,5 @@
 """The complete pipeline on four patients: its outputs, and what reruns after a change."""
 
-from script_files import step_file
 import json
 import re
 import shutil
@@ -10,6 +9,7 @@ import pandas as pd
 import pytest
 import torch
 from learning import assert_segmenter_learned
+from script_files import step_file
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.files import MANIFEST_NAME

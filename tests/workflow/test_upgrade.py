@@ -1,6 +1,5 @@
 """What a run repeats after Quorum was upgraded."""
 
-from script_files import step_file, step_modules
 import re
 import sys
 
@@ -10,6 +9,7 @@ import yaml
 from dicom_factory import COLUMNS, ROWS, write_series
 from image_folders import make_seg
 from public_collections import public_collection
+from script_files import step_file, step_modules
 from workflow_copy import call, change, failed_logs, quorum, snakemake
 
 from quorum import __version__

@@ -49,7 +49,7 @@ def code_digest(*modules: str) -> str:
     """Return 16 hexadecimal digits that change when the code of these modules changes.
 
     Args:
-        modules: Dotted names, such as `quorum.steps.train.train_model`. No import statement names a
+        modules: Dotted names, such as `quorum.images.geometry`. No import statement names a
             plugin, so a rule adds the modules of those that it uses.
 
     Raises:
