@@ -104,6 +104,8 @@ nav:
       - explanations/glossary.md
       - explanations/tested.md
   - Extensions:
+      - extensions/network_zoo.md
+      - extensions/self_supervised.md
       - extensions/textbook.md
       - extensions/generation.md
       - extensions/low_dose.md

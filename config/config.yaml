@@ -7,6 +7,6 @@
 #
 #   select_nodules: {num_patients: 20}
 #   train_model: {max_steps: 2000, optimizer: {learning_rate: 0.001}}
-#   experiments: [threshold, unet, vnet]
+#   experiments: [threshold, unet, segresnet]
 source:
   kind: phantom

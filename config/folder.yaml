@@ -1,7 +1,7 @@
 # A folder of your own images. The planner chooses the recipe from them and the budget.
 #   quorum train --data my_folder
 # Results are in results/studies, in a folder of the same name. The experiments are unet if there are
-# masks, and classes if there are classes; for others, add --config 'experiments=[vnet]'.
+# masks, and classes if there are classes; for others, add --config 'experiments=[segresnet]'.
 # This is a first run of minutes. For a better model, add: --config 'train_model={budget: 6}'
 make_samples:
   shape_vox: null

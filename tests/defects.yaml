@@ -341,13 +341,13 @@
   tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
 
 - name: "Studies: the ladder names an experiment that doesn't exist"
-  file: config/studies/ladder.yaml
+  file: workflow/extensions/self_supervised/config/studies/ladder.yaml
   old: '- encoder_masked'
   new: '- encoder_masks'
   tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
 
 - name: "Studies: the ladder's crop doesn't fit its networks"
-  file: config/studies/ladder.yaml
+  file: workflow/extensions/self_supervised/config/studies/ladder.yaml
   old: 'crop_vox: [32, 32, 32]'
   new: 'crop_vox: [30, 30, 30]'
   tests: ["tests/workflow/test_studies.py::test_a_studys_networks_fit_its_crops[ladder]"]
@@ -365,7 +365,7 @@
   tests: [tests/workflow/test_studies.py::test_digits_are_classified_about_as_well_as_by_scikit_learn_and_reported]
 
 - name: "Studies: SegNet's encoder never learns"
-  file: scripts/quorum/learning/networks/segnet/model.py
+  file: workflow/extensions/network_zoo/quorum_network_zoo/networks/segnet/model.py
   old: self.pool(stage(features))
   new: self.pool(stage(features).detach())
   tests: ["tests/learning/networks/test_network_catalogue.py::test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient[segnet-(1, 64, 96)]"]

@@ -112,7 +112,7 @@ def test_a_bundle_holds_its_files_and_no_code_of_other_networks(bundle):
         "scripts/quorum/learning/networks/strided_unet.py",
         "LICENSE",
     }
-    assert not any("vnet" in name for name in names)
+    assert not any("segresnet" in name for name in names)
 
 
 def test_a_bundle_says_that_it_was_trained_on_phantoms(bundle):

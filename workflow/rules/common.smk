@@ -118,10 +118,10 @@ OTHER_TASKS = [name for name in RUNS.scored if name not in SEGMENTATIONS]
 BASELINES = [name for name in EXPERIMENTS if RUNS.settings_of(name).method != "network"]
 FINAL_MODELS = STUDY.final_models()
 ACCESS_LOG = resolve("<results>/freeze_plan/test_set_accesses")
-ENCODERS = RUNS.encoders()
 
-# The inputs of write_report. An extension's rules add their own tables.
+# The inputs of write_report. An extension's rules add their own.
 REPORT_TABLES = []
+REPORT_DOCUMENTS = []
 
 # ---- A cohort's scans ----
 

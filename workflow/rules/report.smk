@@ -43,36 +43,6 @@ rule describe_splits:
         " > {log:q} 2>&1"
 
 
-rule export_encoder:
-    """Export the best of several encoders, with a card."""
-    input:
-        summaries=expand("<results>/score_other_tasks/{experiment}", experiment=ENCODERS),
-        models=RUNS.all_runs("<results>/train_model/{run}/model.pt", ENCODERS),
-        splits=rules.split_patients.output.splits,
-    output:
-        weights="<results>/export_encoder/encoder.pt",
-        card="<results>/export_encoder/encoder.md",
-    log:
-        "<logs>/export_encoder/export_encoder.log",
-    benchmark:
-        "<benchmarks>/export_encoder/export_encoder.tsv"
-    localrule: True
-    conda:
-        "../../envs/quorum.yaml"
-    params:
-        script=script("export_encoder"),
-        code=step_code("export_encoder"),
-        templates=files_digest(CARD_TEMPLATES),
-    shell:
-        "python {params.script:q}"
-        " --summaries {input.summaries:q}"
-        " --models {input.models:q}"
-        " --splits {input.splits:q}"
-        " --out-weights {output.weights:q}"
-        " --out-card {output.card:q}"
-        " > {log:q} 2>&1"
-
-
 rule export_pretrained:
     """Package final models as the pretrained models, with a model card."""
     input:
@@ -102,13 +72,12 @@ rule export_pretrained:
 # The report shows a section for each kind of table that it is given.
 REPORT_TABLES += [path for path in rules.check_samples.output if path.endswith(".csv")]
 REPORT_TABLES += COHORT_TABLES.values()
-REPORT_DOCUMENTS = []
 
 if CONFIG.make_samples.shape_vox is None:
     REPORT_TABLES += DATA.all_shards("<results>/make_samples/{shard}.pairs.csv")
 
 if RUNS.scored:
-    REPORT_DOCUMENTS += expand("<results>/write_cards/{file}", file=CARD_FILES)
+    REPORT_DOCUMENTS = expand("<results>/write_cards/{file}", file=CARD_FILES) + REPORT_DOCUMENTS
 
 if EXPERIMENTS:
     REPORT_TABLES += [
@@ -138,9 +107,6 @@ REPORT_TABLES += expand("<results>/score_external_model/{model}", model=CONFIG.e
 
 if IS_XML:
     REPORT_TABLES.append(rules.read_xml.output.sessions)
-
-if ENCODERS:
-    REPORT_DOCUMENTS.append(rules.export_encoder.output.card)
 
 if "radiomics" in CONFIG.write_report.extras:
     REPORT_TABLES.append(rules.score_radiomics.output.tables)

@@ -153,17 +153,6 @@ def test_every_kind_of_block_uses_the_activation(block):
     assert not torch.equal(logits["relu"], logits["tanh"])
 
 
-@torch.no_grad()
-def test_googlenet_takes_299_pixels_and_adds_no_noise_in_evaluation():
-    network = build(
-        "googlenet", num_inputs=3, num_outputs=5, dimensions=2, activation="noisy"
-    ).eval()
-    image = torch.randn(1, 3, 1, 299, 299)
-    logits = network(image)
-    assert logits.shape == (1, 5)
-    assert torch.equal(logits, network(image))
-
-
 @pytest.mark.parametrize("name", [*SEGMENTERS, *names_of_kind("detector")])
 def test_a_network_has_an_experiment_of_its_own_name(name):
     text = experiment_paths()[name].read_text()
@@ -241,14 +230,3 @@ def test_the_posterior_sees_the_mask_and_uncovered_voxels_count_for_nothing():
     without_nodule = loss(slice(0, 0))
     assert loss(slice(10, 16)) == without_nodule
     assert loss(slice(2, 6)) != without_nodule
-
-
-@torch.no_grad()
-def test_the_position_changes_the_output_of_the_network_that_takes_it():
-    network, num_inputs = network_for_crop("position_unet", VOLUME)
-    here = torch.randn(1, num_inputs, 8, 16, 16)
-    # The first channel is the image, and the others hold the position.
-    here[:, 1:] = -0.5
-    there = here.clone()
-    there[:, 1:] = 0.5
-    assert not torch.equal(network.eval()(here), network(there))

@@ -16,7 +16,6 @@ from quorum.config.training import TrainingConfig
 from quorum.core.code_digest import import_closure
 from quorum.core.errors import InputError
 from quorum.learning.networks.compact_unet.model import channels_to_space, space_to_channels
-from quorum.learning.networks.segnet.model import unpool
 
 # Of the weights that the seed 0 gives, for one input and one output channel.
 WEIGHT_DIGESTS = {
@@ -125,21 +124,6 @@ def test_a_copy_of_a_2d_network_has_weights_of_its_own():
     assert not torch.equal(network(image), twin(image))
 
 
-def test_segnet_unpools_as_torch_does_and_deterministically():
-    maps = torch.randn(2, 3, 4, 6, 8, generator=torch.Generator().manual_seed(0))
-    maxima, indices = torch.nn.MaxPool3d(2, return_indices=True)(maps)
-    was_deterministic = torch.are_deterministic_algorithms_enabled()
-    try:
-        torch.use_deterministic_algorithms(False)
-        expected = torch.nn.MaxUnpool3d(2)(maxima, indices)
-        torch.use_deterministic_algorithms(True)
-        assert torch.equal(unpool(maxima, indices), expected)
-        # The check is that this doesn't raise: torch now refuses non-deterministic operations.
-        build("segnet", channels=[2, 4])(maps[:, :1, :, :4]).sum().backward()
-    finally:
-        torch.use_deterministic_algorithms(was_deterministic)
-
-
 @pytest.mark.parametrize(
     ("crop_vox", "strides"),
     [((1, 8, 12), [2, 2]), ((1, 8, 12), [1, 2]), ((6, 8, 12), [[1, 2, 2], 2])],
@@ -159,4 +143,4 @@ def test_the_compact_unets_blocks_are_a_pixel_unshuffle():
 
 def test_a_networks_layers_are_among_the_code_that_reruns_its_training():
     settings = TrainingConfig.parse({"network": {"name": "fcn"}}, "test")
-    assert "quorum.learning.networks.fcn.model" in import_closure(*settings.plugin_modules())
+    assert "quorum_network_zoo.networks.fcn.model" in import_closure(*settings.plugin_modules())

@@ -14,7 +14,6 @@ from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
 from quorum.jobs.needs import existing_inputs
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study, planned_network
-from quorum.learning.networks import FeatureSourceConfig
 
 _RANKED_TASKS = ("classification", "rating", "detection")
 """Besides those that predict masks."""
@@ -40,11 +39,6 @@ class RunInputs:
         self.segmentations = [
             name for name in self.scored if self.settings_of(name).task.predicts_masks
         ]
-
-    def encoders(self) -> list[str]:
-        """Return the experiments that train an encoder, if there are several to choose from."""
-        names = [name for name in self.scored if self._is_encoder(name)]
-        return names if len(names) > 1 else []
 
     def settings_of(self, experiment: str) -> TrainingConfig:
         """Return an experiment's full settings."""
@@ -281,8 +275,3 @@ class RunInputs:
         weights = self.settings_of(wildcards.experiment).start_from.weights
         is_needed = weights and self._study.is_from_needed_study(weights)
         return existing_inputs(self._study, [weights]) if is_needed else []
-
-    def _is_encoder(self, experiment: str) -> bool:
-        """Return whether an experiment's network is an encoder whose features others can use."""
-        network = self.settings_of(experiment).network
-        return network.kind == "encoder" and isinstance(network, FeatureSourceConfig)

@@ -1,6 +1,7 @@
 """The model card, data card, methods and checklists, from the templates in workflow/cards."""
 
 import re
+from pathlib import Path
 from typing import NamedTuple
 
 import jinja2
@@ -43,10 +44,10 @@ class Cards(NamedTuple):
     checklist_rows: list[Row]
 
 
-def card_templates() -> jinja2.Environment:
-    """Return the cards' templates."""
+def card_templates(folder: Path = CARD_TEMPLATES) -> jinja2.Environment:
+    """Return the templates of Quorum's cards, or those in an extension's folder."""
     return open_templates(
-        CARD_TEMPLATES,
+        folder,
         is_html=False,
         mean=_format_mean,
         counted=format_count,

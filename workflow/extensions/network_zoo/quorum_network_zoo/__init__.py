@@ -1,0 +1,1 @@
+"""Well-known networks, to compare with those that the pipeline uses."""

@@ -1,0 +1,1 @@
+"""The encoders, and a U-Net that starts from them."""

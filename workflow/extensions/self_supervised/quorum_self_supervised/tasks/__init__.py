@@ -1,0 +1,1 @@
+"""The task that probes an encoder for the ratings of nodules."""

@@ -1,0 +1,40 @@
+from quorum_self_supervised import ENCODER_CARD_TEMPLATES
+from quorum_self_supervised.settings import ConvEncoderConfig
+
+ENCODERS = [
+    name for name in RUNS.scored if isinstance(RUNS.settings_of(name).network, ConvEncoderConfig)
+]
+
+
+rule export_encoder:
+    """Export the best of several encoders, with a card."""
+    input:
+        summaries=expand("<results>/score_other_tasks/{experiment}", experiment=ENCODERS),
+        models=RUNS.all_runs("<results>/train_model/{run}/model.pt", ENCODERS),
+        splits=rules.split_patients.output.splits,
+    output:
+        weights="<results>/export_encoder/encoder.pt",
+        card="<results>/export_encoder/encoder.md",
+    log:
+        "<logs>/export_encoder/export_encoder.log",
+    benchmark:
+        "<benchmarks>/export_encoder/export_encoder.tsv"
+    localrule: True
+    conda:
+        "../../../envs/quorum.yaml"
+    params:
+        script=script("export_encoder", Path(workflow.snakefile).parent),
+        code=module_code("quorum_self_supervised.steps.export_encoder"),
+        templates=files_digest(ENCODER_CARD_TEMPLATES),
+    shell:
+        "python {params.script:q}"
+        " --summaries {input.summaries:q}"
+        " --models {input.models:q}"
+        " --splits {input.splits:q}"
+        " --out-weights {output.weights:q}"
+        " --out-card {output.card:q}"
+        " > {log:q} 2>&1"
+
+
+if len(ENCODERS) > 1:
+    REPORT_DOCUMENTS.append(rules.export_encoder.output.card)
