@@ -23,7 +23,7 @@ from quorum.core.tables import Row
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.learning.tasks.classification.measures import (
+from quorum.inference.diagnostic_measures import (
     calibration_bins,
     confusion_matrix,
     summarize,

@@ -28,7 +28,12 @@ codes:
     auroc_like_volume: AUROC, pairs of similar volume
     auroc_others: AUROC, against the other readers
     average_precision: average precision
+    ppv: positive predictive value
+    npv: negative predictive value
+    balanced_accuracy: balanced accuracy
+    weighted_kappa: quadratic weighted kappa
     brier: Brier score
+    calibration_in_the_large: calibration in the large
     calibration_error: calibration error
     surface_dice_1mm: surface Dice at 1 {length_unit}
   reference: &reference

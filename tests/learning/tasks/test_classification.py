@@ -181,6 +181,14 @@ def test_a_class_of_two_findings_is_two_labels(runs, tmp_path):
     assert not np.allclose(by_sample["probability"], 1), "the findings don't compete"
 
 
+@pytest.mark.parametrize("cost", ["cross_entropy", "squared"])
+def test_an_unknown_label_teaches_nothing_but_the_images_other_labels_do(cost):
+    task = tiny_task(task={"name": "classification", "label": ["mass", "fluid"], "cost": cost})
+    logits = torch.zeros(2, 2, requires_grad=True)
+    task.weighted_cost(logits, torch.tensor([[1, torch.nan], [0, 1]]), torch.ones(2)).backward()
+    assert logits.grad.sign().tolist() == [[-1, 0], [1, -1]]
+
+
 def test_the_baselines_probability_rises_with_the_diameter():
     diameter_mm = np.array([4.0, 6, 8, 10, 12, 14])
     target = np.array([[0], [0], [1], [0], [1], [1]])

@@ -120,6 +120,7 @@ def masks(gain: float, gain_low: float) -> dict[str, pd.DataFrame]:
 def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
     rows = [("all", accuracy, 100), ("benign", 0.5, 56), ("malignant", 0.5, 44)]
     summary = table("class value num_true", rows, fold=None, num_samples=100, low=low)
+    summary = summary.assign(subject="classifier", measure="accuracy")
     return {"classifier_summary": summary, "classifier_confusion": table("label", [])}
 
 

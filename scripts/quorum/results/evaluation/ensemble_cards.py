@@ -62,7 +62,7 @@ def _held_out_scores(experiment: str, files: Sequence[Path]) -> list[HeldOutScor
     if is_current(path := results / "score_other_tasks" / experiment / "classifier_summary.csv"):
         rows = read_table(path, "classifier_summary")
         rows = rows[rows["fold"].isna() & (rows["subject"] == "classifier")]
-        return _scores(rows[rows["measure"].isin(["accuracy", "auroc"])], "class")
+        return _scores(rows, "class")
     if is_current(path := results / "compare_experiments" / "summary.csv"):
         rows = read_table(path, "summary").replace({"subset": {"whole": _ALL}})
         rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]

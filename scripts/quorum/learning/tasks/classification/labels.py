@@ -23,19 +23,21 @@ class Labels(NamedTuple):
     classes: list[str]
     """The name of each output. Of two exclusive classes, only the second has one."""
     target: FloatArray
-    """float32 (samples, classes): 0 or 1, and nan for a sample without a label."""
+    """float32 (samples, classes): 0 or 1, and nan where a label is unknown."""
     negative_class: str | None = None
     """The first of two exclusive classes."""
 
     def select(self, indices: Sequence[int], part_name: str) -> list[int]:
-        """Return the `indices` whose samples have a label. `part_name` is only for the error.
+        """Return the `indices` whose samples have any label. `part_name` is only for the error.
 
         Raises:
             InputError: If they are all of one class.
         """
-        labelled = [index for index in indices if np.isfinite(self.target[index]).all()]
-        if len(np.unique(self.target[labelled], axis=0)) < 2:
-            counts = zip(self.target[labelled].sum(0).astype(int), self.classes, strict=True)
+        labelled = [index for index in indices if np.isfinite(self.target[index]).any()]
+        target = self.target[labelled]
+        has_both_values = (target == 0).any(0) & (target == 1).any(0)
+        if not has_both_values.any():
+            counts = zip((target == 1).sum(0), self.classes, strict=True)
             listed = ", ".join(f"{count} {name}" for count, name in counts)
             raise InputError(
                 f"{part_name} has {len(labelled)} samples with a label, "

@@ -17,13 +17,13 @@ from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import weighted_auc
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
+from quorum.inference import diagnostic_measures
 from quorum.inference.classes import call_classes
 from quorum.learning.tasks.classification import (
     MULTI_LABEL,
     ClassificationConfig,
     Cost,
     Label,
-    measures,
 )
 from quorum.learning.tasks.classification.calibration import (
     ClassificationCalibration,
@@ -51,7 +51,7 @@ class ClassificationBatch(NamedTuple):
     inputs: Tensor
     """(batch, channels, z, y, x)."""
     target: Tensor
-    """(batch, outputs), 0 or 1."""
+    """(batch, outputs): 0, 1, or nan for a label that is unknown."""
 
 
 class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
@@ -130,24 +130,30 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return weights (outputs,) with which a store's rare classes count as much as others."""
         target = store.columns["target"]
 
-        counts = target.sum(0).clamp(min=1)
+        counts = target.nansum(0).clamp(min=1)
         if self.is_exclusive:
             return len(target) / len(counts) / counts
         # The negatives per positive.
-        return len(target) / counts - 1
+        return target.isfinite().sum(0) / counts - 1
 
     def weighted_cost(self, logits: Tensor, target: Tensor, class_weights: Tensor) -> Tensor:
-        """Return the mean `cost` of logits and targets (n, outputs), with weights (outputs,)."""
-        weights = class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(logits)
-        if self.cost == "squared":
-            squared_errors = (logits.sigmoid() - target) ** 2
-            # A positive target has its class's weight, a negative one has 1.
-            target_weights = 1 + target * (weights - 1)
-            return (squared_errors * target_weights).mean()
+        """Return the mean `cost` of logits and targets (n, outputs), with weights (outputs,).
 
-        if self.is_exclusive:
+        Unknown targets don't count.
+        """
+        weights = class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(logits)
+        if self.is_exclusive and self.cost == "cross_entropy":
             return cross_entropy(logits, target, weight=weights)
-        return binary_cross_entropy_with_logits(logits, target, pos_weight=weights)
+
+        is_known = target.isfinite()
+        target = target.nan_to_num()
+        if self.cost == "squared":
+            costs = (logits.sigmoid() - target) ** 2
+        else:
+            costs = binary_cross_entropy_with_logits(logits, target, reduction="none")
+        # A positive target has its class's weight, a negative one has 1.
+        target_weights = is_known * (1 + target * (weights - 1))
+        return (costs * target_weights).sum() / is_known.sum()
 
     def probabilities(self, logits: Tensor, class_weights: Tensor) -> FloatArray:
         """Return `probability_tensor` as an array of float64."""
@@ -176,9 +182,8 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return the loss, and the mean AUROC over the outputs."""
         logits = self.predict_logits(predict, store)
         target = store.columns["target"]
-        unit_weights = np.ones((1, len(target)), int)
         areas = [
-            weighted_auc(class_logits, labels > 0, unit_weights)[0]
+            weighted_auc(class_logits, labels > 0, np.isfinite(labels)[None])[0]
             for class_logits, labels in zip(logits.T.numpy(), target.T.numpy(), strict=True)
         ]
         loss = self.weighted_cost(logits, target, self.class_weights(store))
@@ -219,26 +224,21 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
         is_called = call_classes(probabilities, np.array(calibration.thresholds), self.is_exclusive)
 
-        tables = []
-        for output, name in enumerate(self.run.classes):
-            table = pd.DataFrame(
-                {
-                    "sample_id": store.sample_id,
-                    "class": name,
-                    "probability": probabilities[:, output],
-                    "threshold": calibration.thresholds[output],
-                    "is_true": store.columns["target"][:, output].numpy() > 0,
-                    "is_called": is_called[:, output],
-                }
-            )
-            if calibration.diameter:
-                baseline = calibration.diameter[output]
-                table["diameter_mm"] = store.columns["diameter_mm"].numpy()
-                table["diameter_probability"] = baseline.probability(table["diameter_mm"])
-                table["diameter_called"] = table["diameter_probability"] >= baseline.threshold
-            tables.append(table)
-        label = MULTI_LABEL if self.has_several_labels else self.label
-        return pd.concat(tables).assign(label=label)
+        target = store.columns["target"].numpy()
+        classes = self.run.classes
+        table = diagnostic_measures.score_table(
+            store.sample_id, classes, target, probabilities, is_called
+        )
+        outputs = table["class"].map(classes.index).to_numpy()
+        table["threshold"] = np.take(calibration.thresholds, outputs)
+        if baselines := calibration.diameter:
+            diameter_mm = store.columns["diameter_mm"].numpy()
+            by_diameter = np.array([baseline.probability(diameter_mm) for baseline in baselines])
+            thresholds = np.array([baseline.threshold for baseline in baselines])
+            table["diameter_mm"] = diameter_mm[table.index]
+            table["diameter_probability"] = by_diameter[outputs, table.index]
+            table["diameter_called"] = table["diameter_probability"] >= thresholds[outputs]
+        return table.assign(label=MULTI_LABEL if self.has_several_labels else self.label)
 
     def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
         """Return the output of each sample's most probable predicted class, by sample id."""
@@ -253,15 +253,17 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return the scores, and the measures, calibration and confusion over all runs."""
         run_columns = scores[["experiment", "label", "data_kind"]].iloc[0].to_dict()
         is_exclusive = scores["class"].nunique() > 1 and run_columns["label"] != MULTI_LABEL
-        summary = measures.summarize(
+        summary = diagnostic_measures.summarize(
             scores, resamples=resamples, seed=seed, is_exclusive=is_exclusive
         )
-        confusion = measures.confusion_matrix(scores, is_exclusive)
+        confusion = diagnostic_measures.confusion_matrix(scores, is_exclusive)
         return {
             # Only nodules have the baseline's columns.
             "classifier_scores": scores.reindex(columns=column_names("classifier_scores")),
             "classifier_summary": summary.assign(**run_columns),
-            "classifier_calibration": measures.calibration_bins(scores).assign(**run_columns),
+            "classifier_calibration": diagnostic_measures.calibration_bins(scores).assign(
+                **run_columns
+            ),
             "classifier_confusion": confusion.assign(**run_columns),
         }
 

@@ -19,7 +19,7 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
-from quorum.learning.tasks.classification.measures import BINS
+from quorum.inference.diagnostic_measures import BINS
 
 SUSPICION = "malignancy"
 """The rating that stands for suspicion."""

@@ -1,9 +1,9 @@
-"""Classes: how many answers are right, beside always giving the most frequent one."""
-
-import math
+"""Classes: the accuracy or the AUROC, beside what is reached without the images."""
 
 import pandas as pd
 
+from quorum.core.bootstrap import Estimate
+from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_percent
@@ -13,12 +13,12 @@ from quorum.results.report.summary import (
     MainResult,
     ResultRow,
     Summary,
+    describe_interval,
     estimate_in,
     other_experiments,
     without_interval,
 )
 
-_ALL_CLASSES = "all"  # in the column `class`, if each sample has exactly one
 _SEVERAL_LABELS = "several"  # in the column `label`, if they can occur together
 _QUESTION = "Can a network tell the classes apart?"
 
@@ -35,10 +35,10 @@ class ClassificationSummary(Summary):
         It is the accuracy if each sample has exactly one class, and otherwise the AUROC.
         """
         # The rows without a fold are those that pool all runs.
-        pooled = results[results["fold"].isna()].dropna(subset="value")
+        pooled = results[results["fold"].isna()]
         experiment = self.inputs.main_experiment(pooled["experiment"])
         rows = pooled[pooled["experiment"] == experiment]
-        if _ALL_CLASSES in set(rows["class"]):
+        if "accuracy" in _estimates(rows, ALL_CLASSES):
             return self._accuracy(pooled, rows, experiment)
         return self._auroc(pooled, rows, experiment)
 
@@ -47,22 +47,26 @@ class ClassificationSummary(Summary):
 
         `pooled` has all experiments' rows over all folds, and `rows` this experiment's.
         """
-        accuracy = estimate_in(rows[rows["class"] == _ALL_CLASSES].iloc[0])
-        classes = rows[rows["class"] != _ALL_CLASSES]
+        overall = _estimates(rows, ALL_CLASSES)
+        accuracy = overall["accuracy"]
+        accuracies = pooled[(pooled["class"] == ALL_CLASSES) & (pooled["measure"] == "accuracy")]
+        details, intervals = _describe(overall, "balanced_accuracy", "weighted_kappa")
+        classes = rows[rows["class"] != ALL_CLASSES]
         commonest = classes.loc[classes["num_true"].idxmax()]
         prevalence = commonest["num_true"] / commonest["num_samples"]
         baseline = ResultRow(f"always “{commonest['class']}”", without_interval(prevalence))
         return MainResult(
             experiment=experiment,
             question=_QUESTION,
-            answer=f"{self.subject(experiment)} finds the right class in "
-            f"**{format_percent(accuracy.value)}** of cases, "
-            f"always answering “{commonest['class']}” in **{format_percent(prevalence)}**",
-            measure="right answers, %",
+            answer=f"{self.subject(experiment)} has an accuracy of "
+            f"**{format_percent(accuracy.value)}**, "
+            f"always answering “{commonest['class']}” **{format_percent(prevalence)}**{details}",
+            other_intervals=intervals,
+            measure="accuracy, %",
             rows=[
                 ResultRow(experiment, accuracy),
                 baseline,
-                *other_experiments(pooled[pooled["class"] == _ALL_CLASSES], experiment),
+                *other_experiments(accuracies, experiment),
             ],
             num_samples=rows["num_samples"].max(),
             num_patients=rows["num_patients"].max(),
@@ -77,12 +81,10 @@ class ClassificationSummary(Summary):
         The baselines are chance and, if it was scored, the nodule's diameter alone. `pooled` has
         all experiments' rows over all folds, and `rows` this experiment's.
         """
-        classes = rows["class"].unique().tolist()
-        # A group has one row per class.
-        groups = pooled[pooled["measure"] == "auroc"].groupby(["subject", "experiment"], sort=False)
-        aurocs = groups[["value", "low", "high"]].mean().astype(float).reset_index()
-        if len(classes) > 1:
-            aurocs = aurocs.assign(low=math.nan, high=math.nan)  # a mean of intervals isn't one
+        classes = [name for name in rows["class"].unique() if name != ALL_CLASSES]
+        # An experiment's first class is `ALL_CLASSES`, or else its only one.
+        is_main = pooled["class"] == pooled.groupby("experiment")["class"].transform("first")
+        aurocs = pooled[is_main & (pooled["measure"] == "auroc")]
         # A subject is the classifier, the diameter as a baseline, or the difference of the two.
         by_subject = aurocs[aurocs["experiment"] == experiment].set_index("subject")
         model = ResultRow(experiment, estimate_in(by_subject.loc["classifier"]))
@@ -92,13 +94,18 @@ class ClassificationSummary(Summary):
             gain = estimate_in(by_subject.loc["difference"])
             baselines.insert(0, ResultRow("the diameter alone", diameter, gain))
         others = other_experiments(aurocs[aurocs["subject"] == "classifier"], experiment)
-        positives = f"“{classes[0]}”" if len(classes) == 1 else f"{len(classes)} classes"
+        positives = f"the positive class “{classes[0]}”"
+        if len(classes) > 1:
+            positives = f"{len(classes)} findings"
+        main_measures = _estimates(rows, rows["class"].iloc[0])
+        details, intervals = _describe(main_measures, "sensitivity", "specificity")
         caveat = "Suspicion is what radiologists’ ratings say, not a diagnosis."
         return MainResult(
             experiment=experiment,
             question=_QUESTION,
-            answer=f"{self.subject(experiment)} tells {positives} from the rest with an AUROC of "
-            f"**{model.value:.2f}**, {baselines[0].name} **{baselines[0].value:.2f}**",
+            answer=f"{self.subject(experiment)} detects {positives} with an AUROC of "
+            f"**{model.value:.2f}**, {baselines[0].name} **{baselines[0].value:.2f}**{details}",
+            other_intervals=intervals,
             measure="AUROC",
             rows=[model, *baselines, *others],
             note=caveat if "suspicious" in classes else "",
@@ -117,3 +124,16 @@ def draw_confusion(inputs: ReportInputs, experiment: str) -> Figure | None:
         return None
     title = f"Answers of {experiment}: click for images"
     return charts.confusion_matrix(f"confusion-{experiment}", title, confusion, experiment)
+
+
+def _estimates(rows: pd.DataFrame, class_name: str) -> dict[str, Estimate]:
+    """Return the classifier's measures of a class, from one experiment's pooled rows."""
+    rows = rows[(rows["class"] == class_name) & (rows["subject"] == "classifier")]
+    return {row["measure"]: estimate_in(row) for _, row in rows.iterrows()}
+
+
+def _describe(estimates: dict[str, Estimate], *measures: str) -> tuple[str, list[str]]:
+    """Return the end of a sentence with those of the measures that exist, and their intervals."""
+    named = {name.replace("_", " "): estimates[name] for name in measures if name in estimates}
+    values = "".join(f"; {name} {estimate.value:.2f}" for name, estimate in named.items())
+    return values, [describe_interval(name, estimate) for name, estimate in named.items()]

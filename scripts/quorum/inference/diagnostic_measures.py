@@ -1,22 +1,43 @@
-"""Measures of each class against all others, with intervals by bootstrap over patients.
+"""The measures of a diagnostic study, with intervals by bootstrap over patients.
 
 *Scores* are rows of the table `classifier_scores`. *Weights* are from `Bootstrap.weights`: each
 row says how often each sample counts, in the data and then in each resample.
+
+Source: STARD (Bossuyt 2015, doi 10.1136/bmj.h5527); for calibration, Van Calster 2019 (doi
+10.1186/s12916-019-1466-7).
 """
 
+from collections.abc import Sequence
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.reliability import kappa
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.tables import Row
+from quorum.folders.class_names import order_grades
 
 BINS = CalibrationBins(5)
 """Bins of the probability, for calibration. A fold has only about a hundred nodules."""
-MEASURES = ("auroc", "average_precision", "accuracy", "brier", "calibration_error")
+MEASURES = (
+    "auroc",
+    "sensitivity",
+    "specificity",
+    "ppv",
+    "npv",
+    "balanced_accuracy",
+    "accuracy",
+    "average_precision",
+    "brier",
+    "calibration_in_the_large",
+    "calibration_error",
+)
+"""Those of each class versus the rest."""
+ALL_CLASSES = "all"
+"""In the column `class`, for a measure over all classes."""
 
 _Measures: TypeAlias = dict[str, FloatArray]
 """Each of `MEASURES`, with one value per row of the weights."""
@@ -49,17 +70,42 @@ _SUMMARY_COLUMNS = (
 )
 
 
+def score_table(
+    sample_ids: Sequence[str],
+    classes: Sequence[str],
+    target: FloatArray,
+    probabilities: FloatArray,
+    is_called: BoolArray,
+) -> pd.DataFrame:
+    """Return the scores of one model: a row per class and sample, unless that label is unknown.
+
+    The arrays are (samples, classes); a target is 0, 1, or nan if it is unknown. The table's index
+    is the sample's number. `summarize` also needs the columns `patient_id`, `fold` and `seed`.
+    """
+    outputs, samples = np.nonzero(np.isfinite(target.T))
+    columns = {
+        "sample_id": np.array(sample_ids)[samples],
+        "class": np.array(classes)[outputs],
+        "probability": probabilities[samples, outputs],
+        "is_true": target[samples, outputs] > 0,
+        "is_called": is_called[samples, outputs],
+    }
+    return pd.DataFrame(columns, index=samples)
+
+
 def summarize(
     scores: pd.DataFrame, *, resamples: int, seed: int, is_exclusive: bool = False
 ) -> pd.DataFrame:
     """Return the table `classifier_summary`: all runs with 95 % intervals, then each run.
 
-    If each sample has exactly one class (`is_exclusive`), the overall accuracy comes first.
+    With several classes, the rows of `ALL_CLASSES` come first. They have the mean AUROC. If each
+    sample has exactly one class (`is_exclusive`), they also have the accuracy, the balanced
+    accuracy and, for ordered grades, Cohen's kappa with quadratic weights.
     """
     bootstrap = Bootstrap(resamples, seed)
     rows = []
-    if is_exclusive:
-        rows.append(_overall_accuracy(scores, bootstrap))
+    if scores["class"].nunique() > 1:
+        rows += _overall_rows(scores, bootstrap, is_exclusive)
     for name, class_scores in scores.groupby("class", sort=False):
         for row in _class_rows(class_scores, bootstrap):
             rows.append({"class": name, **row})
@@ -103,24 +149,33 @@ def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
     return pairs.groupby(["class_true", "class_called"]).size().rename("num_scores").reset_index()
 
 
+@np.errstate(invalid="ignore")
 def measure_class(
     is_true: BoolArray, probability: FloatArray, is_called: BoolArray, weights: IntArray
 ) -> _Measures:
-    """Return `MEASURES` of one class for each row of the weights; nan if no sample has it.
+    """Return `MEASURES` of one class for each row of the weights; nan where one is undefined.
 
     The first three arguments are (samples,); `weights` is (1 + resamples, samples), from
     `Bootstrap.weights`.
     """
-    if not is_true.any():
-        return dict.fromkeys(MEASURES, np.full(len(weights), np.nan))
     total = weights.sum(1)
+    true_positives = weights @ (is_called & is_true)
+    true_negatives = weights @ (~is_called & ~is_true)
+    sensitivity = true_positives / (weights @ is_true)
+    specificity = true_negatives / (weights @ ~is_true)
     # The calibration error has no interval, so only row 0, the data as they are, gets a value.
     calibration_errors = np.full(len(weights), np.nan)
     calibration_errors[0] = calibration_error(is_true, probability)
     return {
         "auroc": weighted_auc(probability, is_true, weights),
         "average_precision": average_precision(is_true, probability, weights),
-        "accuracy": weights @ (is_called == is_true) / total,
+        "sensitivity": sensitivity,
+        "specificity": specificity,
+        "ppv": true_positives / (weights @ is_called),
+        "npv": true_negatives / (weights @ ~is_called),
+        "balanced_accuracy": (sensitivity + specificity) / 2,
+        "accuracy": (true_positives + true_negatives) / total,
+        "calibration_in_the_large": weights @ (probability - is_true) / total,
         "brier": weights @ (probability - is_true) ** 2 / total,
         "calibration_error": calibration_errors,
     }
@@ -176,31 +231,75 @@ def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:
     return [subject for subject in _SUBJECTS if subject.probability in scores]
 
 
-def _overall_accuracy(scores: pd.DataFrame, bootstrap: Bootstrap) -> Row:
-    """Return the row with the share of samples whose predicted class is the true one.
+def _overall_rows(scores: pd.DataFrame, bootstrap: Bootstrap, is_exclusive: bool) -> list[Row]:
+    """Return one row per measure over all classes, averaged over the runs."""
+    runs = []
+    for run in split_repeats(scores):
+        measures = _measure_confusion(run, bootstrap) if is_exclusive else {}
+        runs.append(measures | {"auroc": _mean_auroc(run, bootstrap)})
+    shared_columns = {"class": ALL_CLASSES, "subject": "classifier", **_counts(scores)}
+    rows: list[Row] = []
+    for measure in runs[0]:
+        estimate = Estimate.from_resamples(np.mean([run[measure] for run in runs], axis=0))
+        rows.append({"measure": measure, **shared_columns, **estimate.as_row()})
+    return rows
 
-    The classes must be exclusive: then each sample has one row per run in which `is_called` holds.
-    """
-    called = scores[scores["is_called"]]
-    num_samples = called["sample_id"].nunique()
+
+def _mean_auroc(scores: pd.DataFrame, bootstrap: Bootstrap) -> FloatArray:
+    # Classes may have labels of different patients, but must share their resamples.
+    patients = pd.Index(scores["patient_id"].unique())
+    patient_weights = bootstrap.weights(patients)
+    areas = []
+    for _, rows in scores.groupby("class"):
+        weights = patient_weights[:, patients.get_indexer(pd.Index(rows["patient_id"]))]
+        areas.append(weighted_auc(rows["probability"], rows["is_true"].to_numpy(bool), weights))
+    return _mean_over_classes(np.transpose(areas))
+
+
+@np.errstate(invalid="ignore")
+def _measure_confusion(scores: pd.DataFrame, bootstrap: Bootstrap) -> _Measures:
+    """Return the measures of one run's confusion matrix of exclusive classes."""
+    classes = scores["class"].unique().tolist()
+    grades = order_grades(classes)
+    numbered = scores.assign(number=scores["class"].map((grades or classes).index))
+    true_rows = numbered[numbered["is_true"]].set_index("sample_id")
+    called_rows = numbered[numbered["is_called"]].set_index("sample_id").loc[true_rows.index]
+    weights = bootstrap.weights(true_rows["patient_id"])
+    # (1 + resamples, true class, predicted class)
+    matrices = np.zeros((len(weights), len(classes), len(classes)))
+    for sample, (true, called) in enumerate(
+        zip(true_rows["number"], called_rows["number"], strict=True)
+    ):
+        matrices[:, true, called] += weights[:, sample]
+
+    num_correct = matrices.diagonal(axis1=1, axis2=2)
+    measures = {
+        "accuracy": num_correct.sum(1) / weights.sum(1),
+        "balanced_accuracy": _mean_over_classes(num_correct / matrices.sum(2)),
+    }
+    if grades:
+        ranks = np.arange(len(grades), dtype=float)
+        measures["weighted_kappa"] = kappa(matrices, (ranks[:, None] - ranks) ** 2)
+    return measures
+
+
+def _mean_over_classes(values: FloatArray) -> FloatArray:
+    """Return the means of (1 + resamples, classes), without the classes that a resample lacks."""
+    return pd.DataFrame(values).mean(axis=1).to_numpy()
+
+
+def _counts(scores: pd.DataFrame) -> Row:
     return {
-        "class": "all",
-        "subject": "classifier",
-        "measure": "accuracy",
-        **bootstrap.mean(called["is_true"], called["patient_id"]).as_row(),
-        "num_samples": num_samples,
-        "num_true": num_samples,
+        "num_samples": scores["sample_id"].nunique(),
+        "num_true": scores.loc[scores["is_true"], "sample_id"].nunique(),
+        "num_patients": scores["patient_id"].nunique(),
     }
 
 
 def _class_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     """Return one row per predictor (`subject`) and measure of one class, averaged over its runs."""
     runs = [_measure_subjects(run, bootstrap) for run in split_repeats(scores)]
-    counts = {
-        "num_samples": scores["sample_id"].nunique(),
-        "num_true": scores.loc[scores["is_true"], "sample_id"].nunique(),
-        "num_patients": scores["patient_id"].nunique(),
-    }
+    counts = _counts(scores)
     rows: list[Row] = []
     for subject in runs[0]:
         for measure in MEASURES:
@@ -215,9 +314,9 @@ def _measure_subjects(scores: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, _
     weights = bootstrap.weights(scores["patient_id"])
     measures = {
         subject.name: measure_class(
-            scores["is_true"].to_numpy(),
+            scores["is_true"].to_numpy(bool),
             scores[subject.probability].to_numpy(),
-            scores[subject.is_called].to_numpy(),
+            scores[subject.is_called].to_numpy(bool),
             weights,
         )
         for subject in _subjects_in(scores)

@@ -3,13 +3,14 @@
 import numpy as np
 import pandas as pd
 import pytest
-from sklearn.metrics import average_precision_score
+from sklearn import metrics
 
-from quorum.learning.tasks.classification.measures import (
+from quorum.inference.diagnostic_measures import (
     calibration_bins,
     calibration_error,
     confusion_matrix,
     measure_class,
+    score_table,
     summarize,
 )
 
@@ -92,7 +93,9 @@ def test_the_average_precision_is_that_of_scikit_learn():
     # Three rows of sample weights, as from a bootstrap. The calls (third argument) play no part.
     weights = generator.integers(0, 3, (3, 50))
     precisions = measure_class(is_true, probability, is_true, weights)["average_precision"]
-    expected = [average_precision_score(is_true, probability, sample_weight=row) for row in weights]
+    expected = [
+        metrics.average_precision_score(is_true, probability, sample_weight=row) for row in weights
+    ]
     np.testing.assert_allclose(precisions, expected)
 
 
@@ -100,7 +103,7 @@ def test_the_average_precision_is_that_of_scikit_learn():
 def test_the_difference_is_paired_and_its_interval_needs_enough_patients(
     num_patients, has_interval
 ):
-    probability = [0.1, 0.2, 0.3, 0.4] * (num_patients // 2)
+    probability = [0.1, 0.2, 0.3, 0.6] * (num_patients // 2)
     labels = [0, 0, 1, 1] * (num_patients // 2)
     scores = make_scores(probability, labels=labels, diameter=probability)
     summary = summarize(scores, resamples=50, seed=0)
@@ -137,10 +140,12 @@ def test_on_the_test_set_the_models_of_all_folds_are_averaged():
     assert (row["value"], row["num_samples"], row["num_true"]) == (1, 4, 2)
 
 
-def test_a_class_without_samples_has_nan_for_every_measure():
+def test_a_class_without_samples_has_a_specificity_but_no_sensitivity():
     summary = summarize(make_scores([0.1, 0.2, 0.3, 0.4], labels=[0] * 4), resamples=50, seed=0)
     assert set(summary["num_true"]) == {0}
-    assert summary["value"].isna().all()
+    values = summary.query("subject == 'classifier'").set_index("measure")["value"]
+    assert values[["auroc", "sensitivity", "balanced_accuracy", "average_precision"]].isna().all()
+    assert (values["specificity"] == 1).all()
 
 
 def test_a_calibration_bin_has_the_share_of_true_labels_among_its_scores():
@@ -155,3 +160,47 @@ def test_the_confusion_matrix_counts_a_missed_nodule():
     scores = make_scores([0.1, 0.1, 0.1, 0.9], labels=(0, 0, 1, 1))
     matrix = confusion_matrix(scores, is_exclusive=False).set_index(["class_true", "class_called"])
     assert matrix.loc[("suspicious", "not suspicious"), "num_scores"] == 1
+
+
+def pooled_summary(classes, target, probabilities, is_called, *, is_exclusive):
+    """Return the pooled rows by class and measure, for one patient per sample."""
+    names = [f"case{number}" for number in range(len(target))]
+    scores = score_table(names, classes, target, probabilities, is_called)
+    scores = scores.assign(patient_id=scores["sample_id"], fold=0, seed=0)
+    summary = summarize(scores, resamples=100, seed=0, is_exclusive=is_exclusive)
+    return summary[summary["fold"].isna()].set_index(["class", "measure"])
+
+
+def test_the_measures_of_grades_are_those_of_scikit_learn_and_have_intervals():
+    generator = np.random.default_rng(0)
+    grades = np.array([10, 7, 8, 9])
+    truth = generator.choice(grades, 80)
+    target = (truth[:, None] == grades).astype(float)
+    probabilities = 0.2 * target + 0.8 * generator.dirichlet(np.ones(4), 80)
+    called = grades[probabilities.argmax(1)]
+    is_called = called[:, None] == grades
+    rows = pooled_summary(grades.astype(str), target, probabilities, is_called, is_exclusive=True)
+    expected = {
+        ("all", "accuracy"): metrics.accuracy_score(truth, called),
+        ("all", "balanced_accuracy"): metrics.balanced_accuracy_score(truth, called),
+        ("all", "weighted_kappa"): metrics.cohen_kappa_score(truth, called, weights="quadratic"),
+        ("all", "auroc"): metrics.roc_auc_score(target, probabilities),
+        ("7", "sensitivity"): metrics.recall_score(truth == 7, called == 7),
+        ("7", "specificity"): metrics.recall_score(truth != 7, called != 7),
+        ("7", "ppv"): metrics.precision_score(truth == 7, called == 7),
+        ("7", "npv"): metrics.precision_score(truth != 7, called != 7),
+        ("7", "balanced_accuracy"): metrics.balanced_accuracy_score(truth == 7, called == 7),
+        ("7", "calibration_in_the_large"): probabilities[:, 1].mean() - (truth == 7).mean(),
+    }
+    for key, value in expected.items():
+        assert rows.loc[key, "value"] == pytest.approx(value), key
+        assert rows.loc[key, "low"] < value < rows.loc[key, "high"], key
+
+
+def test_an_unknown_label_is_left_out_for_its_finding_alone():
+    target = np.array([[1, np.nan], [0, 1], [1, 0]] * 6)
+    calls = np.nan_to_num(target, nan=1)
+    rows = pooled_summary(["mass", "fluid"], target, calls, calls > 0, is_exclusive=False)
+    assert rows.loc[("mass", "specificity"), "num_samples"] == 18
+    assert rows.loc[("fluid", "specificity"), ["num_samples", "value"]].tolist() == [12, 1]
+    assert rows.loc[("all", "auroc"), "low"] == 1
