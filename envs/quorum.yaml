@@ -27,6 +27,7 @@ dependencies:
       - docutils==0.22.4
       - dpath==2.2.0
       - einops==0.8.2
+      - et_xmlfile==2.0.0
       - fastjsonschema==2.22.3
       - filelock==4.2.11
       - flatbuffers==25.12.19
@@ -80,6 +81,7 @@ dependencies:
       - onnx==1.23.2
       - onnxruntime==1.31.1
       - opacus==1.6.0
+      - openpyxl==3.1.5
       - opt_einsum==3.4.0
       - packaging==25.0
       - pandas==3.1.1

@@ -72,6 +72,15 @@ def save_pairs(root: Path, masks, image=ct, suffix=".nii.gz") -> None:
         save(root / f"masks/c{number}{suffix}", mask)
 
 
+def save_labelled(root: Path, columns, image=photo) -> None:
+    """Write the images c0, c1 and so on, and labels.csv with the cells of each column."""
+    lines = [",".join(["image", *columns])]
+    for number, cells in enumerate(zip(*columns.values(), strict=True)):
+        save(root / f"images/c{number}.png", image(number))
+        lines.append(",".join([f"images/c{number}.png", *cells]))
+    (root / "labels.csv").write_text("\n".join(lines))
+
+
 def save_segments(path: Path, layers, segments, origin=(0, 0, 0), axes=None) -> None:
     """Write layers (z, y, x) as 3D Slicer does. `segments` has each name's layer and label."""
     axes = np.eye(3) if axes is None else axes

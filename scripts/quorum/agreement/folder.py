@@ -26,7 +26,7 @@ from quorum.folders.added_reader import add_reader
 from quorum.folders.cases import Case
 from quorum.folders.checks import without_example
 from quorum.folders.description import describe_folder
-from quorum.folders.mask_facts import Fact
+from quorum.folders.facts import Fact
 from quorum.folders.names import natural_order
 from quorum.folders.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.folders.settings import FolderSettings

@@ -18,6 +18,7 @@ from quorum.folders import matching, trials
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.declarations import read_declaration
 from quorum.folders.description import FolderDescription, split_segments
+from quorum.folders.facts import Fact, joined
 from quorum.folders.file_table import (
     FolderQuery,
     match_patterns,
@@ -26,7 +27,7 @@ from quorum.folders.file_table import (
 )
 from quorum.folders.formats import annotations, dicom
 from quorum.folders.grouping import mask_source
-from quorum.folders.mask_facts import Fact, joined, treatment_facts
+from quorum.folders.mask_facts import treatment_facts
 from quorum.folders.matching import Mark, Matches
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem
 from quorum.folders.pairing import case_aliases, find_case

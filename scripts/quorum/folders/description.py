@@ -16,12 +16,12 @@ from quorum.folders import channels, checks, readers, segments, structures, tria
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.copies import find_copies
 from quorum.folders.declarations import read_declaration
+from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
 from quorum.folders.findings import doubts_about_classes
 from quorum.folders.formats import annotations, case_table
 from quorum.folders.grouping import to_cases
 from quorum.folders.listing import list_files
-from quorum.folders.mask_facts import Fact
 from quorum.folders.names import natural_order
 from quorum.folders.outlines import has_outlines
 from quorum.folders.patterns import reusable_patterns
@@ -113,6 +113,17 @@ class FolderDescription:
             if len({patient_of.get(name) for name in group}) > 1
             or len({prints[name].digest for name in group}) < len(group)
         )
+
+    @property
+    def contradictions(self) -> dict[tuple[str, ...], list[str]]:
+        """The groups of `copies` whose labels conflict, with the label of each case."""
+        case_of = {case.name: case for case in self.cases}
+        labels = {
+            group: _conflicting_labels([case_of[name] for name in group])
+            for group in self.copies
+            if case_of.keys() >= set(group)
+        }
+        return {group: texts for group, texts in labels.items() if texts}
 
     def scaled_like(self, earlier: Sequence[Channel]) -> "FolderDescription":
         """Return it with the scaling of an earlier study's channels, unless the user gave units."""
@@ -247,6 +258,18 @@ def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Tr
     return describe_some
 
 
+def _conflicting_labels(cases: Sequence[Case]) -> list[str]:
+    """Return each case's class, or its answer to the first disputed finding; none if all agree."""
+    if len({case.category for case in cases} - {None}) > 1:
+        return [case.category or "unknown" for case in cases]
+    for name in cases[0].legend.findings:
+        answers = [case.labels[name] for case in cases]
+        if 0 in answers and 1 in answers:
+            words: dict[object, str] = {1: name, 0: f"no {name}"}
+            return [words.get(answer, "unknown") for answer in answers]
+    return []
+
+
 def _mask_content(case: Case) -> tuple[int, int]:
     """Return the number of a case's mask files, and the size of the one that has least to show."""
     files = filter(Path.is_file, map(Path, case.mask_files))
@@ -288,6 +311,7 @@ class _Draft:
             ignored=self.settings.ignore or declared.ignored,
             image_patterns=reusable_patterns(self.settings.images or ()),
             has_skipped_slices=self.settings.empty_slices == "not_drawn",
+            findings=tuple(self.table.findings),
         )
         self.origins = {
             "cases": self.table.origin,

@@ -18,6 +18,7 @@ from quorum.core.files import MANIFEST_NAME
 from quorum.core.logs import LOG
 from quorum.core.tables import csv_text
 from quorum.folders.cases import CaseLabel, Coding
+from quorum.folders.facts import Fact
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidden
 from quorum.folders.outlines import file_of, has_outlines
 from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
@@ -121,8 +122,10 @@ class FileRow:
     reason: str = ""
     """Why it is unused or, if it has a role, why its case is excluded."""
     detail: str = ""
-    labels: Mapping[str, CaseLabel] | None = None
-    """The further columns of a user's table."""
+    cells: Mapping[str, str] | None = None
+    """The further columns of a user's table, as they are written; None if no table has its row."""
+    labels: dict[str, CaseLabel] = field(default_factory=dict)
+    """What the `cells` mean; see `labels.assign_labels`."""
 
     # What the headers of DICOM files add.
     series: str = ""
@@ -155,6 +158,15 @@ class FileTable:
     reader_origin: str = ""
     patients_in_several_parts: Sequence[str] = ()
     """The names that were told apart by their part."""
+    listed_in: Sequence[str] = ()
+    """The names of the spreadsheets that list its files."""
+    private_columns: set[str] = field(default_factory=set)
+    """The columns of a hospital's list of patients, which may have names and dates of birth."""
+    class_origin: str = ""
+    findings: dict[str, str] = field(default_factory=dict)
+    """The labels that are 1, 0 or nan for unknown, each with how its cells were read."""
+    label_facts: list[Fact] = field(default_factory=list)
+    """What was merged, left out or doubted among the classes."""
 
     def with_role(self, role: Role) -> list[FileRow]:
         """Return the rows that have a role."""
@@ -232,22 +244,15 @@ def match_patterns(
 
 def to_csv(rows: Sequence[FileRow]) -> str:
     """Return rows as the text of a files.csv, which `formats.files_csv` reads back."""
-    label_names = list(dict.fromkeys(name for row in rows for name in row.labels or ()))
+    label_names = list(dict.fromkeys(name for row in rows for name in row.cells or ()))
     lines = []
     for row in rows:
         # A file's name need not be UTF-8.
         path = os.fsencode(row.path).decode(errors="replace")
         cells = {"path": path, "class": row.category, "merge": "yes" if row.merge else ""}
         own = [cells[name] if name in cells else getattr(row, name) for name in COLUMNS]
-        lines.append([*own, *(_cell((row.labels or {}).get(name)) for name in label_names)])
+        lines.append([*own, *((row.cells or {}).get(name, "") for name in label_names)])
     return csv_text(pd.DataFrame(lines, columns=[*COLUMNS, *label_names], dtype=object))
-
-
-def _cell(value: CaseLabel | None) -> str:
-    if isinstance(value, list):
-        # Boxes are z0 y0 x0 z1 y1 x1 here, and x0 y0 z0 x1 y1 z1 in tables.
-        return "; ".join(" ".join(f"{box[k]:g}" for k in (2, 1, 0, 5, 4, 3)) for box in value)
-    return "" if value is None or str(value) == "nan" else str(value)
 
 
 def _with_parents(folders: set[str]) -> set[str]:

@@ -57,7 +57,8 @@ def doubts_about_classes(classes: Collection[str]) -> list[str]:
 
 
 def _joins_classes(separator: str, classes: Collection[str]) -> bool:
+    names = {name.casefold() for name in classes}
     return any(
-        separator in name and all(part.strip() in classes for part in name.split(separator))
-        for name in classes
+        separator in name and all(part.strip() in names for part in name.split(separator))
+        for name in names
     )

@@ -11,7 +11,6 @@ from quorum.core.errors import DropReason, InputError
 from quorum.folders.cases import Case, CaseLabel, MaskSource
 from quorum.folders.declarations import read_declaration
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.findings import standard_classes
 from quorum.folders.names import (
     image_stem,
     natural_order,
@@ -24,6 +23,7 @@ CASE_FIELDS = ("case", "patient", "category", "part", "site")
 """The fields of a `FileRow` that tell its case from others."""
 FOR_PREDICTION = "kept for prediction"
 NO_MASK = "no mask"
+NO_LABEL = "no label"
 
 RowsByCase: TypeAlias = dict[str, list[FileRow]]
 _Identity: TypeAlias = tuple[str, ...]
@@ -52,22 +52,26 @@ def assign_cases(table: FileTable) -> RowsByCase:
     return rows_by_case
 
 
-def mark_incomplete(rows_by_case: RowsByCase, query: FolderQuery) -> None:
+def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQuery) -> None:
     """Give a reason to the rows of each case that lacks its image, a channel, or a target."""
     channel_sets = Counter(frozenset(_channels(rows)) for rows in rows_by_case.values())
     del channel_sets[frozenset()]
     usual = max(channel_sets, key=lambda one: (channel_sets[one], len(one)), default=frozenset())
     needs_images = query.needs_images is not False and bool(usual)
+    has_labels = bool(table.findings) or any(row.category for row in table.rows)
+    lacking = NO_LABEL if has_labels and not table.with_role("mask") else NO_MASK
     for rows in rows_by_case.values():
         first = rows[0]
         channels = _channels(rows)
-        has_target = first.category or first.labels or any(row.role == "mask" for row in rows)
+        # Without classes or findings, an experiment may name any other column as its label.
+        is_labelled = _is_labelled(first, table.findings) if has_labels else bool(first.labels)
+        has_target = is_labelled or any(row.role == "mask" for row in rows)
         dropped = None
         if not has_target and published_part(first.part) == "test":
             for row in rows:
                 row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
         elif not has_target:
-            dropped = DropReason(NO_MASK, f"no mask or class belongs to {first.path}")
+            dropped = DropReason(lacking, f"no mask or class belongs to {first.path}")
         elif needs_images and not channels:
             dropped = DropReason("no image", f"the mask {first.path} has none")
         elif needs_images and (missing := usual - channels):
@@ -90,7 +94,7 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
     parts = {published_part(rows[0].part) for rows in rows_by_case.values()}
     has_sites = any(rows[0].site for rows in rows_by_case.values())
     declared_channels = read_declaration(query.root).channel_names
-    classes = standard_classes({rows[0].category for rows in rows_by_case.values()} - {""})
+    has_classes = any(rows[0].category for rows in rows_by_case.values())
 
     def to_case(name: str, rows: Sequence[FileRow]) -> Case:
         first = rows[0]
@@ -98,9 +102,8 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
         files = [slices[0] for slices in channels.values()]
         channel_names = tuple(row.channel or row.modality for row in files)
         are_named = any(name and not name.isdigit() for name in channel_names)
-        labels: dict[str, CaseLabel] = dict(first.labels or {})
-        category = classes.get(first.category)
-        labels |= {"class": category} if category else {}
+        labels: dict[str, CaseLabel] = dict(first.labels)
+        labels |= {"class": first.category} if has_classes else {}
         labels |= {"site": first.site} if has_sites else {}
         fields = [str(query.root / row.path) for row in rows if row.role == "field_of_view"]
         return Case(
@@ -116,7 +119,7 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
             field_of_view=fields[0] if fields else None,
             channel_names=channel_names if are_named else declared_channels,
             spacing_mm=query.settings.spacing_mm,
-            category=category or None,
+            category=first.category or None,
             # A test set is only one next to other images.
             published_part=None if parts == {"test"} else published_part(first.part) or None,
             labels=labels,
@@ -148,6 +151,11 @@ def mask_source(row: FileRow, root: Path) -> MaskSource:
         repeat=row.repeat,
         segment=row.segment,
     )
+
+
+def _is_labelled(row: FileRow, findings: Iterable[str]) -> bool:
+    has_known_finding = any(row.labels[name] in (0, 1) for name in findings)
+    return bool(row.category) or has_known_finding or "boxes" in row.labels
 
 
 def _group(rows: Iterable[FileRow]) -> dict[_Identity, list[FileRow]]:

@@ -20,6 +20,7 @@ from quorum.folders.formats import (
     dicom,
     files_csv,
     nnunet,
+    patient_table,
 )
 from quorum.folders.names import UNSUPPORTED_SUFFIXES
 from quorum.folders.outlines import file_of
@@ -34,6 +35,7 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     annotations.list_files,
     layouts.list_pairs,
     dicom.list_files,
+    patient_table.list_files,
     layouts.list_masks_or_classes,
 )
 """The first that recognises a folder reads it."""
@@ -91,7 +93,7 @@ def list_files(query: FolderQuery) -> FileTable:
         )
     rows_by_case = grouping.assign_cases(table)
     patients.assign_patients(rows_by_case, table, query)
-    grouping.mark_incomplete(rows_by_case, query)
+    grouping.mark_incomplete(rows_by_case, table, query)
 
     listed = {file_of(row.path) for row in table.rows}
     table.rows += [

@@ -3,23 +3,26 @@
 import re
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from pathlib import Path
 
-from quorum.folders.csv_files import (
-    PART_COLUMNS,
-    PATIENT_COLUMNS,
-    find_column,
-    find_csv_files,
-)
+from quorum.folders.cells import CONFLICT
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.grouping import RowsByCase
-from quorum.folders.names import find_patient, image_stem, published_part
+from quorum.folders.labels import assign_labels
+from quorum.folders.names import find_patient, published_part
+from quorum.folders.spreadsheets import (
+    PART_COLUMNS,
+    PATIENT_COLUMNS,
+    SITE_COLUMNS,
+    find_column,
+    find_spreadsheets,
+)
+from quorum.folders.table_join import find_join
 
 # The fields of a row, and the columns that can fill them.
 _COLUMNS = {
     "patient": PATIENT_COLUMNS,
     "part": PART_COLUMNS,
-    "site": ("site",),
+    "site": SITE_COLUMNS,
     "category": ("class",),
 }
 _VIEWS = (
@@ -52,14 +55,15 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
             first.site = first.site or row.site
 
     has_patients = any(row.patient for row in heads.values())
-    origins = _fill_from_tables(heads, query.root, fills_patients=not has_patients)
+    origin = _fill_from_tables(heads, table, query)
+    assign_labels(list(heads.values()), table, query.settings)
     if pattern := query.settings.patient:
         for name, row in heads.items():
             row.patient = find_patient(row.path if row.modality else row.case or name, pattern)
         table.patient_origin = "your settings"
     elif has_patients:
         table.patient_origin = table.patient_origin or "the wildcard or column patient"
-    elif origin := origins.get("patient"):
+    elif origin:
         table.patient_origin = origin
         for row in heads.values():
             # It may be a test patient's.
@@ -113,51 +117,56 @@ def _separate_parts(heads: Collection[FileRow]) -> list[str]:
     return [patient for patient, count in num_parts.items() if count > 1]
 
 
-def _fill_from_tables(
-    heads: Mapping[str, FileRow], root: Path, *, fills_patients: bool
-) -> dict[str, str]:
-    """Fill empty fields from any CSV that names most cases. Return where each field came from."""
-    origins = {}
-    for file in find_csv_files(root):
-        columns = {name: find_column(file.columns, patterns) for name, patterns in _COLUMNS.items()}
-        if not any(columns.values()):
+def _fill_from_tables(heads: Mapping[str, FileRow], table: FileTable, query: FolderQuery) -> str:
+    """Fill empty fields from each spreadsheet that names most cases.
+
+    If the cases have nothing to learn yet, they also get its other cells.
+
+    Returns:
+        Where the patients came from; empty if not from a spreadsheet.
+    """
+    has_patients = any(row.patient for row in heads.values())
+    has_targets = table.with_role("mask") or any(row.category for row in heads.values())
+    needs_cells = bool(query.settings.class_column or query.settings.findings or not has_targets)
+    patient_origin = ""
+    for file in find_spreadsheets(query.root):
+        column_of = {
+            field: column
+            for field, patterns in _COLUMNS.items()
+            if (column := find_column(file.columns, patterns))
+        }
+        if file.name in table.listed_in or not (column_of or needs_cells):
             continue
-        table = file.read()
-        keys = _case_keys(heads, by_patient=bool(columns["patient"]))
-        cells = {name: table[name].map(_key) for name in table}
-        key_column = max(cells, key=lambda name: _count_named(keys, set(cells[name]) - {""}))
-        if 2 * _count_named(keys, set(cells[key_column]) - {""}) <= len(keys):
+        sheet = file.read()
+        join = find_join(heads, sheet)
+        if join is None:
             continue
-        for field, column in columns.items():
-            if column in (None, key_column) or (field == "patient" and not fills_patients):
-                continue
-            grouped = table[column].groupby(cells[key_column])
-            value_of = grouped.first()[grouped.nunique() == 1].to_dict()
-            for row, row_keys in zip(heads.values(), keys, strict=True):
-                value = next(
-                    (value_of[key] for key in sorted(row_keys) if key and key in value_of), ""
-                )
-                setattr(row, field, getattr(row, field) or value)
-            origins[field] = f"the column {column} of {file.path.name}"
-    return origins
+        used = {join.column, *column_of.values()}
+        other_columns = [name for name in sheet if needs_cells and name not in used]
+        if table.has_dicom:
+            table.private_columns.update(other_columns)
+        if join.is_by_group:
+            column_of.setdefault("patient", join.column)
+        else:
+            column_of = {field: name for field, name in column_of.items() if name != join.column}
+        if has_patients:
+            column_of.pop("patient", None)
+        if "patient" in column_of:
+            patient_origin = f"the column {column_of['patient']} of {file.name}"
+        for row, cells in zip(heads.values(), join.cells_of_cases(sheet), strict=True):
+            if cells:
+                _fill_row(row, cells, column_of, other_columns)
+    return patient_origin
 
 
-def _case_keys(heads: Mapping[str, FileRow], *, by_patient: bool) -> list[set[str]]:
-    """Return what a table may call each case: its name, its file's if unique, or its patient."""
-    files = [_key(row.path) for row in heads.values()]
-    counts = Counter(files)
-    return [
-        {_key(name), file if counts[file] == 1 else "", _key(row.patient) if by_patient else ""}
-        for (name, row), file in zip(heads.items(), files, strict=True)
-    ]
-
-
-def _count_named(keys: Sequence[set[str]], cells: set[str]) -> int:
-    return sum(not cells.isdisjoint(case_keys) for case_keys in keys)
-
-
-def _key(text: str) -> str:
-    """Return a name without its folders, its extension, and what spellings differ in."""
-    path = Path(text.replace("\\", "/"))
-    words = re.findall(r"\d+|[^\W\d_]+", (image_stem(path) or path.name).casefold())
-    return " ".join(word.lstrip("0") or "0" for word in words)
+def _fill_row(
+    row: FileRow,
+    cells: Mapping[str, str],
+    column_of: Mapping[str, str],
+    other_columns: Sequence[str],
+) -> None:
+    row.cells = {**{name: cells[name] for name in other_columns}, **(row.cells or {})}
+    for field, column in column_of.items():
+        # Conflicting classes are counted later, with the other cells that hold no class.
+        if cells[column] != CONFLICT or field == "category":
+            setattr(row, field, getattr(row, field) or cells[column])

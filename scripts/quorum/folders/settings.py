@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Annotated, Literal, Self, TypeAlias
 
 import yaml
-from pydantic import AfterValidator, BeforeValidator, PositiveFloat
+from pydantic import AfterValidator, BeforeValidator, Field, PositiveFloat
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
@@ -49,6 +49,7 @@ def _parse_entries(value: object) -> object:
 
 
 _Regex: TypeAlias = Annotated[str, AfterValidator(_check_regex)]
+_Name: TypeAlias = Annotated[str, Field(coerce_numbers_to_str=True, strict=False)]
 _Entries: TypeAlias = Annotated[tuple[PatternEntry, ...], BeforeValidator(_parse_entries)]
 _Labels: TypeAlias = Annotated[tuple[int, ...], BeforeValidator(_parse_labels)]
 StructureRule: TypeAlias = Annotated[
@@ -123,6 +124,19 @@ class FolderSettings(Settings):
     """
     spacing_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat] | None = None
     """The spacing along z, y and x of images whose files have none, such as PNGs [mm]."""
+    class_column: str | None = None
+    """The spreadsheet's column that has the classes, unless it has a name such as `diagnosis`."""
+    findings: tuple[str, ...] | None = None
+    """The spreadsheet's columns that each say whether a case has a finding.
+
+    By default, these are all columns of 1 and 0, or yes and no, if there are no classes or masks.
+    """
+    blank_cells: Literal["unknown", "negative"] | None = None
+    """What a blank means for a finding: by default `unknown`, if its column also has negatives."""
+    uncertain_cells: Literal["unknown", "negative", "positive"] | None = None
+    """What -1 means for a finding: by default `unknown` if there are zeros, and else `negative`."""
+    rename_classes: dict[_Name, _Name | None] | None = None
+    """New names of classes or findings, such as `{cancer: malignant}`; `null` leaves one out."""
     joins_copies: bool | None = None
     """Whether cases with the same image stay in one part of the split; by default they do."""
 

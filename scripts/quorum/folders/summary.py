@@ -9,11 +9,12 @@ import numpy as np
 
 from quorum.core.terminal import printable
 from quorum.folders.description import FolderDescription
+from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
 from quorum.folders.findings import split_findings
 from quorum.folders.grouping import FOR_PREDICTION
 from quorum.folders.listing import NOT_AN_IMAGE
-from quorum.folders.mask_facts import Fact, counted, joined, treatment_facts
+from quorum.folders.mask_facts import treatment_facts
 from quorum.folders.readers import UNMATCHED
 from quorum.folders.settings import SETTINGS_FILE, pattern_lines
 from quorum.folders.structures import yaml_label
@@ -28,6 +29,11 @@ _GIVEN_KEYS = {
     "structures_of",
     "scale_of",
     "empty_slices",
+    "class_column",
+    "findings",
+    "blank_cells",
+    "uncertain_cells",
+    "rename_classes",
 }
 _CHECK_OUTSIDE = "`quorum inspect` lists them; check that they are meant to be read"
 
@@ -45,12 +51,7 @@ def list_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("parts", counted(parts), origins["cases"]))
     if sites := Counter(str(case.labels["site"]) for case in cases if case.labels.get("site")):
         facts.append(Fact("sites", counted(sites), origins["cases"]))
-    findings = [split_findings(case.category or "") for case in cases]
-    if classes := Counter(name for own in findings for name in own):
-        found = counted(classes)
-        if num_several := sum(len(own) > 1 for own in findings):
-            found += f"; each is learned by itself, since {num_several} cases have several"
-        facts.append(Fact("classes", found, origins["cases"]))
+    facts += _label_facts(description)
     if channels := description.channels:
         units = joined(f"{channel.name} [{channel.unit}]" for channel in channels)
         evidence = dict.fromkeys(origins[f"channel {channel.name}"] for channel in channels)
@@ -70,7 +71,25 @@ def list_facts(description: FolderDescription) -> list[Fact]:
     facts += _unused_facts(description.files.with_role("unused"))
     facts += [Fact("warning", text, "check the roles") for text in description.warnings]
     facts += [Fact("warning", text, _CHECK_OUTSIDE) for text in description.outside_warnings]
+    facts += label_warnings(description)
     return facts + [fact for model in description.models.values() for fact in model]
+
+
+def label_warnings(description: FolderDescription) -> list[Fact]:
+    """Return the reasons to distrust what a classifier learns from a folder."""
+    warnings = []
+    if contradictions := description.contradictions:
+        text = f"{len(contradictions)} groups of duplicates have conflicting labels"
+        examples = [
+            " = ".join(
+                label if description.is_private else f"{name} ({label})"
+                for name, label in zip(group, labels, strict=True)
+            )
+            for group, labels in contradictions.items()
+        ]
+        text += f", such as {joined(dict.fromkeys(examples))}"
+        warnings.append(Fact("warning", text, "correct the labels, or remove these images"))
+    return warnings
 
 
 def summarize(description: FolderDescription) -> list[str]:
@@ -127,6 +146,23 @@ def final_rows(description: FolderDescription) -> list[FileRow]:
             if row.role == "mask" and not reason and (path, name) not in in_use:
                 rows[-1].set_unused("not among the structures")
     return sorted(rows, key=lambda row: row.path)
+
+
+def _label_facts(description: FolderDescription) -> Iterator[Fact]:
+    table = description.files
+    classes_of_cases = [split_findings(case.category or "") for case in description.cases]
+    if classes := Counter(name for names in classes_of_cases for name in names):
+        text = counted(classes)
+        if num_several := sum(len(names) > 1 for names in classes_of_cases):
+            text += f"; each is learned by itself, since {num_several} cases have several"
+        yield Fact("classes", text, table.class_origin or table.origin)
+    for name, origin in table.findings.items():
+        answers = [case.labels[name] for case in description.cases]
+        num_positive, num_negative = answers.count(1), answers.count(0)
+        num_unknown = len(answers) - num_positive - num_negative
+        text = f"{num_positive} positive, {num_negative} negative, {num_unknown} unknown"
+        yield Fact(f"finding {name}", text, origin)
+    yield from table.label_facts
 
 
 def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:

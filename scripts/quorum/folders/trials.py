@@ -31,8 +31,8 @@ _MAX_OFFERS = 4
 _MAX_TRIALS = 12
 _MAX_NAMED = 5
 _CSV_ADVICE = (
-    "If a CSV has the images' classes, put it directly into the folder, "
-    "and call its columns image and class."
+    "If a spreadsheet has the images' classes, put it directly into the folder, "
+    "and call its columns image (or patient) and class."
 )
 
 

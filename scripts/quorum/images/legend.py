@@ -95,6 +95,8 @@ class Legend:
     """The channel on whose grid most masks were drawn; empty for the first."""
     has_numbered_channels: bool = False
     """Whether each channel is a file that has only a number for it, such as `_0001`."""
+    findings: tuple[str, ...] = ()
+    """The labels that take the place of a class: 1 with a finding, 0 without, nan if unknown."""
 
     @property
     def has_disjoint_labels(self) -> bool:

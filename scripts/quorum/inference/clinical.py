@@ -10,6 +10,7 @@ import numpy as np
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.folders.cases import Case
+from quorum.folders.cells import is_missing, plain_number
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.formats import case_table
 from quorum.inference.description import ModelDescription
@@ -27,13 +28,13 @@ def with_clinical_data(cases: Sequence[Case], root: Path, names: Sequence[str]) 
         return list(cases)
     table = case_table.list_files(FolderQuery(root))
     rows = table.with_role("image") if table else []
-    if missing := [name for name in names if not rows or name not in (rows[0].labels or {})]:
+    if missing := [name for name in names if not rows or name not in (rows[0].cells or {})]:
         raise InputError(
             f"the model needs clinical data, but no table in {root} has {', '.join(missing)}",
             f"a CSV with the columns image, {', '.join(names)}",
             "add it there; leave a cell empty if its value is unknown",
         )
-    labels_by_path = {(root / row.path).resolve(): row.labels for row in rows}
+    labels_by_path = {(root / row.path).resolve(): row.cells for row in rows}
 
     def with_labels(case: Case) -> Case:
         first_file = case.files_on_disk(root)[0]
@@ -53,10 +54,9 @@ def clinical_columns(case: Case, model: ModelDescription) -> dict[str, Array]:
     """
     columns: dict[str, Array] = {}
     for name, categories in model.clinical.items():
-        value = case.labels[name]
-        text = str(value)
-        if isinstance(value, float):
-            text = "" if math.isnan(value) else text.removesuffix(".0")
+        text = str(case.labels[name])
+        if text not in categories:
+            text = "" if is_missing(text) else plain_number(text)
         if categories:
             if text and text not in categories:
                 detail = f"its {name} is {text}, but the model knows {', '.join(categories)}"

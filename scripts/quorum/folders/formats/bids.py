@@ -1,10 +1,10 @@
-"""The Brain Imaging Data Structure: images in sub-*, and masks among the derivatives."""
+"""The Brain Imaging Data Structure: images in sub-*, with derived masks or participants.tsv."""
 
 import re
 from pathlib import Path
 
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import image_stem
+from quorum.folders.names import image_stem, is_mask_name
 
 _SESSION = re.compile(r"(sub-[^_]+)(?:_ses-[^_]+)?")
 _MASK_WORD = re.compile(r"seg|ma?sk|label|lesion|roi|manual", re.IGNORECASE)
@@ -12,7 +12,7 @@ _READER = re.compile(r"[-_]?(?:desc-)?((?:rater|reader|expert)-?[^-_]+)")
 
 
 def list_files(query: FolderQuery) -> FileTable | None:
-    """Return the images and masks; None also if there are no masks.
+    """Return the images and masks; None also if there are neither masks nor participants.tsv.
 
     If the masks are named after images, each image is a case. Otherwise each session is one, with
     its images as channels. The rest of a mask's name is its structure, and perhaps its rater.
@@ -37,7 +37,11 @@ def list_files(query: FolderQuery) -> FileTable | None:
             row.structure = _READER.sub("", rest).removesuffix("-manual").strip("_")
             masks.append(row)
     if not masks:
-        return None
+        has_other_masks = any(map(is_mask_name, query.image_paths))
+        if has_other_masks or "participants.tsv" not in query.paths:
+            return None
+        # The other folders have time series and field maps.
+        images = [path for path in images if "/anat/" in path] or images
     if len({row.structure for row in masks}) == 1:
         for row in masks:
             row.structure = ""

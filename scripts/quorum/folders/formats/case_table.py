@@ -1,4 +1,4 @@
-"""A CSV with a row per image: its patient, each reader's mask, its class, boxes and more."""
+"""A spreadsheet with a row per image: its patient, masks, class, boxes and more."""
 
 import os
 import re
@@ -9,18 +9,23 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import InputError, reading
-from quorum.folders.cases import Boxes, Case, CaseLabel
-from quorum.folders.csv_files import (
+from quorum.core.errors import InputError
+from quorum.folders.cases import Case
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.labels import find_findings
+from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.spreadsheets import (
+    CLASS_COLUMNS,
     PART_COLUMNS,
     PATIENT_COLUMNS,
+    SITE_COLUMNS,
     CsvFile,
+    Spreadsheet,
+    column_name,
     find_column,
-    find_csv_files,
+    find_spreadsheets,
 )
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
-from quorum.folders.settings import SETTINGS_FILE
 from quorum.images.legend import Structure
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -29,24 +34,23 @@ _SPECIAL_COLUMNS = ("image", "patient", "class", "part", "site")
 _FILE = "(file)?(path|name)?s?"
 _IMAGE_COLUMNS = ("image", f"(image|img|scan){_FILE}", f"(?=[fp]){_FILE}", "(image|img)(id|index)")
 _MASK_COLUMNS = (f"(mask|label|seg|segmentation|gt|annotation){_FILE}",)
-_CLASS_COLUMNS = ("class", "label", "diagnosis", "dx", "category", "target")
 
 
 def list_files(query: FolderQuery) -> FileTable | None:
-    """Return the files that a CSV lists, unless it merely says more about the folder's images.
+    """Return the files that a table lists, unless it merely says more about the images.
 
     Raises:
         InputError: If there are several tables, or a row has no image of its own.
     """
-    if not any(find_column(file.columns, _IMAGE_COLUMNS) for file in find_csv_files(query.root)):
+    if not any(find_column(file.columns, _IMAGE_COLUMNS) for file in find_spreadsheets(query.root)):
         return None
     files = _FileIndex(query)
-    tables = _find_tables(query.root, files)
+    tables = _find_tables(query, files)
     if not tables:
         return None
     table = _join_tables(tables, files)
     file = next(iter(tables))
-    labels = parse_labels(table[_other_columns(table.columns)], file.delimiter)
+    other_columns = _other_columns(table.columns)
     images = [files.find(cell) for cell in table["image"]]
     names = [image_stem(Path(image)) or Path(image).stem for image in images]
     if len(set(names)) < len(names):
@@ -54,7 +58,8 @@ def list_files(query: FolderQuery) -> FileTable | None:
 
     rows = []
     for index, cells in enumerate(table.to_dict("records")):
-        image = FileRow(images[index], "image", names[index], labels=labels[index])
+        image = FileRow(images[index], "image", names[index])
+        image.cells = {name: cells[name] for name in other_columns}
         image.patient = cells.get("patient", "")
         image.category = cells.get("class", "")
         image.site = cells.get("site", "")
@@ -70,27 +75,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
                 row.reason = "missing file"
                 row.detail = f"line {table.index[index]} names {query.root / row.path}"
             rows.append(row)
-    return FileTable(rows, f"your table {file.path.name}")
-
-
-def parse_labels(columns: pd.DataFrame, delimiter: str) -> list[dict[str, CaseLabel]]:
-    """Return each row of a user's own columns: as boxes, as numbers if all can be, or as text.
-
-    Raises:
-        InputError: If a box is malformed.
-    """
-    labels: list[dict[str, CaseLabel]] = [{} for _ in columns.index]
-    for name, cells in columns.items():
-        # In a table with semicolons, the comma is the decimal point.
-        texts = cells.str.replace(",", ".") if delimiter == ";" else cells
-        numbers = pd.to_numeric(texts.replace("", np.nan), errors="coerce")
-        are_numbers = numbers.notna().any() and (numbers.notna() | (texts == "")).all()
-        values = (numbers if are_numbers else cells).tolist()
-        if name == "boxes":
-            values = [_parse_boxes(cell, line) for line, cell in cells.items()]
-        for row, value in zip(labels, values, strict=True):
-            row[str(name)] = value
-    return labels
+    return FileTable(rows, f"your table {file.name}", listed_in=[file.name for file in tables])
 
 
 def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure]) -> None:
@@ -116,10 +101,10 @@ def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure])
     )
 
 
-def _find_tables(root: Path, index: "_FileIndex") -> dict[CsvFile, pd.DataFrame]:
+def _find_tables(query: FolderQuery, index: "_FileIndex") -> dict[Spreadsheet, pd.DataFrame]:
     """Return the tables that list images, with our names for their columns."""
     tables = {}
-    for file in find_csv_files(root):
+    for file in find_spreadsheets(query.root):
         if not find_column(file.columns, _IMAGE_COLUMNS):
             continue
         table = _with_standard_columns(file.read())
@@ -128,11 +113,12 @@ def _find_tables(root: Path, index: "_FileIndex") -> dict[CsvFile, pd.DataFrame]
             has_targets |= "class" in file.columns or "boxes" in file.columns
             lists_images = has_targets or not index.has_masks
         else:
-            has_targets |= "class" in table and not index.has_masks
-            paths = (root / index.find(cell) for cell in table["image"])
+            has_targets |= not index.has_masks and _has_labels(table, query.settings)
+            paths = (query.root / index.find(cell) for cell in table["image"])
             lists_images = has_targets and any(map(os.path.isfile, paths))
         if lists_images:
             tables[file] = table
+    tables = {file: table for file, table in tables.items() if isinstance(file, CsvFile)} or tables
     return {file: table for file, table in tables.items() if "image" in file.columns} or tables
 
 
@@ -145,31 +131,40 @@ def _with_standard_columns(table: pd.DataFrame) -> pd.DataFrame:
         find_column(table.columns, _IMAGE_COLUMNS): "image",
         find_column(table.columns, (*PATIENT_COLUMNS, "id")): "patient",
         find_column(with_parts, PART_COLUMNS): "part",
+        find_column(table.columns, SITE_COLUMNS): "site",
     }
     mask_column = find_column(with_files, _MASK_COLUMNS)
     if set(_mask_columns(table.columns)) <= {mask_column}:
         renamed[mask_column] = "mask"
-    table = table.rename(columns=renamed)
-    class_column = find_column(table.columns, _CLASS_COLUMNS)
-    if class_column and not _mask_columns(table.columns):
-        are_measurements = table[class_column].str.fullmatch(r"-?\d*[.,]0*[1-9]\d*").any()
-        if not are_measurements:
-            table["class"] = table[class_column]
-    return table
+    return table.rename(columns=renamed)
 
 
-def _join_tables(tables: dict[CsvFile, pd.DataFrame], index: "_FileIndex") -> pd.DataFrame:
+def _has_labels(table: pd.DataFrame, settings: FolderSettings) -> bool:
+    named = filter(None, [settings.class_column, *(settings.findings or ())])
+    if find_column(table.columns, CLASS_COLUMNS) or any(
+        column_name(name) in table for name in named
+    ):
+        return True
+    # A single column of 0 and 1 may be a remark on images whose folders are their classes.
+    columns = {name: table[name].tolist() for name in _other_columns(table.columns)}
+    return len(find_findings(columns)) > 1
+
+
+def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: "_FileIndex") -> pd.DataFrame:
     """Return the only table, or train.csv and test.csv as one, indexed by their lines."""
     file, *other_files = tables
     table = tables[file]
     if other_files:
-        parts = {one: found[0] for one in tables if (found := PART_NAME.search(one.path.stem))}
+        parts = {sheet: names[-1] for sheet in tables if (names := PART_NAME.findall(sheet.name))}
         if len(parts) < len(tables):
-            names = f"{file.path} and {other_files[0].path.name}"
+            both = f"{file.name} and {other_files[0].name}"
             raise InputError(
-                f"there are two tables of images, {names}", "a single table", "merge the tables"
+                f"there are two tables of images, {both}", "a single table", "merge the tables"
             )
-        table = pd.concat(tables[one].assign(part=part) for one, part in parts.items()).fillna("")
+        table = pd.concat(tables[sheet].assign(part=part) for sheet, part in parts.items())
+        # A column that one part lacks is unknown there, whatever a blank cell means.
+        unknown = {name: "n/a" for name in _other_columns(table.columns) if name != "boxes"}
+        table = table.fillna(unknown).fillna("")
     if "part" in table:
         table["image"] = list(map(index.find_in_part, table["image"], table["part"]))
     _require_one_row_per_image(table, file.path)
@@ -220,7 +215,9 @@ class _FileIndex:
         for path in query.paths:
             if path.lower().endswith((*IMAGE_SUFFIXES, ".dcm")):
                 file = Path(path)
-                for name in (file.name, image_stem(file) or file.stem):
+                stem = image_stem(file) or file.stem
+                # Excel turns 007 into 7.
+                for name in {file.name, stem, re.sub(r"^0+(?=\d+$)", "", stem)}:
                     self._by_role_and_name[is_mask_name(path), name].append(path)
         self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
 
@@ -247,22 +244,3 @@ class _FileIndex:
         # A missing masks/1.png must not become its own image, 1.png.
         existing = (one for one in candidates if (self._root / one).exists() and one != mask_of)
         return next(existing, candidates[0])
-
-
-def _parse_boxes(cell: str, line: object) -> Boxes:
-    """Return a cell's boxes as z0 y0 x0 z1 y1 x1; `line` is for the error message.
-
-    The cell has `x0 y0 x1 y1` or `x0 y0 z0 x1 y1 z1`, several separated by `;`.
-    """
-    expected = "x0 y0 x1 y1, or x0 y0 z0 x1 y1 z1, in pixels; several separated by ;"
-    boxes = []
-    with reading(f"the boxes {cell!r} in line {line}", expected, "correct them"):
-        for text in filter(str.strip, cell.split(";")):
-            match [float(number) for number in text.split()]:
-                case [x0, y0, x1, y1]:
-                    boxes.append([0.0, y0, x0, 1.0, y1, x1])
-                case [x0, y0, z0, x1, y1, z1]:
-                    boxes.append([z0, y0, x0, z1, y1, x1])
-                case numbers:
-                    raise ValueError(f"a box has {len(numbers)} numbers")
-    return boxes

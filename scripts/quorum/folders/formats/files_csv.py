@@ -4,7 +4,6 @@ import os
 import typing
 
 from quorum.core.errors import InputError, check_name
-from quorum.folders.csv_files import CsvFile, find_csv_files, sniff_csv
 from quorum.folders.file_table import (
     COLUMNS,
     FileRow,
@@ -13,9 +12,9 @@ from quorum.folders.file_table import (
     Role,
     may_be_dicom,
 )
-from quorum.folders.formats.case_table import parse_labels
 from quorum.folders.outlines import file_of
 from quorum.folders.patterns import WILDCARDS
+from quorum.folders.spreadsheets import Spreadsheet, find_spreadsheets, sniff_csv
 
 _CASE_COLUMNS = ("patient", "class", "part", "site")
 _YES = ("yes", "true", "1")
@@ -31,17 +30,17 @@ def list_files(query: FolderQuery) -> FileTable | None:
     if file is None:
         return None
     table = file.read()
-    labels = parse_labels(table.drop(columns=list(COLUMNS), errors="ignore"), file.delimiter)
-    cells = table.reindex(columns=COLUMNS, fill_value="").to_dict("records")
+    other_columns = [name for name in table if name not in COLUMNS]
+    cells = table.reindex(columns=[*COLUMNS, *other_columns], fill_value="").to_dict("records")
     rows = []
-    for line, values, own_labels in zip(table.index, cells, labels, strict=True):
+    for line, values in zip(table.index, cells, strict=True):
         role: Role = values["role"] or "unused"
         check_name(role, typing.get_args(Role), "role", f"correct line {line} of {file.path}")
         row = FileRow(values["path"].replace("\\", "/"), role, segment=values["segment"])
         for name in WILDCARDS:
             setattr(row, "category" if name == "class" else name, values[name])
         row.merge = values["merge"].lower() in _YES
-        row.labels = own_labels
+        row.cells = {name: values[name] for name in other_columns}
         if role == "unused":
             row.reason = values["reason"] or f"{file.path.name} says so"
         elif not os.path.isfile(query.root / file_of(row.path)):
@@ -58,12 +57,12 @@ def list_files(query: FolderQuery) -> FileTable | None:
                 "correct them, or give the cases different names",
             )
     has_dicom = any(row.role != "unused" and may_be_dicom(row.path) for row in rows)
-    return FileTable(rows, f"your table {file.path.name}", has_dicom=has_dicom)
+    return FileTable(rows, f"your table {file.name}", has_dicom=has_dicom, listed_in=[file.name])
 
 
-def _find_table(query: FolderQuery) -> CsvFile | None:
+def _find_table(query: FolderQuery) -> Spreadsheet | None:
     if not query.settings.files:
-        return next(filter(_lists_files, find_csv_files(query.root)), None)
+        return next(filter(_lists_files, find_spreadsheets(query.root)), None)
     path = query.root / os.path.expanduser(query.settings.files)
     file = sniff_csv(path)
     if file is None or not _lists_files(file):
@@ -75,5 +74,5 @@ def _find_table(query: FolderQuery) -> CsvFile | None:
     return file
 
 
-def _lists_files(file: CsvFile) -> bool:
+def _lists_files(file: Spreadsheet) -> bool:
     return {"path", "role"} <= set(file.columns)

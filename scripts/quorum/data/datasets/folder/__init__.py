@@ -150,9 +150,12 @@ class FolderSource(FolderSettings, CaseSource):
     def role_warnings(self) -> tuple[str, ...]:
         """Return the description's warnings, without their examples."""
         from quorum.folders.checks import without_example
+        from quorum.folders.summary import label_warnings
 
         description = self._description
-        return tuple(map(without_example, [*description.warnings, *description.outside_warnings]))
+        warnings = [*description.warnings, *description.outside_warnings]
+        warnings += [fact.value for fact in label_warnings(description)]
+        return tuple(map(without_example, warnings))
 
     def legend(self) -> Legend:
         """Return the folder's channels, structures and readers."""

@@ -38,9 +38,14 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         )
     copies = () if description.settings.joins_copies is False else description.copies
     group_of = {name: number for number, names in enumerate(copies) for name in names}
+    rarest_first = sorted(
+        description.legend.findings,
+        key=lambda name: sum(case.labels[name] == 1 for case in description.cases),
+    )
     return [
         replace(
             to_listed(case),
+            strata=next((name for name in rarest_first if case.labels[name] == 1), None),
             copy_group=group_of.get(case.name),
             is_private=description.is_private,
             is_sparse=case.name in description.sparse_cases,

@@ -1,8 +1,10 @@
 """The settings of a first study of a folder, chosen from its files."""
 
+import json
 import os
 from collections.abc import Callable, Iterable
 from pathlib import Path
+from typing import TypeVar
 
 from quorum.config.cohort import SplitConfig
 from quorum.core.bootstrap import MIN_PATIENTS
@@ -19,6 +21,7 @@ from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
 from quorum.folders.names import plain_name, published_part
 from quorum.folders.settings import FolderSettings, UnclearRolesError, read_settings
+from quorum.folders.spreadsheets import find_spreadsheets
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
 _BYTES_PER_SHARD = 2e9
@@ -26,6 +29,8 @@ _BYTES_PER_OPENED_FILE = 2e5
 # ASSUME: a fold is only worth holding out if its score gets an interval (choice).
 _MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * SplitConfig().num_folds
 _COUNTS_FOLDER = Path(".snakemake", "patient_counts")
+
+_Result = TypeVar("_Result")
 
 
 def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFile | None) -> Block:
@@ -44,7 +49,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     folder_name = plain_name(os.path.basename(os.path.abspath(query.root)))
     settings: Block = {
         "pathvars": {"results": f"results/studies/{folder_name}"},
-        "experiments": _choose_experiments(table),
+        "experiments": _choose_experiments(query, table),
         "plan_shards": {"num_shards": _choose_num_shards(query.root)},
         "make_samples": {"spacing_mm": None},
     }
@@ -82,6 +87,14 @@ def _find_roles(query: FolderQuery) -> FileTable:
         return describe_folder(query.root, query.settings).files
 
 
+def _list_files(query: FolderQuery) -> FileTable:
+    try:
+        return listing.list_files(query)
+    except InputError:
+        # This raises the same error, with lines to paste.
+        return describe_folder(query.root, query.settings).files
+
+
 def _has_folds(table: FileTable) -> bool:
     """Return whether the folder's own paths or table put its cases into folds."""
     return any(row.part == "fold0" for row in table.rows)
@@ -108,17 +121,18 @@ def _has_too_few_to_score(
 
 
 def _remembered(
-    count: Callable[[FolderQuery, frozenset[str]], int], query: FolderQuery, known: frozenset[str]
-) -> int:
-    """Return a count that is kept until a file or a setting changes.
+    compute: Callable[..., _Result], query: FolderQuery, *sets: frozenset[str]
+) -> _Result:
+    """Return `compute(query, *sets)`, which is kept until a file or a setting changes.
 
     It is needed whenever Snakemake starts, but takes all of DICOM's headers, or all masks.
     """
-    state = count.__name__ + listing_digest(query.root) + query.settings.model_dump_json()
-    cache = _COUNTS_FOLDER / sha256_text(" ".join([state, *sorted(known)]))
+    state = compute.__name__ + listing_digest(query.root) + query.settings.model_dump_json()
+    cache = _COUNTS_FOLDER / sha256_text(json.dumps([state, *map(sorted, sets)]))
     if not cache.is_file():
-        write_text(cache, str(count(query, known)))
-    return int(cache.read_text(encoding="utf-8"))
+        write_text(cache, json.dumps(compute(query, *sets)))
+    result: _Result = json.loads(cache.read_text(encoding="utf-8"))
+    return result
 
 
 def _count_patients_without_sparse(query: FolderQuery, known: frozenset[str]) -> int:
@@ -133,11 +147,7 @@ def _count_patients_without_sparse(query: FolderQuery, known: frozenset[str]) ->
 
 def _count_patients(query: FolderQuery, known: frozenset[str]) -> int:
     """Return how many new patients outside the folder's test set have a mask, or else a class."""
-    try:
-        table = listing.list_files(query)
-    except InputError:
-        # This raises the same error, with lines to paste.
-        table = describe_folder(query.root, query.settings).files
+    table = _list_files(query)
     used = [row for row in table.rows if row.role != "unused" and not row.reason]
     labelled = [row for row in used if row.role == "mask"] or used
     training = [row for row in labelled if published_part(row.part) != "test"]
@@ -152,13 +162,22 @@ def _count_new(patients: Iterable[str], known: frozenset[str], *, is_private: bo
     return len(set(map(patient_digest, patients)) - known)
 
 
-def _choose_experiments(table: FileTable) -> list[str]:
-    """Return `unet` if the folder has masks, and `classes` if it has classes.
+def _choose_experiments(query: FolderQuery, table: FileTable) -> list[str]:
+    """Return `unet` if the folder has masks, and `classes` if it has classes or findings."""
+    if not find_spreadsheets(query.root):
+        # This spares reading DICOM's headers: with a folder per class, they have no masks.
+        return _experiments_for(table)
+    if table.has_dicom:
+        return _remembered(_list_experiments, query)
+    return _list_experiments(query)
 
-    DICOM's masks aren't known yet, because this runs whenever Snakemake starts.
-    """
-    has_classes = any(row.category for row in table.rows)
-    if not has_classes:
+
+def _list_experiments(query: FolderQuery) -> list[str]:
+    return _experiments_for(_list_files(query))
+
+
+def _experiments_for(table: FileTable) -> list[str]:
+    if not (table.findings or any(row.category for row in table.rows)):
         return ["unet"]
     return ["unet", "classes"] if table.with_role("mask") else ["classes"]
 

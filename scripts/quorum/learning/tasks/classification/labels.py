@@ -83,8 +83,11 @@ def read_labels(
 def read_findings(samples: SampleSet, label: str | Sequence[str]) -> Labels | None:
     """Return a label per finding if a column lists several, as in `mass|effusion`; else None.
 
-    A word such as `normal` means that an image has none of them, so it gets no output.
+    A word such as `normal` means that an image has none of them, so it gets no output. In a
+    folder with a column per finding, the label `class` stands for all of these columns.
     """
+    if label == "class" and samples.legend.findings:
+        return read_labels(samples, samples.legend.findings)
     column = samples.columns.get(label) if isinstance(label, str) else None
     if column is None or column.ndim != 1:
         return None

@@ -1,0 +1,134 @@
+"""What the cells of a spreadsheet mean, as people type them."""
+
+import math
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+from typing import Literal, TypeAlias
+
+from quorum.core.errors import reading
+from quorum.folders.cases import Boxes, CaseLabel
+
+Mark: TypeAlias = Literal["positive", "negative", "unknown", "blank", "-1"]
+"""What a cell says about a finding. The meaning of the last two depends on its column."""
+
+CONFLICT = "rows disagree"
+"""Stands for a cell if a table has several different ones for the same case."""
+
+# `None` isn't among them: it often means that there is no finding.
+_MISSING = re.compile(
+    r"|n[/.]?a\.?|<na>|nan|null|\?+|[-\N{EN DASH}\N{EM DASH}.]+|unknown|missing|pending|tbd"
+    rf"|not (available|applicable|known)|#(n/a|nv|[\w/]+[!?])|{CONFLICT}",
+    re.IGNORECASE,
+)
+_MARKS: dict[str, Mark] = {
+    **dict.fromkeys(["1", "yes", "y", "true", "x", "+", "positive", "pos", "present"], "positive"),
+    **dict.fromkeys(["0", "no", "n", "false", "negative", "neg", "absent"], "negative"),
+    **dict.fromkeys(["u", "uncertain", "unsure", "equivocal"], "unknown"),
+    "": "blank",
+    "-1": "-1",
+}
+# Such as 63, 2.5 cm, >89, or DICOM's 063Y.
+_QUANTITY = re.compile(r"[<>]?(-?\d{1,15}(?:[.,]\d+)?) ?[a-z%+]*", re.IGNORECASE)
+# ASSUME: a scale of grades has at most 10 steps, and numbered classes are at most 30 (choice).
+_MAX_GRADES = 10
+_MAX_NUMBERED_CLASSES = 30
+_MIN_QUANTITY_SHARE = 0.8
+_MIN_QUANTITIES = 4
+
+
+def is_missing(cell: str) -> bool:
+    """Return whether a cell is blank, or says that it has no value, as `n/a` and `#REF!` do."""
+    return bool(_MISSING.fullmatch(cell))
+
+
+def plain_number(cell: str) -> str:
+    """Return a whole number without decimals, such as `1` for `1.0`; any other cell as it is."""
+    return re.sub(r"^(-?\d+)[.,]0+$", r"\1", cell.replace("\N{MINUS SIGN}", "-"))
+
+
+def spelling_key(name: str) -> str:
+    """Return what all spellings of a name share: `Non-COVID` and `non covid` give `noncovid`.
+
+    Signs stay, as in `ER-`, and so does what is between digits, as in `1-2`.
+    """
+    text = plain_number(name).casefold().strip().removesuffix(".")
+    return re.sub(r"(?<=[^\W\d_])[\s_-]+(?=[^\W_])", "", " ".join(text.split()))
+
+
+def usual_spellings(names: Iterable[str]) -> dict[str, str]:
+    """Return each name's most frequent spelling among the names."""
+    counts = Counter(names)
+    usual: dict[str, str] = {}
+    for name in sorted(counts, key=lambda name: (counts[name], name), reverse=True):
+        usual.setdefault(spelling_key(name), plain_number(name))
+    return {name: usual[spelling_key(name)] for name in counts}
+
+
+def read_marks(column: Iterable[str]) -> dict[str, Mark] | None:
+    """Return the mark of each distinct cell; None unless the column answers with yes or no."""
+    cells = set(column)
+    marks: dict[str, Mark] = {}
+    for cell in cells:
+        if cell == "-" and "+" in cells:
+            marks[cell] = "negative"
+        elif mark := _MARKS.get(plain_number(cell).casefold()):
+            marks[cell] = mark
+        elif is_missing(cell):
+            marks[cell] = "unknown"
+        else:
+            return None
+    return marks
+
+
+def are_measurements(cells: Collection[str]) -> bool:
+    """Return whether cells hold a quantity, such as an age, and not grades or numbered classes."""
+    matches = filter(None, map(_QUANTITY.fullmatch, cells))
+    numbers = [float(match[1].replace(",", ".")) for match in matches]
+    distinct = sorted(set(numbers))
+    if len(numbers) < _MIN_QUANTITY_SHARE * len(cells) or len(distinct) < _MIN_QUANTITIES:
+        return False
+    are_whole = all(number.is_integer() for number in distinct)
+    are_repeated = 2 * len(distinct) <= len(numbers)
+    span = distinct[-1] - distinct[0]
+    if len(distinct) <= _MAX_GRADES:
+        return not (are_repeated or (are_whole and span <= _MAX_GRADES))
+    are_consecutive = are_whole and distinct[0] in (0, 1) and span == len(distinct) - 1
+    return not (are_consecutive and are_repeated and len(distinct) <= _MAX_NUMBERED_CLASSES)
+
+
+def parse_column(name: str, cells: Sequence[str]) -> Sequence[CaseLabel]:
+    """Return a user's own column as boxes, as numbers if all known cells are, or else as text.
+
+    A missing number is nan.
+
+    Raises:
+        InputError: If a box is malformed.
+    """
+    if name == "boxes":
+        return [_parse_boxes(cell) for cell in cells]
+    if all(map(is_missing, cells)):
+        return cells
+    try:
+        return [math.nan if is_missing(cell) else float(cell) for cell in cells]
+    except ValueError:
+        return cells
+
+
+def _parse_boxes(cell: str) -> Boxes:
+    """Return a cell's boxes as z0 y0 x0 z1 y1 x1.
+
+    The cell has `x0 y0 x1 y1` or `x0 y0 z0 x1 y1 z1`, several separated by `;`.
+    """
+    expected = "x0 y0 x1 y1, or x0 y0 z0 x1 y1 z1, in pixels; several separated by ;"
+    boxes = []
+    with reading(f"the boxes {cell!r}", expected, "correct them"):
+        for text in filter(str.strip, cell.split(";")):
+            match [float(number) for number in text.split()]:
+                case [x0, y0, x1, y1]:
+                    boxes.append([0.0, y0, x0, 1.0, y1, x1])
+                case [x0, y0, z0, x1, y1, z1]:
+                    boxes.append([z0, y0, x0, z1, y1, x1])
+                case numbers:
+                    raise ValueError(f"a box has {len(numbers)} numbers")
+    return boxes
