@@ -190,8 +190,8 @@
 
 - name: Predictions are scored against another nodule when shards come in another order
   file: scripts/quorum/results/prediction/prediction_files.py
-  old: return [samples.index_of[name] for name in self.sample_id]
-  new: return list(range(len(self.sample_id)))
+  old: indices = [samples.index_of[name] for name in self.sample_id]
+  new: indices = list(range(len(self.sample_id)))
   tests:
     - tests/steps/evaluate/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 

@@ -34,6 +34,7 @@ import quorum
 from quorum.core.overlap import dice
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import open_shards
+from quorum.images.resampling import grid_weights
 from quorum.inference.listing import list_images
 from quorum.inference.onnx_file import OnnxNetworks
 from quorum.inference.predictor import Predictor
@@ -178,11 +179,13 @@ def compare_with_report(
     for index in indices:
         name = samples.sample_id[index]
         (case,) = list_images(file_of[name], model)
-        image = read_new_image(case, file_of[name].parent, model).prepared
-        masks = predictor.segmenter.segment(image, ()).masks
-        masks = masks.without(samples.array("coverage", index) == 0)
+        image = read_new_image(case, file_of[name].parent, model)
+        weights = grid_weights(image.prepared_grid, image.upright_grid)
+        masks = predictor.segmenter.segment(image.prepared, (), weights=weights).masks
+        native = samples.native_masks(index)
+        masks = masks.without(~native.coverage)
         for number, column in enumerate(predictions.central):
-            truth = samples.consensus_map(index, "majority").mask(number).to_array()
+            truth = native.consensus_map("majority").mask(number).to_array()
             found = {
                 "report": predictions.masks(name, column),
                 "file": masks.mask(number).to_array(),

@@ -117,7 +117,7 @@ def requested_mb(folder: Path) -> dict[str, float]:
 def replace_predictions(results: Path) -> None:
     """Replace the predicted masks by the true ones, shifted by two voxels."""
     samples = open_shards(sorted(results.glob("make_samples/*.h5")))
-    truth = samples.label_map(list(samples.sample_id).index("held_out"))
+    truth = samples.native_masks(samples.index_of["held_out"]).masks
     with h5py.File(results / "predict_samples/unet/fold0_seed0.h5", "r+") as predictions:
         predictions["label_map/0"][...] = np.roll(truth.values, 2, axis=-1)
         del predictions["label_table/0"]

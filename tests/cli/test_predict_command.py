@@ -208,7 +208,7 @@ def test_a_single_photograph_gets_a_visible_png_that_keeps_its_labels(images, tm
     with Image.open(out / "masks/x.png") as mask:
         assert np.array_equal(mask, grey > 0)
         assert np.array_equal(np.array(mask.convert("L")) > 100, grey > 0)
-    assert read_table(out / "cases.csv", "predicted_cases")["expected_quality"].isna().all()
+    assert read_table(out / "cases.csv", "predicted_cases")["expected_quality"].tolist() == [1]
 
     for reader in ("reader1", "reader2"):
         write_photograph(tmp_path / "readers" / reader / "x.png", left=1, right=1)
@@ -230,6 +230,26 @@ def test_the_image_on_which_folds_disagree_comes_first(images, monkeypatch):
     page = (out / "index.html").read_text(encoding="utf-8")
     assert page.count('class="sample"') == 1
     assert page.index('class="sample"') < page.index("<b>faint") < page.index("<b>clear")
+
+
+@pytest.mark.parametrize(("spacing", "is_argmax"), [(1, False), (2.5, True)])
+def test_one_run_ranks_by_its_soft_dice_confidence(images, monkeypatch, spacing, is_argmax):
+    def logits(inputs, _):
+        """White is certain, light grey has the probability 0.6, and dark grey 0.4."""
+        levels = torch.tensor([0, 0.4, 0.6, 1]).logit(1e-9)
+        return levels[torch.bucketize(inputs.contiguous(), torch.tensor([-0.5, 0, 0.5]))]
+
+    replace_segmenters(monkeypatch, logits)
+    for name, (left, right) in {"clear": (255, 255), "empty": (9, 9), "faint": (160, 90)}.items():
+        grey = write_photograph(images / f"{name}.png", left, right)
+        Image.fromarray(grey.repeat(3, 0).repeat(3, 1)).save(images / f"{name}.png")
+    run = photograph_run().replace(spacing_zyx_mm=(1, spacing, spacing))
+    out = segment(images, run, is_argmax=is_argmax)
+    cases = read_table(out / "cases.csv", "predicted_cases")
+    assert cases["image"].tolist() == ["empty", "faint", "clear"]
+    # The faint image's mask is its left half. Resampling blurs the corners.
+    expected = [0, 2 * 0.6 / (0.6 + 0.4 + 1), 1]
+    assert cases["expected_quality"].tolist() == pytest.approx(expected, abs=0.002)
 
 
 def test_every_file_gets_a_mask_or_a_reason(images):

@@ -117,7 +117,7 @@ rule score_segmentations:
         "../../envs/quorum.yaml"
     resources:
         # Measured: 190 MB; 5 s for 113 real nodules.
-        mem_mb=RESOURCES.for_samples(2000, bytes_per_vox=25),
+        mem_mb=RESOURCES.for_files(2000, bytes_per_vox=25),
         runtime=SITE.runtime(30),
     params:
         script=script("score_segmentations"),

@@ -42,7 +42,7 @@ def predict(
     """Predict masks, classes, ratings or boxes for new images, with the models that you trained.
 
     Each image is prepared as in training. All folds and seeds of an experiment form an ensemble,
-    and a page shows first the images on which they disagree most. If the command is interrupted,
+    and a page shows the most doubtful results first. If the command is interrupted,
     run it again: it goes on where it was.
 
     Models for nodules take chest CTs. If none of yours finds or segments nodules, a pretrained one

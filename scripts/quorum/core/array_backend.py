@@ -31,6 +31,14 @@ class ArrayBackend:
         highest: FloatArray = values.max(axis=(1, 2, 3))
         return highest
 
+    def highest_by_voxel(self, values: DeviceArray) -> DeviceArray:
+        """Return each voxel's highest value: (z, y, x)."""
+        return values.max(axis=0)
+
+    def to_device_of(self, values: DeviceArray, array: FloatArray) -> DeviceArray:
+        """Return an array on the device of some values."""
+        return array
+
     def to_numpy(self, values: DeviceArray) -> FloatArray:
         """Return values of any shape as an array, which may share their memory."""
         return np.asarray(values)

@@ -1,7 +1,6 @@
 """A new image's masks on its own grid: their sizes and their files."""
 
 import colorsys
-import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -81,9 +80,14 @@ class SegmentedImage:
         self.legend = structure_legend(segmenter.model)
         self._has_labels = all(structure.values for structure in self.legend.structures)
         weights = grid_weights(image.prepared_grid, image.upright_grid)
-        upright, self._maps, self._agreements, self.removals = segmenter.segment(
+        segmentation = segmenter.segment(
             image.prepared, constants, weights=weights, storage=storage
         )
+        self._maps = segmentation.probabilities
+        self._agreements = segmentation.agreements
+        self._confidences = segmentation.confidences
+        self.removals = segmentation.removals
+        upright = segmentation.masks
         values = np.ascontiguousarray(image.orientation.undo(upright.values))
         self.masks = LabelMap(values, upright.table).without(~image.original.coverage)
         if self._has_labels:
@@ -145,8 +149,8 @@ class SegmentedImage:
         sizes_vox = (self.masks.counts @ self.masks.table).tolist()
         rows: list[Row] = []
         remarks = []
-        for structure, size_vox, agreement in zip(
-            structures, sizes_vox, self._agreements, strict=True
+        for structure, size_vox, agreement, confidence in zip(
+            structures, sizes_vox, self._agreements, self._confidences, strict=True
         ):
             remark = f"{structure.name}: {unit.describe(size_vox) if size_vox else 'not found'}"
             if agreement is not None:
@@ -160,20 +164,26 @@ class SegmentedImage:
                     "num_voxels": size_vox,
                     "volume_ml": unit.volume_ml(size_vox),
                     "dice_between_runs": agreement,
+                    "confidence": confidence,
                     "removed_voxels": removed_vox.get(structure.name, 0),
                     "removed_ml": unit.volume_ml(removed_vox.get(structure.name, 0)),
                 }
             )
         remarks += [one.describe(unit) for one in self.removals if not one.is_large(unit)]
         contours = {one.name: partial(self.masks.mask, k) for k, one in enumerate(structures)}
-        return Prediction("segmented_images", rows, lowest(self._agreements), remarks, contours)
+        return Prediction("segmented_images", rows, self._expected_quality, remarks, contours)
+
+    @property
+    def _expected_quality(self) -> float:
+        agreement = lowest(self._agreements)
+        if agreement is not None:
+            return agreement
+        # With the lowest confidence, one structure that is never found would give all images 0.
+        return round(float(np.mean(self._confidences)), 3)
 
     @property
     def _size_unit(self) -> SizeUnit:
-        geometry = self.image.original.geometry
-        is_3d = 1 not in geometry.shape
-        has_volume = is_3d and self.image.has_spacing
-        return SizeUnit(is_3d, math.prod(geometry.spacing_mm) if has_volume else None)
+        return SizeUnit.of(self.image.original.geometry, has_spacing=self.image.has_spacing)
 
     def _labels_of(self, table: ReaderBits) -> IntArray:
         """Return the label of each row of a table (value, structure).

@@ -3,12 +3,14 @@
 Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
 """
 
+import math
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 import scipy  # Loads its parts on first use.
 
+from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
 
@@ -28,6 +30,12 @@ class SizeUnit:
     is_3d: bool
     voxel_mm3: float | None = None
     """The volume of a voxel; None in 2D, or if the spacing is unknown."""
+
+    @staticmethod
+    def of(geometry: Geometry, *, has_spacing: bool) -> "SizeUnit":
+        """Return the unit of a grid, whose spacing may not be the true one."""
+        is_3d = 1 not in geometry.shape
+        return SizeUnit(is_3d, math.prod(geometry.spacing_mm) if is_3d and has_spacing else None)
 
     def volume_ml(self, num_voxels: int) -> float | None:
         """Return the volume of so many voxels, if it is known."""

@@ -21,8 +21,8 @@ class Prediction(NamedTuple):
 
     table: str
     rows: list[Row]
-    agreement: float | None
-    """How well its runs agree, from 0 to 1; None for a single run."""
+    expected_quality: float | None
+    """From 0 to 1: how well its runs agree or, for one run's masks, how sure it is of them."""
     remarks: list[str]
     """The result in words."""
     contours: Mapping[str, Callable[[], Mask]]
@@ -46,7 +46,7 @@ class CaseResult(NamedTuple):
 
     name: str
     expected_quality: float | None
-    """The lowest agreement of its predictions."""
+    """The lowest of its predictions."""
     remarks: list[str]
     warnings: list[str]
     rows: dict[str, list[Row]]
@@ -65,7 +65,7 @@ class CaseResult(NamedTuple):
             rows.setdefault(prediction.table, []).extend(prediction.rows)
         return CaseResult(
             name,
-            expected_quality=lowest(one.agreement for one in predictions),
+            expected_quality=lowest(one.expected_quality for one in predictions),
             remarks=[remark for one in predictions for remark in one.remarks],
             warnings=list(results.warnings),
             rows=rows,

@@ -14,6 +14,7 @@ from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
 from quorum.images.resampling import interpolator
 from quorum.images.sliding_windows import Window, even_starts, stitch
+from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.networks import Networks
@@ -30,6 +31,8 @@ class Segmentation(NamedTuple):
     agreements: list[float | None]
     """For each structure, the mean Dice between two runs; None for a single run."""
     removals: list[Removal]
+    confidences: list[float]
+    """Each structure's soft Dice confidence, before post-processing."""
 
 
 class Segmenter(NamedTuple):
@@ -75,7 +78,11 @@ class Segmenter(NamedTuple):
         rule = MaskRule.of(model)
         builder = LabelMapBuilder(shape, num_structures)
         maps = None if storage is None else ProbabilityMaps(shape, num_structures, storage)
+        confidence = SoftDiceConfidence(
+            num_structures, rule.thresholds, is_exclusive=rule.is_exclusive
+        )
         for tile in tiles:
+            confidence.add(tile, backend)
             for number, inside in rule.apply(tile.probabilities, backend, tile.weights):
                 builder.add(Mask(shape, tile.box, inside), number)
             if maps:
@@ -86,7 +93,7 @@ class Segmenter(NamedTuple):
         if maps:
             for number in (model.structures.index(one.structure) for one in removals):
                 maps.erase(number, _difference(found.mask(number), masks.mask(number)))
-        return Segmentation(masks, maps, runs.agreements(), removals)
+        return Segmentation(masks, maps, runs.agreements(), removals, confidence.by_structure())
 
 
 class MaskRule(NamedTuple):

@@ -22,6 +22,7 @@ def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_foun
             sample_id=["scan"], is_whole=True, spacing_zyx_mm=(1, 1, 1)
         ),
         predictions=[run],
+        predicted_masks=lambda run, name: run.label_map(name),
         shown_experiment="unet",
         drawn_run=lambda *_: run,
     )

@@ -101,13 +101,14 @@ def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_pa
     write_table(accesses, tmp_path / "test_set_accesses.csv", "test_set_accesses")
 
 
-def test_the_digest_of_predictions_depends_on_their_arrays_and_not_on_attributes(tmp_path):
+@pytest.mark.parametrize("name", ["probability", "label_map/0"])
+def test_the_digest_of_predictions_depends_on_their_arrays_and_not_on_attributes(tmp_path, name):
     digests = []
     for number, values in enumerate(([0.1, 0.2], [0.1, 0.2], [0.1, 0.3])):
         with h5py.File(tmp_path / f"{number}.h5", "w") as file:
             file.attrs["made_by"] = number
             file["sample_id"] = ["a", "b"]
-            file["probability"] = np.array(values)
+            file[name] = np.array(values)
         digests.append(content_digest(tmp_path / f"{number}.h5"))
     first, same_values, other_values = digests
     assert first == same_values != other_values

@@ -8,5 +8,6 @@ columns:
   - {name: num_voxels, dtype: integer, unit: null, nullable: false, meaning: number of voxels or pixels}
   - {name: volume_ml, dtype: number, unit: ml, nullable: true, meaning: "volume; missing for 2D images, and without a spacing"}
   - {name: dice_between_runs, dtype: number, unit: null, nullable: true, meaning: "mean Dice of all pairs of runs, with 1 for two empty masks; missing for one run"}
+  - {name: confidence, dtype: number, unit: null, nullable: false, meaning: "soft Dice confidence before post-processing, from 0 to 1, and 0 for an empty mask; it ranks results, and doesn't estimate their Dice"}
   - {name: removed_voxels, dtype: integer, unit: null, nullable: false, meaning: "number of predicted voxels or pixels that post-processing removed"}
   - {name: removed_ml, dtype: number, unit: ml, nullable: true, meaning: "their volume; missing where volume_ml is"}

@@ -25,6 +25,7 @@ from quorum.data.samples.fields import (
     structure_fields,
 )
 from quorum.data.samples.grid import turn
+from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
 from quorum.data.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, padding_value
 from quorum.images.geometry import Geometry, tight_box
@@ -105,6 +106,7 @@ class ShardWriter:
         )
         if structures:
             self._file.attrs["structures"] = list(structures)
+            self._file.create_group(NATIVE_MASKS)
         if self.legend != Legend():
             self._file.attrs["legend"] = json.dumps(asdict(self.legend))
         self._file.attrs.update(attributes or {})
@@ -123,10 +125,14 @@ class ShardWriter:
         """Record what lengths are in, if not in mm."""
         self._file.attrs["length_unit"] = unit
 
-    def add(self, sample: Sample) -> tuple[LabelMap, Geometry]:
+    def add(self, sample: Sample, native: Sample | None = None) -> tuple[LabelMap, Geometry]:
         """Append a sample.
 
         A whole image keeps its axes. One that is cut out is flipped towards +z, +y and +x.
+
+        Args:
+            sample: On the shard's grid.
+            native: A whole image before it was resampled, whose masks are kept for scoring.
 
         Returns:
             Its masks as they are stored, and their geometry.
@@ -153,6 +159,9 @@ class ShardWriter:
             arrays["coverage"] = arrays["coverage"] * ~ignored
         for name, array in arrays.items():
             self._append_array(sample, self.fields[name], array)
+        if native and _needs_native_masks(native, sample):
+            row = len(self._columns["sample_id"])
+            write_native_masks(self._file[NATIVE_MASKS].create_group(str(row)), native)
         values = {
             **self._column_values(sample, geometry),
             **self._mask_values(masks),
@@ -352,6 +361,13 @@ class _ErrorKeepingFile(io.FileIO):
     def raise_kept_error(self) -> None:
         if self._error:
             raise self._error
+
+
+def _needs_native_masks(native: Sample, stored: Sample) -> bool:
+    """Return whether an image can be scored, and its sample has other voxels than its files."""
+    if native.masks is None or not native.num_readers or native.is_sparse:
+        return False
+    return (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
 
 
 def _misfit(sample: Sample, actual: str, expected: object) -> InputError:

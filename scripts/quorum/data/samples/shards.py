@@ -10,8 +10,8 @@ import functools
 import itertools
 import math
 import os
-from collections.abc import Iterable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
@@ -29,10 +29,18 @@ from quorum.core.files import is_file_name
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.pseudonyms import key_id
 from quorum.data.samples.fields import COMMON_FIELDS
+from quorum.data.samples.native_masks import (
+    NATIVE_MASKS,
+    NativeMasks,
+    find_native_group,
+    read_native_geometry,
+    read_native_masks,
+)
 from quorum.data.samples.sample import common_kind
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Legend
+from quorum.images.sample_grid import as_stored, nominal_geometry
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -92,6 +100,8 @@ class SampleSet:
         length_unit: What lengths "in mm" are really in.
         image_unit: "HU" for CT, otherwise empty.
         data_kind: See `quorum.data.samples.sample.common_kind`.
+        lacks_native_masks: Whether a shard of whole images is older than version 1.2, and so has
+            only resampled masks.
         cache_bytes: Memory that each process may still fill with decompressed arrays, to crop them
             faster. It is 0 unless a task sets it.
     """
@@ -116,6 +126,9 @@ class SampleSet:
         self._require_same("columns", [sorted(header.columns) for header in filled])
 
         self.attributes = headers[0].attributes
+        self.lacks_native_masks = self.is_whole and not all(
+            header.has_native_masks for header in filled
+        )
         self.image_unit = headers[0].image_unit
         self.length_unit: LengthUnit = filled[0].attributes.get("length_unit", MM)
         spacing_z, spacing_y, spacing_x = headers[0].spacing_mm
@@ -296,6 +309,32 @@ class SampleSet:
         origin_lps_mm = self.origin_lps_mm[index]
         return Geometry.regular(self.size_vox[index], self.spacing_zyx_mm, origin_lps_mm, direction)
 
+    def native_masks(self, index: int) -> NativeMasks:
+        """Return the masks that a sample is scored against: for a whole image, those of its files.
+
+        Cubes, sparse masks and shards that `lacks_native_masks` give the sample's own.
+        """
+        geometry = self.native_geometry(index)
+        drawn_by = self.drawn_by[index]
+        with self._native_group(index) as group:
+            if group is not None:
+                return read_native_masks(group, geometry, drawn_by)
+        return NativeMasks(self.label_map(index), self.coverage(index) > 0, geometry, drawn_by)
+
+    def native_geometry(self, index: int) -> Geometry:
+        """Return the grid of a sample's `native_masks`, without reading them."""
+        stored = self.geometry(index)
+        with self._native_group(index) as group:
+            return stored if group is None else read_native_geometry(group, stored.direction)
+
+    def prediction_grid(self, index: int) -> Geometry:
+        """Return `native_geometry` in the unit of `geometry`, to resample between the two."""
+        stored = self.geometry(index)
+        with self._native_group(index) as group:
+            if group is None:
+                return stored
+        return as_stored(nominal_geometry(self.native_geometry(index), self.legend), stored)
+
     def array(self, name: str, index: int) -> Array:
         """Return one of a sample's `arrays`, whole.
 
@@ -387,6 +426,14 @@ class SampleSet:
         self._open_shards = {}
         self._opened_by_pid = None
 
+    @contextmanager
+    def _native_group(self, index: int) -> Iterator[h5py.Group | None]:
+        """Yield the group of a sample's native masks, if any. Errors in it become InputErrors."""
+        path = self.paths[self._shard_numbers[index]]
+        with _reading_shard(path, ValueError):
+            shard = self._datasets(path)["sample_id"].file
+            yield find_native_group(shard, int(self._rows[index]))
+
     def _read(self, name: str, index: int, window: Iterable[slice]) -> Array:
         """Read a box of a sample's stored array (..., z, y, x); `window` has a `slice` per axis."""
         key = (name, index)
@@ -447,6 +494,7 @@ class _ShardHeader:
     leading_axes: dict[str, tuple[int, ...]]
     """The lengths of each array's axes before z, y, x."""
     columns: dict[str, Array]
+    has_native_masks: bool
 
     @property
     def num_samples(self) -> int:
@@ -462,7 +510,9 @@ def _read_header(path: str) -> _ShardHeader:
     leading_axes = {}
     columns = {}
     with _open_file(path) as file, _reading_shard(path):
-        datasets = _checked_datasets(file, path, [*file, *(field.name for field in COMMON_FIELDS)])
+        names = [name for name in file if name != NATIVE_MASKS]
+        names += [field.name for field in COMMON_FIELDS]
+        datasets = _checked_datasets(file, path, names)
         for name, dataset in datasets.items():
             if dataset.ndim >= _MIN_ARRAY_AXES:
                 # The axes between the sample and z, y, x, such as channels or structures.
@@ -472,7 +522,9 @@ def _read_header(path: str) -> _ShardHeader:
             else:
                 columns[name] = dataset[()]
         image_unit = str(datasets["image"].attrs.get("unit", ""))
-        header = _ShardHeader(dict(file.attrs), image_unit, leading_axes, columns)
+        header = _ShardHeader(
+            dict(file.attrs), image_unit, leading_axes, columns, NATIVE_MASKS in file
+        )
         if faults := _content_faults(header):
             raise _invalid_shard(path, faults)
     return header
@@ -565,7 +617,8 @@ def _invalid_shard(path: str, faults: dict[str, str]) -> InputError:
     )
 
 
-def _reading_shard(path: str) -> AbstractContextManager[None]:
+def _reading_shard(path: str, *other_errors: type[Exception]) -> AbstractContextManager[None]:
     """Turn HDF5's errors in a block into an `InputError` that names the shard."""
     expected = "a complete HDF5 file made by make_samples"
-    return reading(f"the shard {path}", expected, "remove it and run again", (OSError, KeyError))
+    errors: tuple[type[Exception], ...] = (OSError, KeyError, *other_errors)
+    return reading(f"the shard {path}", expected, "remove it and run again", errors)

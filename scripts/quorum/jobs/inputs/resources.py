@@ -67,7 +67,7 @@ class JobResources:
         return min(max(self.num_cores // self._num_runs_at_once, least), _MAX_THREADS)
 
     def for_files(self, base_mb: int, bytes_per_vox: int) -> Memory:
-        """Return the memory of a job that resamples one image at a time."""
+        """Return the memory of a job that holds one image at a time on the grid of its files."""
 
         def of_attempt(wildcards: Wildcards, attempt: int) -> int:
             size = self._size()
@@ -105,7 +105,7 @@ class JobResources:
         """Return the memory of a job that applies a network to one sample at a time."""
 
         def of_attempt(wildcards: Wildcards, attempt: int) -> int:
-            total_mb: float = self._sample_mb(base_mb, _PREDICTION_BYTES_PER_VOX)
+            total_mb: float = self.for_files(base_mb, _PREDICTION_BYTES_PER_VOX)(wildcards, 1)
             if experiment := self._planned(wildcards):
                 size = self._size()
                 all_probabilities_mb = 4 * size.largest_sample_vox * size.num_structures / 1e6

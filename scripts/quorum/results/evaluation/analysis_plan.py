@@ -310,7 +310,9 @@ def content_digest(path: Path) -> str:
     # No locking, as in `open_hdf5`, which may have the same file open.
     with h5py.File(path, "r", locking=False) as file:
         for name in sorted(file):
-            for row in file[name]:
+            # The masks of whole images are groups, with a dataset for each sample.
+            rows = file[name].values() if isinstance(file[name], h5py.Group) else file[name]
+            for row in rows:
                 digest.update(hashlib.sha256(np.asarray(row).tobytes()).digest())
     return digest.hexdigest()
 

@@ -43,7 +43,7 @@ class AverageMask:
 
     def _at_points(self, index: int) -> BoolArray:
         """Return a sample's consensus at the grid's points: (structure, point)."""
-        label_map = self._samples.consensus_map(index, self._consensus)
+        label_map = self._samples.native_masks(index).consensus_map(self._consensus)
         grid = _PICTURE_GRID if self._samples.shape_vox[0] == 1 else _VOLUME_GRID
         voxels = [
             ((np.arange(num_points) + 0.5) * length / num_points).astype(int)

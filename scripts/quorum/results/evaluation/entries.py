@@ -139,5 +139,12 @@ def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> tuple[list
         "is_truncated": samples.columns["is_truncated"][index],
         "diameter_mm": samples.columns["diameter_mm"][index],
     }
-    votes = count_votes(mask, references, coverage, samples, MIN_LESION_MM)
+    votes = count_votes(
+        mask,
+        references,
+        coverage,
+        samples,
+        spacing_mm=samples.spacing_zyx_mm,
+        min_lesion_mm=MIN_LESION_MM,
+    )
     return [row | description for row in rows], votes | description

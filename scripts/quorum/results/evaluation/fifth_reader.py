@@ -191,6 +191,8 @@ def count_votes(
     references: Mapping[str, BoolArray],
     coverage: BoolArray,
     samples: SampleSet,
+    *,
+    spacing_mm: tuple[float, ...],
     min_lesion_mm: float,
 ) -> Row:
     """Return a structure's row of the table `votes`, without the names of the run and the sample.
@@ -199,7 +201,8 @@ def count_votes(
         mask: The model's, (z, y, x).
         references: From `reference_masks`. Of a reader with several readings, the first counts.
         coverage: The voxels that count, (z, y, x).
-        samples: For the spacing, and the readers' names.
+        samples: For the readers' names.
+        spacing_mm: The voxels' spacing along z, y, x.
         min_lesion_mm: A lesion's least diameter.
     """
     legend = samples.legend
@@ -211,7 +214,7 @@ def count_votes(
             reader = legend.repeats[name][0] if name in legend.repeats else name
             readers.setdefault(reader, drawn[box] & coverage[box])
     model = {MODEL: mask[box] & coverage[box]}
-    votes = Votes.count(readers, model, np.array(samples.spacing_zyx_mm), min_lesion_mm)
+    votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion_mm)
     return votes.as_row() | {"is_located": not samples.is_whole}
 
 

@@ -18,6 +18,13 @@ MODEL = "model"
 CONSENSUS = "consensus"
 LATENT = "latent"
 
+RESAMPLED_SCORES = (
+    "Samples that were made before version 1.2 lack their original masks, so they are scored on "
+    "the voxels of training. To score them on their masks' own grids, delete the folder "
+    "make_samples in the results, which repeats any download and the training."
+)
+"""The warning about a study whose `SampleSet.lacks_native_masks`."""
+
 # ASSUME: a nodule is hit if the IoU with the reference is at least 0.1 (the overlap at which
 # nnDetection, arXiv 2106.00817, counts a nodule as found on LUNA16).
 HIT_IOU = 0.1
@@ -120,12 +127,16 @@ def score_structure(
     central_offset_mm, *other_offsets_mm = sorted(predicted)
     central = on_grid(predicted[central_offset_mm])
 
+    def score_model(reference: str) -> Row:
+        return _score_pair(MaskPair(central, drawn[reference], readers_distance_mm), penalty_mm)
+
+    against_consensus = score_model(CONSENSUS)
     rows = []
     for reference in references:
-        pair = MaskPair(central, drawn[reference], readers_distance_mm)
-        rows.append(
-            _key_columns(central_offset_mm, MODEL, reference) | _score_pair(pair, penalty_mm)
-        )
+        # A single reader is the consensus, and distances between large surfaces are slow.
+        is_consensus = np.array_equal(drawn[reference].mask, drawn[CONSENSUS].mask)
+        scores = against_consensus if is_consensus else score_model(reference)
+        rows.append(_key_columns(central_offset_mm, MODEL, reference) | scores)
     for reader, reference in reader_comparisons(references):
         pair = MaskPair(drawn[reader], drawn[reference], readers_distance_mm)
         rows.append(_key_columns(0.0, reader, reference) | _score_pair(pair, penalty_mm))

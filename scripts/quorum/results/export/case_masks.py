@@ -9,7 +9,6 @@ import pandas as pd
 
 from quorum.agreement.consensus import consensus_table, share_of_readers, staple_table
 from quorum.config.types import Consensus
-from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.logs import progress
 from quorum.data.datasets.folder import CaseSource
@@ -21,11 +20,10 @@ from quorum.folders.cases import Case
 from quorum.folders.reading import CaseMasks, read_masks
 from quorum.folders.writing import MaskWriter, NewMask
 from quorum.images.dicom_masks.sources import series_headers
-from quorum.images.geometry import Geometry, tight_box
+from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
-from quorum.images.orientation import Orientation, orientation_to
-from quorum.images.resampling import resample_all
+from quorum.images.orientation import orientation_to
 from quorum.images.sample_grid import as_stored, nominal_geometry
 from quorum.images.series_masks import scan_around
 from quorum.results.export.run_masks import RunMasks
@@ -102,7 +100,7 @@ def export_stored(
 
     structures = tuple(map(Structure, samples.structures))
     references = _resampled(
-        run, sample_id, structures, samples.consensus_map(index, consensus), grid
+        run, sample_id, structures, samples.native_masks(index).consensus_map(consensus), grid
     )
     masks_by_name = {
         "prediction": list(_predicted(run, sample_id, structures, grid)),
@@ -138,39 +136,20 @@ def require_even_slices(name: str, geometry: Geometry) -> None:
 def _predicted(
     run: RunMasks, sample_id: str, structures: Sequence[Structure], grid: Geometry
 ) -> Iterator[NewMask]:
-    predictions = run.predictions
-    stored_grid = run.cubes.geometry(run.index_of[sample_id])
-    # Of large images, only the masks are stored.
-    if "probability" not in predictions.arrays:
-        yield from _resampled(run, sample_id, structures, predictions.label_map(sample_id), grid)
-        return
-    orientation, upright = _turned_as_sample(run, stored_grid, grid)
-    stored = predictions.probability(sample_id)
-    probabilities = orientation.undo(resample_all(stored, stored_grid, upright))
-    are_inside = probabilities >= predictions.thresholds[:, None, None, None]
-    if predictions.is_argmax:
-        is_highest = np.arange(len(stored))[:, None, None, None] == probabilities.argmax(axis=0)
-        are_inside = is_highest & (probabilities > 1 - probabilities.sum(axis=0))
-    yield from map(_cropped, structures, are_inside, probabilities)
+    return _resampled(run, sample_id, structures, run.predictions.label_map(sample_id), grid)
 
 
 def _resampled(
-    run: RunMasks, sample_id: str, structures: Sequence[Structure], stored: LabelMap, grid: Geometry
+    run: RunMasks, sample_id: str, structures: Sequence[Structure], scored: LabelMap, grid: Geometry
 ) -> Iterator[NewMask]:
-    stored_grid = run.cubes.geometry(run.index_of[sample_id])
-    orientation, upright = _turned_as_sample(run, stored_grid, grid)
-    turned = stored.resampled(stored_grid, upright)
-    masks = LabelMap(orientation.undo(turned.values), turned.table)
+    """Return masks that are on a sample's `prediction_grid` on a parallel grid with any axes."""
+    samples = run.cubes
+    scored_grid = samples.prediction_grid(run.index_of[sample_id])
+    orientation = orientation_to(grid, scored_grid)
+    turned = nominal_geometry(orientation.apply_to_geometry(grid), samples.legend)
+    upright = scored.resampled(scored_grid, as_stored(turned, scored_grid))
+    masks = LabelMap(orientation.undo(upright.values), upright.table)
     return (NewMask.of(structure, masks.mask(k)) for k, structure in enumerate(structures))
-
-
-def _turned_as_sample(
-    run: RunMasks, stored_grid: Geometry, grid: Geometry
-) -> tuple[Orientation, Geometry]:
-    """Return how an image's grid is turned to its sample's, and what to resample the sample to."""
-    orientation = orientation_to(grid, stored_grid)
-    turned = nominal_geometry(orientation.apply_to_geometry(grid), run.cubes.legend)
-    return orientation, as_stored(turned, stored_grid)
 
 
 def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:
@@ -188,9 +167,3 @@ def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewM
         start = np.array([side.start for side in box])
         mask = is_inside[:, number][label_map.values[box]]
         yield NewMask(legend.structures[number], mask, shares, start)
-
-
-def _cropped(structure: Structure, mask: BoolArray, probability: FloatArray) -> NewMask:
-    box = tight_box(mask)
-    start = np.array([side.start for side in box])
-    return NewMask(structure, mask[box].copy(), probability[box].copy(), start)

@@ -149,11 +149,19 @@ class TorchBackend(ArrayBackend):
 
     def add_weighted(self, total: Tensor, values: Tensor, weights: FloatArray) -> None:
         """Add values, times the weights (z, y, x) of their voxels, to a total in place."""
-        total.addcmul_(values, torch.from_numpy(weights).to(values.device))
+        total.addcmul_(values, self.to_device_of(values, weights))
 
     def highest(self, values: Tensor) -> FloatArray:
         """Return each channel's highest value: (channel,)."""
         return self.to_numpy(values.amax(1).amax(1).amax(1))
+
+    def highest_by_voxel(self, values: Tensor) -> Tensor:
+        """Return each voxel's highest value: (z, y, x)."""
+        return values.amax(0)
+
+    def to_device_of(self, values: Tensor, array: FloatArray) -> Tensor:
+        """Return an array as a tensor on the device of some values."""
+        return torch.from_numpy(array).to(values.device)
 
     def to_numpy(self, values: Tensor) -> FloatArray:
         """Return a tensor as an array."""

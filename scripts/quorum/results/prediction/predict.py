@@ -1,7 +1,6 @@
 """Segment a study's samples with one run or an ensemble: around clicks, or in whole images."""
 
 import io
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple, cast
@@ -14,8 +13,10 @@ from quorum.config.evaluation import PredictionConfig
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
+from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
+from quorum.images.resampling import grid_weights
 from quorum.inference.crops import NetworkImage
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
@@ -43,9 +44,6 @@ from quorum.learning.training.store import load_store
 from quorum.results.prediction.loading import load_predictor_for
 from quorum.results.prediction.quality import dice_between_runs
 
-# ASSUME: probabilities are kept for up to 4 million voxels and structures a sample, 8 MB (choice).
-MAX_PROBABILITY_VOX = 1 << 22
-
 # A baseline predicts 0 or 1.
 _BASELINE_OPERATING_POINT = OperatingPoint(threshold=0.5)
 
@@ -64,11 +62,11 @@ class PredictedMask(NamedTuple):
 
 
 class SegmentedSample(NamedTuple):
-    """The prediction for a whole image, on the samples' grid."""
+    """The prediction for a whole image."""
 
     masks: LabelMap
     probabilities: FloatArray | None
-    """(structure, z, y, x), if the images are small enough to keep them."""
+    """(structure, z, y, x), if they were asked for."""
     agreements: list[float | None]
     """For each structure, the mean Dice between two runs; None for a single run."""
 
@@ -80,8 +78,6 @@ class NoduleSegmenter:
         threshold: The lowest probability inside a mask.
         postprocess: The steps of post-processing that it applies.
     """
-
-    keeps_probabilities = True
 
     def __init__(
         self, models: Sequence[TrainedModel], samples: SampleSet, config: PredictionConfig
@@ -142,7 +138,6 @@ class WholeImageSegmenter:
     Attributes:
         threshold: The runs' mean threshold for each structure; None after a softmax.
         postprocess: Whole images get none of the steps for nodules.
-        keeps_probabilities: Whether the images are small enough to store these.
     """
 
     postprocess = NONE
@@ -155,33 +150,46 @@ class WholeImageSegmenter:
         self._segmenter = load_segmenter(models)
         self._samples = samples
         self.threshold = MaskRule.of(self._segmenter.model).thresholds
-        num_values = len(samples.structures) * math.prod(samples.shape_vox)
-        self.keeps_probabilities = num_values <= MAX_PROBABILITY_VOX
-        is_3d = 1 not in samples.shape_vox
-        has_volume = is_3d and samples.legend.has_spacing is not False
-        self._size_unit = SizeUnit(is_3d, math.prod(samples.spacing_zyx_mm) if has_volume else None)
 
-    def segment(self, index: int) -> SegmentedSample:
+    def segment(
+        self, index: int, native: NativeMasks | None = None, *, keeps_probabilities: bool = False
+    ) -> SegmentedSample:
         """Return an image's prediction, made as for a new one; it is 0 where it has no data.
 
         What post-processing removes is logged with its size.
+
+        Args:
+            index: The sample.
+            native: Its `native_masks`, to get the prediction on their grid and not on the sample's.
+            keeps_probabilities: Whether to return these too.
         """
         from quorum.inference.clinical import clinical_constants
 
+        samples = self._samples
         image = self._read(index)
-        clinical = _clinical_columns(self._samples, index, self._first_model)
-        masks, maps, agreements, removals = self._segmenter.segment(
+        geometry = samples.geometry(index)
+        coverage = image.coverage
+        weights = None
+        if native:
+            weights = grid_weights(geometry, samples.prediction_grid(index))
+            geometry = native.geometry
+            coverage = native.coverage | samples.is_sparse[index]
+
+        clinical = _clinical_columns(samples, index, self._first_model)
+        result = self._segmenter.segment(
             image,
             clinical_constants(clinical, self._segmenter.model),
-            storage=io.BytesIO() if self.keeps_probabilities else None,
+            weights=weights,
+            storage=io.BytesIO() if keeps_probabilities else None,
         )
-        for removal in removals:
-            LOG.info("%s: %s", self._samples.sample_id[index], removal.describe(self._size_unit))
+        unit = SizeUnit.of(geometry, has_spacing=samples.legend.has_spacing is not False)
+        for removal in result.removals:
+            LOG.info("%s: %s", samples.sample_id[index], removal.describe(unit))
         probabilities = None
-        if maps:
-            by_structure = [maps.of(number) for number in range(masks.num_structures)]
-            probabilities = np.stack(by_structure) * image.coverage
-        return SegmentedSample(masks.without(~image.coverage), probabilities, agreements)
+        if maps := result.probabilities:
+            by_structure = [maps.of(number) for number in range(result.masks.num_structures)]
+            probabilities = np.stack(by_structure) * coverage
+        return SegmentedSample(result.masks.without(~coverage), probabilities, result.agreements)
 
     def _read(self, index: int) -> NetworkImage:
         coverage = self._samples.array("coverage", index) > 0

@@ -1,4 +1,6 @@
-"""Prediction files: the masks that one run predicted for each sample, on its grid, in HDF5.
+"""Prediction files: the masks that one run predicted for each sample, in HDF5.
+
+A nodule's are on its cube's grid, and a whole image's on that of its `SampleSet.native_masks`.
 
 The file's attributes are `schema` (quorum-predictions), `schema_version`, `shape_vox` and those of
 `PredictionAttributes`.
@@ -24,6 +26,7 @@ An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed a
 """
 
 import json
+import math
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
@@ -48,6 +51,9 @@ ENSEMBLE = -1
 
 # ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
 MIN_STORED_PROBABILITY = 1e-3
+
+# ASSUME: probabilities are kept for up to 16 million voxels and structures an image (choice).
+MAX_PROBABILITY_VOX = 1 << 24
 
 MaskIndex: TypeAlias = int | np.integer | slice | list[int] | IntArray
 """Some of a sample's masks. As in NumPy, a single number drops the axis."""
@@ -118,6 +124,7 @@ class PredictionsWriter:
         if missing := PredictionAttributes.__required_keys__ - attributes.keys():
             raise ValueError(f"the attributes {sorted(missing)} are missing")
         num_masks = len(structures) * len(offsets_mm)
+        self.has_probabilities = has_probabilities
         self._sample_id = sample_id
         self._shape_vox = tuple(cube_vox)
 
@@ -144,6 +151,38 @@ class PredictionsWriter:
             self._create_volumes("probability", (*rows, *cube_vox), np.float16)
         if num_samples:
             self._create_volumes("samples", (len(sample_id), num_samples, *cube_vox), np.uint8)
+
+    @classmethod
+    def for_samples(
+        cls,
+        path: str | Path,
+        attributes: PredictionAttributes,
+        samples: SampleSet,
+        indices: Sequence[int],
+        *,
+        offsets_mm: Sequence[float] = (0.0,),
+        num_samples: int = 0,
+        wants_probabilities: bool = True,
+    ) -> Self:
+        """Return the writer for some of a study's samples.
+
+        Whole images have no clicks, and get no probabilities if any of the study's is large.
+        """
+        size_vox = np.array([samples.native_geometry(index).shape for index in range(len(samples))])
+        # All folds decide alike, so that calibration isn't measured on only some of them.
+        largest_vox = size_vox.max(axis=0).tolist()
+        is_small = len(samples.structures) * math.prod(largest_vox) <= MAX_PROBABILITY_VOX
+        return cls(
+            path,
+            attributes,
+            sample_id=samples.sample_id[indices].tolist(),
+            cube_vox=largest_vox,
+            size_vox=size_vox[indices],
+            structures=samples.structures,
+            offsets_mm=(0.0,) if samples.is_whole else offsets_mm,
+            num_samples=num_samples,
+            has_probabilities=wants_probabilities and (is_small or not samples.is_whole),
+        )
 
     def __enter__(self) -> Self:
         return self
@@ -331,14 +370,17 @@ class Predictions:
                 "predictions of the same cohort and source",
                 _PREDICT_AGAIN,
             )
-        shape_vox = tuple(self.attributes["shape_vox"].tolist())
-        if shape_vox != samples.shape_vox:
-            raise InputError(
-                f"the predictions' samples are {shape_vox}, but the shards' {samples.shape_vox}",
-                "predictions on the shards' own grid",
-                _PREDICT_AGAIN,
-            )
-        return [samples.index_of[name] for name in self.sample_id]
+        indices = [samples.index_of[name] for name in self.sample_id]
+        for index, size_vox in zip(indices, self.size_vox.tolist(), strict=True):
+            expected_vox = samples.native_geometry(index).shape
+            if tuple(size_vox) != expected_vox:
+                raise InputError(
+                    f"the prediction of {samples.sample_id[index]} has {tuple(size_vox)} voxels, "
+                    f"but its masks in the shards have {expected_vox}",
+                    "predictions on the masks' own grid",
+                    _PREDICT_AGAIN,
+                )
+        return indices
 
     def _reading(self) -> AbstractContextManager[None]:
         expected = "a complete file of predictions"

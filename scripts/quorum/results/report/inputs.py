@@ -7,9 +7,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, NamedTuple, TypeAlias
 
+import numpy as np
 import pandas as pd
 
 from quorum.config.sweeps import SWEEP_SEPARATOR
+from quorum.core.arrays import FloatArray
 from quorum.core.command_line import json_flag
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError, reading
@@ -18,6 +20,7 @@ from quorum.data.download.catalog import Collection
 from quorum.data.samples.shards import MM, SampleSet
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.resampling import resample_all
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.report.labels import Terms
@@ -232,6 +235,23 @@ class ReportInputs:
     def drawn_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""
         return self._drawn_runs.get((experiment, sample_id))
+
+    def predicted_masks(self, run: Predictions, sample_id: str) -> LabelMap:
+        """Return a run's masks at the centres of a sample's voxels, to show them on its image."""
+        samples = self.require_samples()
+        index = samples.index_of[sample_id]
+        grid = samples.prediction_grid(index)
+        centers_mm = grid.positions_of(samples.geometry(index))
+        nearest = [axis.nearest(mm) for axis, mm in zip(grid.axes, centers_mm, strict=True)]
+        masks = run.label_map(sample_id)
+        return LabelMap(masks.values[np.ix_(*nearest)], masks.table)
+
+    def predicted_probability(self, run: Predictions, sample_id: str) -> FloatArray:
+        """Return a run's probability (z, y, x) on a sample's grid, if it `shows_probability`."""
+        samples = self.require_samples()
+        index = samples.index_of[sample_id]
+        probability = run.probability(sample_id, run.central[0])
+        return resample_all(probability, samples.prediction_grid(index), samples.geometry(index))
 
     def check(self) -> None:
         """Check that the results belong together.

@@ -126,7 +126,7 @@ def _choose_view(inputs: ReportInputs, index: int, drawn: BoolArray, consensus: 
         run = inputs.drawn_run(inputs.shown_experiment, sample_id)
     if run is None:
         return choose_view(drawn, consensus)
-    predicted = run.label_map(sample_id).values > 0
+    predicted = inputs.predicted_masks(run, sample_id).values > 0
     lesions = label_lesions(consensus | predicted, np.array(samples.spacing_zyx_mm))
     wrong = largest_missed(lesions, [consensus], [predicted])
     return choose_view(drawn | predicted, consensus if wrong is None else wrong)
@@ -167,10 +167,9 @@ def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Co
         if run.shows_probability:
             # Where a probability crosses the threshold, the line is smoother than around a mask.
             threshold = float(run.thresholds[0])
-            probabilities = run.probability(sample_id, run.central)
-            paths = [contour_path(probability, view, threshold) for probability in probabilities]
+            paths = [contour_path(inputs.predicted_probability(run, sample_id), view, threshold)]
         else:
-            masks = run.label_map(sample_id)
+            masks = inputs.predicted_masks(run, sample_id)
             structures = range(masks.num_structures)
             paths = [contour_path(masks.mask(number).to_array(), view) for number in structures]
         css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"

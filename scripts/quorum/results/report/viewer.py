@@ -122,13 +122,13 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
         run = inputs.drawn_run(experiment, sample_id)
         if run is None:
             continue
-        mask = _layer("model", experiment, run.label_map(sample_id).union() > 0)
+        mask = _layer("model", experiment, inputs.predicted_masks(run, sample_id).union() > 0)
         mask["tone"] = f"tone{color}"
         mask["is_shown"] = experiment == inputs.shown_experiment
         yield mask
         # From a network's probability, the page computes its uncertainty.
         if run.method == "network" and run.shows_probability:
-            (probability,) = run.probability(sample_id, run.central)
+            probability = inputs.predicted_probability(run, sample_id)
             yield _layer("probability", f"probability, {experiment}", _quantize(probability))
     samples = inputs.require_samples()
     size_vox = samples.size_vox[samples.index_of[sample_id]]

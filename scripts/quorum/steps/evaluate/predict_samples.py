@@ -14,7 +14,7 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table, write_table
-from quorum.data.samples.shards import NODULE, SampleSet, open_shards
+from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, fold_name, samples_of
 from quorum.learning.training.ablation import leave_inputs_out
 from quorum.learning.training.added_inputs import add_positions
@@ -58,7 +58,8 @@ def predict_samples(
     baseline predicts 0 or 1.
 
     In whole images, a network sees overlapping crops, and each structure has its own threshold.
-    After a softmax, each voxel goes to the most probable structure instead.
+    After a softmax, each voxel goes to the most probable structure instead. As in `quorum predict`,
+    the probabilities are first interpolated to the grid of the image's files.
 
     An ensemble averages the probabilities and the thresholds of its runs. It applies a step of
     post-processing if more than half of the runs chose it.
@@ -110,22 +111,21 @@ def predict_samples(
     sampler = MaskSampler(first_model, samples, seed=0) if num_draws else None
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter(
+        PredictionsWriter.for_samples(
             temporary,
             attributes,
-            sample_id=samples.sample_id[indices].tolist(),
-            cube_vox=samples.shape_vox,
-            size_vox=samples.size_vox[indices],
-            structures=first_model.run.structures or (NODULE,),
-            offsets_mm=(0.0,) if is_whole else config.click_offsets_mm,
+            samples,
+            indices,
+            offsets_mm=config.click_offsets_mm,
             num_samples=num_draws,
-            has_probabilities=segmenter.keeps_probabilities,
         ) as writer,
     ):
         # The file has a row per sample, and a column per click or, in whole images, per structure.
         for row, index in enumerate(progress(indices, "samples")):
             if isinstance(segmenter, WholeImageSegmenter):
-                masks, probabilities, agreements = segmenter.segment(index)
+                masks, probabilities, agreements = segmenter.segment(
+                    index, samples.native_masks(index), keeps_probabilities=writer.has_probabilities
+                )
                 writer.put_image(row, masks, probabilities)
             else:
                 agreements = _put_nodule(writer, row, index, segmenter, sampler)

@@ -16,10 +16,10 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
+from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
-from quorum.images.label_map import LabelMap
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,
@@ -30,7 +30,7 @@ from quorum.results.evaluation.average_mask import AverageMask
 from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks, model_against
 from quorum.results.evaluation.distributions import VOXEL_BINS, bin_rows, score_distribution
 from quorum.results.evaluation.fifth_reader import count_votes
-from quorum.results.evaluation.scores import reference_masks, score_structure
+from quorum.results.evaluation.scores import RESAMPLED_SCORES, reference_masks, score_structure
 from quorum.results.prediction.prediction_files import Predictions
 
 # One to train on, one to validate on, and one to be scored on.
@@ -56,8 +56,10 @@ def score_segmentations(
 ) -> None:
     """Score one run's masks, and the readers' masks beside them, sample by sample.
 
-    Scores are computed on each sample's own grid, and only where the image has data. Samples with
-    sparse masks are skipped: on their drawn voxels alone, any model would look good.
+    Nodules are scored on their cubes' grid. Whole images are scored on the grid of their masks'
+    files, as in nnU-Net, so that a score doesn't depend on the voxels that the network saw. Only
+    voxels with data count. Samples with sparse masks are skipped: on their labelled voxels alone,
+    any model would look good.
 
     The model's mask is where its probability reaches the threshold chosen on the validation fold
     or, after a softmax, where it is the highest.
@@ -109,6 +111,9 @@ def score_segmentations(
             "fully drawn cases to score on",
             "draw some of its cases fully",
         )
+
+    if samples.lacks_native_masks:
+        LOG.warning("warning: %s", RESAMPLED_SCORES)
 
     patients = _training_patients(run, split_table)
     readers_distance_mm = None
@@ -172,9 +177,10 @@ class _Scorer:
         sample_id = str(samples.sample_id[index])
         probabilities = run.probability(sample_id) if "probability" in run.arrays else None
         sampled_masks = run.read("samples", sample_id) > 0 if "samples" in run.arrays else None
-        is_covered = samples.coverage(index) > 0
         latent = self._optional_array("latent", index)
-        drawn = samples.label_map(index)
+        native = samples.native_masks(index)
+        drawn = native.masks
+        spacing_mm = native.geometry.spacing_mm
         predicted = run.label_map(sample_id) if "label_map" in run.arrays else None
 
         for number, structure in enumerate(samples.structures):
@@ -186,8 +192,10 @@ class _Scorer:
             if predicted and probabilities is None:
                 box = joint_box([drawn.box(number, margin=1), predicted.box(number, margin=1)])
             readers = drawn.readers(number, box)
-            coverage = is_covered[box]
-            staple = self._staple(index, number, drawn, box) if self.consensus == "staple" else None
+            coverage = native.coverage[box]
+            staple = (
+                self._staple(index, number, native, box) if self.consensus == "staple" else None
+            )
             # The structure has one predicted mask per click.
             clicks = np.flatnonzero(run.structure == structure)
             central = np.argmin(run.offsets_mm[clicks])
@@ -213,8 +221,8 @@ class _Scorer:
                 dict(zip(run.offsets_mm[clicks].tolist(), masks, strict=True)),
                 references,
                 coverage=coverage,
-                spacing_mm=samples.spacing_zyx_mm,
-                size_vox=samples.size_vox[index],
+                spacing_mm=spacing_mm,
+                size_vox=drawn.shape,
                 readers_distance_mm=self.readers_distance_mm,
             )
             distribution, bins = score_distribution(
@@ -223,24 +231,31 @@ class _Scorer:
                 readers=readers,
                 reader_indices=drawn_by,
                 coverage=coverage,
-                spacing_mm=samples.spacing_zyx_mm,
+                spacing_mm=spacing_mm,
             )
             distribution["sample_source"] = "threshold" if sampled_masks is None else "samples"
             sample_columns = self._describe(index) | {"structure": structure}
             votes = []
             if samples.num_readers.max() > 1:
-                row = count_votes(masks[central], references, coverage, samples, self.min_lesion_mm)
+                row = count_votes(
+                    masks[central],
+                    references,
+                    coverage,
+                    samples,
+                    spacing_mm=spacing_mm,
+                    min_lesion_mm=self.min_lesion_mm,
+                )
                 votes = [row | sample_columns]
             scores = [row | sample_columns for row in scores]
             yield _StructureResult(scores, distribution | sample_columns, bins, votes)
 
     def _staple(
-        self, index: int, structure: int, drawn: LabelMap, box: tuple[slice, ...]
+        self, index: int, structure: int, native: NativeMasks, box: tuple[slice, ...]
     ) -> FloatArray:
         """Return STAPLE's probability (z, y, x) of a structure, in a box of a sample."""
         if "staple" in self.samples.arrays:
             return self.samples.array("staple", index)[box]
-        return self.samples.staple_table(index)[:, structure][drawn.values[box]]
+        return native.staple_table[:, structure][native.masks.values[box]]
 
     def _optional_array(self, name: str, index: int) -> Array | None:
         return self.samples.array(name, index) if name in self.samples.arrays else None

@@ -62,7 +62,8 @@ def make_samples(
     With `shape_vox`, the data set cuts samples out around their places, such as nodules. Otherwise
     whole images are turned alike, with thick slices in their own plane. They are resampled to the
     common voxel size, and so is each reader's mask of each structure, as in nnU-Net (Isensee 2021,
-    doi 10.1038/s41592-020-01008-z). Memory holds one image.
+    doi 10.1038/s41592-020-01008-z). The original masks are kept too, for scoring. Memory holds one
+    image.
 
     Args:
         assignment: Table `listed_samples` with the shard's samples.
@@ -172,6 +173,7 @@ def _fill_shard(
         if is_in_pixels:
             writer.set_length_unit(PIXEL)
         tables.pairs.extend(_pair_rows(native, writer, PIXEL if is_in_pixels else MM))
+        in_files = native if writer.shape_vox is None else None
         if writer.legend.common_size_px:
             native = replace(native, geometry=nominal_geometry(native.grid, writer.legend))
         stored = native
@@ -182,7 +184,7 @@ def _fill_shard(
                 stored = replace(stored, ignored=with_dots.is_undrawn)
             places = marked_places(stored.masks)
             stored = replace(stored, labels={PLACES.name: places, **stored.labels})
-        masks, grid = writer.add(stored)
+        masks, grid = writer.add(stored, in_files)
         tables.samples.append(_sample_row(stored, entry))
         tables.agreement.extend(_agreement_rows(native, masks, grid, writer))
     return tables

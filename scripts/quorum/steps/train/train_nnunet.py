@@ -14,7 +14,7 @@ import pandas as pd
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig, NnUNetSchedule
 from quorum.config.types import Consensus
-from quorum.core.arrays import FloatArray, IntArray
+from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.command_line import json_flag
 from quorum.core.errors import InputError, check_name
 from quorum.core.files import atomic_file, write_text
@@ -25,6 +25,9 @@ from quorum.data.samples.clicks import click_points, crop_starts
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import RunParts, RunSamples, fold_name, run_parts, samples_of
 from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMapBuilder
+from quorum.images.mask import Mask
+from quorum.images.resampling import resample_all
 from quorum.learning.baselines.nnunet_data import write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
     NativeInputs,
@@ -219,7 +222,7 @@ class _Targets:
                     yield image.crop(context.geometry_in(samples.geometry(index)))
 
     def write(self, result: JobResult, path: Path, experiment: str, fold: int) -> None:
-        """Write nnU-Net's predictions for `images` to an HDF5 file, on the samples' own grids."""
+        """Write nnU-Net's predictions for `images` to an HDF5 file, as predict_samples does."""
         samples = self.inputs.samples
         attributes: PredictionAttributes = {
             "experiment": experiment,
@@ -234,39 +237,41 @@ class _Targets:
         predicted = result.probabilities()
         with (
             atomic_file(path) as temporary,
-            PredictionsWriter(
+            PredictionsWriter.for_samples(
                 temporary,
                 attributes,
-                sample_id=samples.sample_id[self.indices].tolist(),
-                cube_vox=samples.shape_vox,
-                size_vox=samples.size_vox[self.indices],
-                structures=samples.structures,
-                offsets_mm=(0.0,) if samples.is_whole else self.prediction.click_offsets_mm,
+                samples,
+                self.indices,
+                offsets_mm=self.prediction.click_offsets_mm,
             ) as writer,
         ):
             for row, index in enumerate(progress(self.indices, "samples")):
-                for column, (crop, values) in enumerate(self._on_grid(index, predicted)):
+                for column, crop in enumerate(self._crops(index)):
+                    probabilities, geometry = next(predicted)
+                    if samples.is_whole:
+                        self._put_image(writer, row, crop, probabilities)
+                        continue
+                    grid = crop.geometry_in(samples.geometry(index))
+                    values = resample_probability(probabilities[0], geometry, grid)
                     probability = np.clip(values, 0, 1, dtype=np.float32)
                     writer.put(row, column, click=crop.click, box=crop.box, probability=probability)
 
-    def _on_grid(
-        self, index: int, predicted: Iterator[tuple[FloatArray, Geometry]]
-    ) -> Iterator[tuple[_Crop, FloatArray]]:
-        """Yield each mask that was predicted for a sample: its crop, and its probability (z, y, x).
-
-        `predicted` is an iterator over nnU-Net's results for all `images`, in order. This consumes
-        the sample's own results, so it must be called for the samples in the same order. A whole
-        image has one mask per structure. A nodule has one per click, resampled to the sample's
-        grid.
-        """
-        samples = self.inputs.samples
-        for crop in self._crops(index):
-            probabilities, geometry = next(predicted)
-            if samples.is_whole:
-                yield from ((crop, probability) for probability in probabilities)
-            else:
-                grid = crop.geometry_in(samples.geometry(index))
-                yield crop, resample_probability(probabilities[0], geometry, grid)
+    def _put_image(
+        self, writer: PredictionsWriter, row: int, crop: _Crop, probabilities: FloatArray
+    ) -> None:
+        """Store a crop's probabilities (structure, z, y, x) on the grid of its image's files."""
+        index = self.indices[row]
+        stored = self.inputs.samples.geometry(index)
+        grid = self.inputs.samples.prediction_grid(index)
+        builder = LabelMapBuilder(grid.shape, len(probabilities))
+        kept = []
+        for number, in_crop in enumerate(probabilities):
+            in_sample = paste(in_crop, crop.box[:3], stored.shape)
+            probability = resample_all(in_sample, stored, grid).clip(0, 1)
+            builder.add(Mask.of(probability >= _THRESHOLD), number)
+            if writer.has_probabilities:
+                kept.append(probability)
+        writer.put_image(row, builder.build(), np.stack(kept) if kept else None)
 
     def _crops(self, index: int) -> list[_Crop]:
         """Return the crop around each click on a nodule; a whole image is a single crop.

@@ -1,0 +1,141 @@
+"""A whole image's masks on the grid of their files, where models are scored, as in nnU-Net.
+
+A shard keeps them in the group `native_masks/<row>` if resampling has changed the sample's voxels.
+"""
+
+import functools
+import math
+from dataclasses import dataclass
+
+import h5py
+import numpy as np
+
+from quorum.agreement.consensus import consensus_table, staple_table
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
+from quorum.data.samples.sample import Sample
+from quorum.images.geometry import Axis, Geometry
+from quorum.images.label_map import LabelMap
+
+NATIVE_MASKS = "native_masks"
+"""The name of the group. Shards of whole images have had it since version 1.2."""
+
+_AXES = ("z_mm", "y_mm", "x_mm")
+# Shards are untrusted. This limits one array.
+_MAX_BYTES = 4 << 30
+
+
+@dataclass(frozen=True, eq=False)
+class NativeMasks:
+    """Every reader's masks of an image, with the axes of its sample, but not resampled."""
+
+    masks: LabelMap
+    coverage: BoolArray
+    """The voxels (z, y, x) that have data, and aren't ignored."""
+    geometry: Geometry
+    drawn_by: ReaderBits
+    """Which readers labelled each structure: (structure,)."""
+
+    @functools.cached_property
+    def staple_table(self) -> FloatArray:
+        """STAPLE's probability for each row of the masks' table: (value, structure)."""
+        return staple_table(self.masks, self.drawn_by, self.coverage)
+
+    def consensus_map(self, rule: Consensus) -> LabelMap:
+        """Return the reference masks by a rule of `consensus_mask`, as those of one reader."""
+        staple = self.staple_table if rule == "staple" else None
+        table = consensus_table(self.masks.table, self.drawn_by, staple, rule)
+        return LabelMap(self.masks.values, table.astype(np.uint8))
+
+
+def write_native_masks(group: h5py.Group, sample: Sample) -> None:
+    """Store the masks and the geometry of a sample that hasn't been resampled in an empty group."""
+    assert sample.masks is not None
+    geometry = sample.grid
+    group.attrs.update(spacing_mm=geometry.spacing_mm, origin_lps_mm=geometry.origin_lps_mm)
+    for name, axis in zip(_AXES, geometry.axes, strict=True):
+        group[name] = axis.centers_mm
+    group["label_table"] = sample.masks.table
+    _write_volume(group, "label_map", sample.masks.values)
+
+    coverage = np.ones(sample.shape_vox, bool) if sample.coverage is None else sample.coverage > 0
+    if sample.ignored is not None:
+        coverage &= ~sample.ignored
+    if not coverage.all():
+        _write_volume(group, "coverage", coverage.view(np.uint8))
+
+
+def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
+    """Return the group of a shard's sample, if it has one.
+
+    Raises:
+        ValueError: If it lies outside the file.
+    """
+    group = shard
+    for name in (NATIVE_MASKS, str(row)):
+        if group.get(name, getlink=True) is None:
+            return None
+        group = _member(group, name, h5py.Group)
+    return group
+
+
+def read_native_geometry(group: h5py.Group, direction: FloatArray) -> Geometry:
+    """Return the grid of a group's masks, given the direction (3, 3) of its sample.
+
+    Raises:
+        KeyError, ValueError: If the group is damaged.
+    """
+    spacings_mm = np.reshape(group.attrs["spacing_mm"], 3)
+    z, y, x = (
+        Axis.uneven(_read(group, name).ravel(), float(spacing_mm))
+        for name, spacing_mm in zip(_AXES, spacings_mm, strict=True)
+    )
+    if _dataset(group, "label_map").shape != (len(z), len(y), len(x)):
+        raise ValueError(f"the masks of {group.name} have another size than their grid")
+    return Geometry((z, y, x), np.reshape(group.attrs["origin_lps_mm"], 3), direction)
+
+
+def read_native_masks(group: h5py.Group, geometry: Geometry, drawn_by: ReaderBits) -> NativeMasks:
+    """Return a group's masks, given its `read_native_geometry` and its sample's `drawn_by`.
+
+    Raises:
+        ValueError: If the group is damaged.
+    """
+    values = _read(group, "label_map")
+    table = _read(group, "label_table")
+    are_integers = values.dtype.kind in "iu" and table.dtype.kind in "iu"
+    has_all_structures = table.shape[1:] == drawn_by.shape
+    if not (are_integers and has_all_structures and 0 <= values.min() <= values.max() < len(table)):
+        raise ValueError(f"the masks of {group.name} don't fit their table")
+    coverage: BoolArray = np.ones(geometry.shape, bool)
+    if "coverage" in group:
+        coverage = _read(group, "coverage").reshape(geometry.shape) > 0
+    return NativeMasks(LabelMap(values, table), coverage, geometry, drawn_by)
+
+
+def _write_volume(group: h5py.Group, name: str, values: Array) -> None:
+    one_slice = (1, *values.shape[1:])
+    group.create_dataset(
+        name, data=values, chunks=one_slice, compression="gzip", compression_opts=1
+    )
+
+
+def _read(group: h5py.Group, name: str) -> Array:
+    return np.asarray(_dataset(group, name))
+
+
+def _dataset(group: h5py.Group, name: str) -> h5py.Dataset:
+    dataset = _member(group, name, h5py.Dataset)
+    if dataset.is_virtual or dataset.external:
+        raise ValueError(f"{dataset.name} lies outside the file")
+    if math.prod(dataset.shape) * dataset.dtype.itemsize > _MAX_BYTES:
+        raise ValueError(f"{dataset.name} is too large")
+    return dataset
+
+
+def _member(group: h5py.Group, name: str, kind: type[h5py.HLObject]) -> h5py.HLObject:
+    # HDF5 would follow other links to any file.
+    is_in_file = isinstance(group.get(name, getlink=True), h5py.HardLink)
+    if not (is_in_file and isinstance(group[name], kind)):
+        raise ValueError(f"{name} is missing from {group.name}, or lies outside the file")
+    return group[name]
