@@ -1,4 +1,12 @@
-"""Script of the rule compare_mask_folder. `--help` describes it."""
+r"""Compare the masks in one shard of cases, and write their consensus.
+
+Example:
+    python scripts/compare/compare_mask_folder.py \
+        --cases results/studies/interobserver/list_masks/cases.json \
+        --shard 0 \
+        --num-shards 4 \
+        --out-folder out/shard00
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.compare.compare_mask_folder import compare_mask_folder

@@ -1,4 +1,11 @@
-"""Script of the rule list_masks. `--help` describes it."""
+r"""Describe a folder of readers' masks, and match the models' masks to its cases.
+
+Example:
+    python scripts/compare/list_masks.py \
+        --folder my_readers \
+        --listing '{}' \
+        --out-cases out/cases.json
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.compare.list_masks import list_masks

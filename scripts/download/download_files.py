@@ -1,4 +1,10 @@
-"""Script of the rule download_files. `--help` describes it."""
+r"""Download the published files of a data set or a paper, or take them from a copy.
+
+Example:
+    python scripts/download/download_files.py \
+        --files '{"downloads": [{"name": "a.zip", "url": "URL", "sha256": "DIGEST"}]}' \
+        --out-folder out/files
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.download.download_files import download_files

@@ -1,4 +1,15 @@
-"""Script of the rule download_images. `--help` describes it."""
+r"""Download and verify one shard of series.
+
+Example:
+    python scripts/download/download_images.py \
+        --assignment results/plan_shards/shard00.parquet \
+        --series results/list_series/series.csv \
+        --partial out/partial \
+        --source idc \
+        --out-folder out/images \
+        --out-files out/files.csv \
+        --out-manifest out/manifest.csv
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.download.download_images import download_images

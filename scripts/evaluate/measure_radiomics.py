@@ -1,4 +1,10 @@
-"""Script of the rule measure_radiomics. `--help` describes it."""
+r"""Measure radiomic features of a shard's nodules, once per reader's mask.
+
+Example:
+    python scripts/evaluate/measure_radiomics.py \
+        --shard results/make_samples/shard00.h5 \
+        --out-features out/features.parquet
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.evaluate.measure_radiomics import measure_radiomics

@@ -1,4 +1,11 @@
-"""Script of the rule preview_masks. `--help` describes it."""
+r"""Show a model's masks on a few of the folder's images that nobody has drawn.
+
+Example:
+    python scripts/evaluate/preview_masks.py \
+        --models results/studies/my_folder/train_model/unet/fold0_seed0/model.pt \
+        --source '{"kind": "folder", "root": "my_folder"}' \
+        --out-preview out/preview
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.evaluate.preview_masks import preview_masks

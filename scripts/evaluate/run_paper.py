@@ -1,4 +1,10 @@
-"""Script of the rule run_paper. `--help` describes it."""
+r"""Measure a paper's results anew by its protocol, which never sees the published figures.
+
+Example:
+    python scripts/evaluate/run_paper.py \
+        --protocol '{"name": "nodule_counts"}' \
+        --out-measurements out/measurements.csv
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.evaluate.run_paper import run_paper

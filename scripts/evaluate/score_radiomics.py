@@ -1,4 +1,12 @@
-"""Script of the rule score_radiomics. `--help` describes it."""
+r"""Predict the ratings from radiomic features, as the usual baseline for networks.
+
+Example:
+    python scripts/evaluate/score_radiomics.py \
+        --features results/measure_radiomics/*.parquet \
+        --shards results/make_samples/*.h5 \
+        --splits results/split_patients/splits.csv \
+        --out-tables out/tables
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.evaluate.score_radiomics import score_radiomics

@@ -1,4 +1,14 @@
-"""Script of the rule make_samples. `--help` describes it."""
+r"""Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
+
+Example:
+    python scripts/samples/make_samples.py \
+        --assignment results/plan_shards/shard00.parquet \
+        --description results/list_samples/description.json \
+        --out-shard out/shard.h5 \
+        --out-samples out/samples.csv \
+        --out-structure-agreement out/structure_agreement.csv \
+        --out-dropped out/dropped.csv
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.samples.make_samples import make_samples

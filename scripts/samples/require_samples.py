@@ -1,4 +1,13 @@
-"""Script of the rule require_samples. `--help` describes it."""
+r"""Stop the run if every case was excluded, or your own files lose much on their round trip.
+
+Example:
+    python scripts/samples/require_samples.py \
+        --description results/list_samples/description.json \
+        --samples results/make_samples/*.samples.csv \
+        --structure-agreement results/make_samples/*.structure_agreement.csv \
+        --dropped results/make_samples/*.dropped.csv \
+        --out-dropped out/dropped.csv
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.samples.require_samples import require_samples

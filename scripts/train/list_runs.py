@@ -1,4 +1,10 @@
-"""Script of the rule list_runs. `--help` describes it."""
+r"""List all runs with their settings and costs.
+
+Example:
+    python scripts/train/list_runs.py \
+        --records results/train_model/*/*/record.json \
+        --out-runs out/runs.csv
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.train.list_runs import list_runs

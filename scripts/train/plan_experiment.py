@@ -1,4 +1,10 @@
-"""Script of the rule plan_experiment. `--help` describes it."""
+r"""Write an experiment's full settings, checked before any training.
+
+Example:
+    python scripts/train/plan_experiment.py \
+        --experiment '{"name": "unet"}' \
+        --out-experiment out/experiment.yaml
+"""
 
 from quorum.core.command_line import run_step
 from quorum.steps.train.plan_experiment import plan_experiment

@@ -1,4 +1,12 @@
-"""Script of the rule generate_nodules. `--help` describes it."""
+r"""Generate volumes of nodules that no patient had, to train a detector with them.
+
+Example:
+    PYTHONPATH=workflow/extensions/generation \
+    python workflow/extensions/generation/scripts/generate_nodules.py \
+        --model results/train_model/synthetic_few/fold0_seed0/model.pt \
+        --shards results/make_samples/*.h5 \
+        --out-volumes out/volumes
+"""
 
 from quorum.core.command_line import run_step
 from quorum_generation.steps.generate_nodules import generate_nodules
