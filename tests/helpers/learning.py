@@ -1,5 +1,6 @@
 """Evidence that the model of a whole run has learned."""
 
+import re
 from pathlib import Path
 
 from quorum.core.tables import read_table
@@ -44,3 +45,10 @@ def held_out_auroc(results: Path, experiment: str) -> float:
     pooled = rows[rows["fold"].isna()].query("measure == 'auroc' and subject == 'classifier'")
     (auroc,) = pooled["value"]
     return auroc
+
+
+def assert_two_ranks_have_equal_weights(log: str) -> None:
+    """Check the digests that both processes of a training have logged at its end."""
+    digests = dict(re.findall(r"weights in rank (\d): ([0-9a-f]{16})", log))
+    assert digests.keys() == {"0", "1"}, log
+    assert digests["0"] == digests["1"]

@@ -3,6 +3,7 @@
 import shutil
 
 import pytest
+from learning import assert_two_ranks_have_equal_weights
 from needs import require
 from slurm_cluster import MARK, missing_reason, start_cluster
 from slurm_runs import (
@@ -40,3 +41,4 @@ def test_a_training_spans_two_nodes(two_nodes, tiny_copy):
     # Both nodes belong to one run: the first process writes the model, and the second says this.
     assert (tiny_copy / TRAINING_LOG).read_text().count("nothing to write") == 1
     assert (tiny_copy / TRAINED).is_file()
+    assert_two_ranks_have_equal_weights((tiny_copy / TRAINING_LOG).read_text())

@@ -4,16 +4,17 @@ import errno
 import multiprocessing
 import os
 import signal
-import subprocess
 import sys
 import time
 from unittest.mock import Mock
 
 import pytest
 import torch
+from learning import assert_two_ranks_have_equal_weights
 from lightning_fabric.plugins.environments import LightningEnvironment, SLURMEnvironment
 from model_factory import history_of, tiny_task, weights_of
 from needs import ROOT
+from workflow_copy import call
 
 from quorum.core.errors import InputError, Preempted
 from quorum.data.samples.shards import open_shards
@@ -44,8 +45,9 @@ def test_two_processes_train_as_one_with_twice_the_batch(
         batch_size=batch_size, accumulate_batches=accumulate_batches, **shared
     )
     flags = [*cohort.train_flags(experiment, together), "--devices", "2"]
-    argv = [sys.executable, ROOT / "scripts/train/train_model.py", *flags]
-    subprocess.run(argv, env=os.environ | {"OMP_NUM_THREADS": "1"}, check=True, timeout=300)
+    result = call(tmp_path, sys.executable, ROOT / "scripts/train/train_model.py", *flags)
+    assert result.returncode == 0, result.stdout
+    assert_two_ranks_have_equal_weights(result.stdout)
 
     expected = history_of(alone)
     history = history_of(together)
@@ -56,6 +58,20 @@ def test_two_processes_train_as_one_with_twice_the_batch(
     # The weights have moved much further than the two runs may differ.
     assert max(float((trained[name] - initial[name]).abs().max()) for name in trained) > 0.01
     torch.testing.assert_close(weights_of(together), trained, rtol=1e-5, atol=1e-4)
+
+
+@pytest.mark.slow
+def test_the_ranks_weights_stay_equal_in_every_task_and_when_frozen_layers_thaw(tmp_path):
+    result = call(tmp_path, sys.executable, ROOT / "tests/helpers/two_ranks.py")
+    assert result.returncode == 0, result.stdout
+    first, second = (torch.load(tmp_path / f"rank{rank}/weights.pt") for rank in (0, 1))
+    assert {"adversarial", "thawing"} < first.keys()
+    torch.testing.assert_close(first, second, rtol=0, atol=0)
+    for name, (initial, *_, final) in first.items():
+        assert not torch.equal(initial, final), name
+    initial, frozen, thawed = first["thawing"]
+    assert (initial != frozen).float().mean() < 0.1
+    assert (frozen != thawed).float().mean() > 0.9
 
 
 @pytest.mark.parametrize(

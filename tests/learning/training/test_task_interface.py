@@ -69,16 +69,23 @@ class Adversaries(Task):
         return torch.full((len(draw.sample), 1), 3.0)
 
     def training_step(self, trainer, batches):
-        (real,) = batches
+        batches = list(batches)
         generator_optimizer, critic_optimizer = trainer.optimizers
-        fake = trainer.network["generator"](torch.randn(real.shape))
+        noise = torch.randn(batches[0].shape)
+        generator = trainer.network["generator"]
         critic = trainer.network["critic"]
+
         # The critic's logit means "real". Its cross-entropy is softplus(-logit) where the target is
         # real, and softplus(logit) where it is fake. The generator wants its numbers to seem real.
-        critic_loss = (softplus(-critic(real)) + softplus(critic(fake.detach()))).mean()
-        losses = {"loss_critic": trainer.backward(critic_loss)}
+        def critic_loss(trainer, real):
+            return (softplus(-critic(real)) + softplus(critic(generator(noise).detach()))).mean()
+
+        def generator_loss(trainer, real):
+            return softplus(-critic(generator(noise))).mean()
+
+        losses = {"loss_critic": trainer.backward(critic_loss, batches)}
         trainer.update(critic_optimizer)
-        losses["loss"] = trainer.backward(softplus(-critic(fake)).mean())
+        losses["loss"] = trainer.backward(generator_loss, batches)
         trainer.update(generator_optimizer)
         return losses
 

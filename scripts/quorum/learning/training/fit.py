@@ -122,7 +122,7 @@ def train(
     device = group.device.type
     _check_plan_fits(task, device)
 
-    with _explaining_too_many_samples(data, device):
+    with _explaining_too_many_samples(data, device), explaining_lost_processes():
         is_streamed = must_stream(task, data, hardware, device)
         # Samples that are too many for a GPU may still fit into the host's memory.
         is_on_disk = is_streamed and must_stream(task, data, hardware, "cpu")

@@ -4,10 +4,12 @@ Everything in a step depends only on its number: batches, dropout, learning rate
 killed run resumes from its checkpoint exactly as if it had not been interrupted.
 """
 
+import functools
+import hashlib
 import signal
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -18,19 +20,19 @@ from torch.optim.swa_utils import AveragedModel
 
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, Preempted
-from quorum.core.logs import progress
+from quorum.core.logs import LOG, progress
 from quorum.learning.training.batches import BatchKey, Draw, Stream
 from quorum.learning.training.checkpoints import list_checkpoints, save_checkpoint
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.monitoring import TensorBoardWriter
 from quorum.learning.training.optimizers import learning_rate
 from quorum.learning.training.precision import Speed, choose_speed
-from quorum.learning.training.processes import ProcessGroup
+from quorum.learning.training.processes import ProcessGroup, Replica
 from quorum.learning.training.records import CompileTrial
 from quorum.learning.training.state import Checkpoint, TrainerState
 from quorum.learning.training.step_sequence import Step, Steps
 from quorum.learning.training.store import Store, Stores
-from quorum.learning.training.task import AnyTask, Metrics
+from quorum.learning.training.task import AnyTask, BatchT, Metrics
 from quorum.learning.training.transfer import freeze_layers
 from quorum.learning.training.trial_steps import measure_compiling
 
@@ -107,6 +109,9 @@ class Trainer:
         self.state = TrainerState()
         if checkpoint is not None:
             self.load_state_dict(checkpoint)
+        # DDP must know all weights that will ever be trained. Each step freezes what it has to.
+        freeze_layers(self.network, self.settings, self.settings.start_from.frozen_steps)
+        self._replica = Replica(self.network, group)
         self.compile_trial: CompileTrial | None = None
         self.got_sigterm = False
         self.must_stop = False
@@ -156,6 +161,8 @@ class Trainer:
             self._save_and_validate()
             curves.add(self.state.history[-1])
         curves.close()
+        if self.group.world_size > 1:
+            LOG.info("digest of the weights in rank %d: %s", self.group.rank, _digest(self.network))
 
     def training_step(self, number: int, draws: list[tuple[Store, Draw]]) -> Metrics:
         """Update the weights once, and return the losses, averaged over all processes.
@@ -184,27 +191,29 @@ class Trainer:
             _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
             yield batch
 
-    def backward(self, loss: Tensor) -> float:
-        """Backpropagate one batch's share of the step's loss, and return the batch's loss.
+    def backward(
+        self, loss: Callable[["Trainer", BatchT], Tensor], batches: Iterable[BatchT]
+    ) -> float:
+        """Compute the gradients of a loss for `update`, and return its mean over the batches.
 
-        The gradients accumulate until `update`.
+        The gradients are averaged over the batches, and over all processes.
+
+        Args:
+            loss: Runs the network, and returns a batch's loss, as `Task.loss` does.
+            batches: All batches of the step.
 
         Raises:
             InputError: If the loss isn't finite, or has exploded.
         """
-        # Reading the loss waits for a GPU, which should have the backward pass to work on by then.
-        torch.autograd.backward(self._scaler.scale(loss / self.settings.accumulate_batches))
-        value = float(loss.detach())
-        limit = sys.float_info.max
-        if self.state.history:
-            limit = _EXPLOSION_FACTOR * max(1.0, abs(self.state.history[0]["loss"]))
-        # This comparison is also false for NaN.
-        if not abs(value) <= limit:
-            raise self._divergence_error("the loss", value)
-        return value
+        values = []
+        for count, batch in enumerate(batches, start=1):
+            with self._replica.no_sync(is_enabled=count < len(self._current_step.draws)):
+                batch_loss = self._replica.forward(functools.partial(loss, self, batch))
+                values.append(self._backpropagate(batch_loss))
+        return sum(values) / len(values)
 
     def update(self, optimizer: Optimizer) -> None:
-        """Step an optimizer with its gradients, averaged over all processes; clear all gradients.
+        """Step an optimizer with its gradients, and then clear all gradients.
 
         The gradients are clipped to `max_gradient_norm` first.
 
@@ -217,7 +226,6 @@ class Trainer:
             for weight in group["params"]
             if weight.grad is not None
         ]
-        self.group.all_reduce([weight.grad for weight in weights])
         self._scaler.unscale_(optimizer)
         norm = nn.utils.clip_grad_norm_(weights, self.settings.max_gradient_norm or torch.inf)
         # In fp16, an overflow is routine: the scaler skips the step, and lowers its scale.
@@ -290,6 +298,19 @@ class Trainer:
         if checkpoint["scaler"]:
             self._scaler.load_state_dict(checkpoint["scaler"])
 
+    def _backpropagate(self, loss: Tensor) -> float:
+        """Backpropagate one batch's share of the step's loss, and return the batch's loss."""
+        # Reading the loss waits for a GPU, which should have the backward pass to work on by then.
+        torch.autograd.backward(self._scaler.scale(loss / self.settings.accumulate_batches))
+        value = float(loss.detach())
+        limit = sys.float_info.max
+        if self.state.history:
+            limit = _EXPLOSION_FACTOR * max(1.0, abs(self.state.history[0]["loss"]))
+        # This comparison is also false for NaN.
+        if not abs(value) <= limit:
+            raise self._divergence_error("the loss", value)
+        return value
+
     def _train_and_record(self, step: Step) -> None:
         """Take a step, and add its row to the history."""
         started_s = time.monotonic()
@@ -331,13 +352,7 @@ class Trainer:
 
         The flag `got_sigterm` is averaged along with the metrics, as the first number.
         """
-        values = [self.got_sigterm, *metrics.values()]
-        # NCCL only averages tensors on the GPU. Apple's GPU has no float64, but it is only used
-        # by a single process, which can stay on the CPU.
-        device = self.device if self.group.world_size > 1 else "cpu"
-        numbers = torch.tensor(values, dtype=torch.float64, device=device)
-        self.group.all_reduce([numbers])
-        share_with_sigterm, *means = numbers.tolist()
+        share_with_sigterm, *means = self.group.mean([self.got_sigterm, *metrics.values()])
         # All stop together, or one would wait for another that has ended.
         self.must_stop = share_with_sigterm > 0
         return dict(zip(metrics, means, strict=True))
@@ -380,6 +395,14 @@ class Trainer:
             "lower optimizer.learning_rate or check these samples "
             f"(last good checkpoint: {last_good})",
         )
+
+
+def _digest(network: nn.Module) -> str:
+    """Return a digest of the weights, by which the log shows that all processes agree."""
+    digest = hashlib.sha256()
+    for weight in network.parameters():
+        digest.update(weight.detach().cpu().numpy().tobytes())
+    return digest.hexdigest()[:16]
 
 
 def _seed_dropout(seed: int, device: torch.device) -> None:

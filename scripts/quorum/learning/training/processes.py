@@ -7,13 +7,13 @@ import os
 import signal
 import sys
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, TypeVar, cast
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from quorum.core.errors import InputError, Preempted
 from quorum.learning.training.devices import choose_device, choose_device_type
@@ -65,19 +65,38 @@ class ProcessGroup:
         """Return the first process's value."""
         return self.fabric.broadcast(value) if self.fabric else value
 
-    def all_reduce(self, tensors: Sequence[Tensor]) -> None:
-        """Replace tensors by their mean over all processes, in place.
-
-        Gradients are averaged with this method too, instead of by `DistributedDataParallel`,
-        which allows only one loss.
-        """
+    def mean(self, values: Sequence[float]) -> list[float]:
+        """Return the mean of each value over all processes."""
         if self.fabric is None:
-            return
-        flat = torch.cat([tensor.flatten() for tensor in tensors])
-        mean = cast(Tensor, self.fabric.all_reduce(flat))
-        parts = torch.split(mean, [tensor.numel() for tensor in tensors])
-        for tensor, part in zip(tensors, parts, strict=True):
-            tensor.copy_(part.view(tensor.shape))
+            return list(values)
+        numbers = torch.tensor(values, dtype=torch.float64, device=self.device)
+        return cast(Tensor, self.fabric.all_reduce(numbers)).tolist()
+
+
+class Replica:
+    """This process's copy of a network, under PyTorch's `DistributedDataParallel` (DDP).
+
+    DDP averages the gradients of all processes while the backward pass is still running
+    (Li 2020, arXiv 2006.15704). A process that trains alone needs no DDP.
+    """
+
+    def __init__(self, network: nn.Module, group: ProcessGroup) -> None:
+        """Wait for the other processes. Only the weights that are trainable now are averaged."""
+        self._fabric = group.fabric
+        self._module: nn.Module = _LossModule(network)
+        if self._fabric:
+            self._module = self._fabric.setup_module(self._module, move_to_device=False)
+
+    def forward(self, compute_loss: Callable[[], Tensor]) -> Tensor:
+        """Return a loss whose backward pass averages the network's gradients."""
+        return cast(Tensor, self._module(compute_loss))
+
+    def no_sync(self, *, is_enabled: bool) -> contextlib.AbstractContextManager[None]:
+        """Return a context whose gradients only accumulate, until a later pass averages them."""
+        context: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+        if self._fabric:
+            context = self._fabric.no_backward_sync(self._module, enabled=is_enabled)
+        return context
 
 
 def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
@@ -100,7 +119,10 @@ def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
         environment = SLURMEnvironment(auto_requeue=False) if on_slurm else LightningEnvironment()
         fabric = Fabric(
             accelerator=device_type,
-            strategy=DDPStrategy(timeout=PEER_TIMEOUT),
+            # A loss needn't reach all weights: some may be frozen, or another optimizer's. This
+            # also keeps DDP from regrouping the gradients after a job's first step, which would
+            # change the order of their sums in a resumed run.
+            strategy=DDPStrategy(timeout=PEER_TIMEOUT, find_unused_parameters=True),
             devices=devices,
             num_nodes=nodes,
             plugins=[environment],
@@ -165,6 +187,21 @@ def one_line(error: BaseException) -> str:
     """
     message = str(error).partition("Exception raised from")[0]
     return " ".join(message.split()) or type(error).__name__
+
+
+class _LossModule(nn.Module):
+    """Makes the whole computation of a loss one forward pass.
+
+    DDP expects one forward pass for each backward pass. But a task may call its network several
+    times, or call only a part of it, such as a GAN's critic.
+    """
+
+    def __init__(self, network: nn.Module) -> None:
+        super().__init__()
+        self.network = network
+
+    def forward(self, compute_loss: Callable[[], Tensor]) -> Tensor:
+        return compute_loss()
 
 
 def _kill_workers() -> None:

@@ -177,14 +177,15 @@ class Task(Generic[BatchT, CalibrationT]):
 
         Args:
             trainer: Its `backward` adds a loss's gradients, and its `update` steps an optimizer.
+                On several GPUs, only the gradients from `backward` are averaged.
             batches: The step's `accumulate_batches` batches; each is made when it is needed.
 
         Returns:
             `loss`, and optionally its parts as `loss_<name>`.
         """
-        losses = [trainer.backward(self.loss(trainer, batch)) for batch in batches]
+        loss = trainer.backward(self.loss, batches)
         trainer.update(trainer.optimizers[0])
-        return {"loss": sum(losses) / len(losses)}
+        return {"loss": loss}
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return metrics on the validation samples. They include the one that `monitor` names."""

@@ -149,19 +149,6 @@ class PrivateTrainer(Trainer):
             for row in range(len(batch.inputs)):
                 yield SegmentationBatch(*(tensor[row : row + 1] for tensor in batch))
 
-    def backward(self, loss: Tensor) -> float:
-        """Backpropagate one sample's loss, store its gradients for `update`; return the loss.
-
-        The weights' `grad` is cleared, so that the next sample's gradients aren't added to it.
-        """
-        value = super().backward(loss)
-        gradients = []
-        for weight in self.network.parameters():
-            gradients.append(torch.zeros_like(weight) if weight.grad is None else weight.grad)
-            weight.grad = None
-        self._sample_gradients.append(gradients)
-        return value
-
     def update(self, optimizer: Optimizer) -> None:
         """Update the weights from the per-sample gradients that `backward` has stored.
 
@@ -174,6 +161,19 @@ class PrivateTrainer(Trainer):
         optimizer.step()
         optimizer.zero_grad()
         self._sample_gradients = []
+
+    def _backpropagate(self, loss: Tensor) -> float:
+        """Backpropagate one sample's loss, store its gradients for `update`; return the loss.
+
+        The weights' `grad` is cleared, so that the next sample's gradients aren't added to it.
+        """
+        value = super()._backpropagate(loss)
+        gradients = []
+        for weight in self.network.parameters():
+            gradients.append(torch.zeros_like(weight) if weight.grad is None else weight.grad)
+            weight.grad = None
+        self._sample_gradients.append(gradients)
+        return value
 
     def _check_samples_stay_apart(self) -> None:
         """Raise an `InputError` for what would mix samples' gradients before they are clipped."""

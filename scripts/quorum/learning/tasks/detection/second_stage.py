@@ -161,14 +161,16 @@ class SecondStageTask(DetectionTask):
 
         classify = trainer.speed.predictor(network.classifier)
         rng = BatchKey(trainer.seed, trainer.state.step, trainer.group.rank).rng(Stream.NODULES)
-        losses = []
-        for _ in range(self.settings.accumulate_batches):
-            batch = self._examples.batch(self.settings, rng)
+
+        def patch_loss(trainer: "Trainer", batch: Iterable[Tensor]) -> Tensor:
             patches, labels, margins = (tensor.to(trainer.device) for tensor in batch)
-            loss = binary_cross_entropy_with_logits(classify(patches) - margins, labels)
-            losses.append(trainer.backward(loss))
+            return binary_cross_entropy_with_logits(classify(patches) - margins, labels)
+
+        num_batches = self.settings.accumulate_batches
+        patch_batches = (self._examples.batch(self.settings, rng) for _ in range(num_batches))
+        loss = trainer.backward(patch_loss, patch_batches)
         trainer.update(trainer.optimizers[0])
-        return {"loss": sum(losses) / len(losses)}
+        return {"loss": loss}
 
     def find_examples(self, first_stage: Predict, store: Store) -> Examples:
         """Return the nodules of a store, and the first stage's false positives in it.

@@ -66,14 +66,11 @@ class AdversarialTask(GenerationTask):
         """Update the critic, and then the generator, each with all batches."""
         batches = list(batches)
         generator_optimizer, critic_optimizer = trainer.optimizers
-        critic_losses = [trainer.backward(self._critic_loss(trainer, batch)) for batch in batches]
+        critic_loss = trainer.backward(self._critic_loss, batches)
         trainer.update(critic_optimizer)
-        losses = [trainer.backward(self.loss(trainer, batch)) for batch in batches]
+        loss = trainer.backward(self.loss, batches)
         trainer.update(generator_optimizer)
-        return {
-            "loss": sum(losses) / len(batches),
-            "loss_critic": sum(critic_losses) / len(batches),
-        }
+        return {"loss": loss, "loss_critic": critic_loss}
 
     def loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
         """Return the generator's loss: the adversarial one, plus the L1 error inside the balls."""
