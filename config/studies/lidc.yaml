@@ -1,5 +1,5 @@
-# All nodules of LIDC-IDRI that four readers marked, with the full training, downloaded a few shards
-# at a time:
+# All nodules of LIDC-IDRI that four readers marked, in five folds with three seeds, downloaded a few
+# shards at a time:
 #   quorum train --study lidc
 # To use your own copy, add: --config 'source={root: /path/to/LIDC-IDRI}'
 # The test set stays locked. For the verdict on it, once the recipe is final, run again with:
@@ -28,17 +28,11 @@ consensus: majority
 plan_shards:
   num_shards: 32
 
-# A wide network for a GPU. Soft targets raised the validation Dice by 0.011; the earlier recipe is the
-# experiment recipe2021. Rotation, scaling, blur, low resolution and gamma are off: together they helped
-# on only one of two folds (docs/guides/compare-settings.md).
+# The recipe of the study nodules, on which it was measured: the compact U-Net with its own defaults.
 train_model:
-  network: {num_res_units: 2, name: strided_unet, channels: [32, 64, 128, 256], norm: instance}
   target: soft  # the share of the readers who drew each voxel
-  training_crop_vox: null
-  batch_size: 8
-  max_steps: 20000
+  max_steps: 2000
   validate_every_steps: 500
-  checkpoint_every_steps: 250
 
 run_folds: [0, 1, 2, 3, 4]
 seeds: [0, 1, 2]

@@ -22,6 +22,13 @@ def test_the_default_is_the_compact_unet_with_muon_on_the_crop_that_it_is_used_o
     assert settings.train_crop_vox == settings.crop_vox
 
 
+def test_the_flagship_trains_with_the_recipe_that_was_measured_on_the_cubes():
+    lidc = StudyConfig.read(PROJECT / "config/studies/lidc.yaml")
+    nodules = StudyConfig.read(PROJECT / "config/studies/nodules.yaml")
+    assert lidc.experiment("unet") == nodules.experiment("unet")
+    assert lidc.make_samples == nodules.make_samples
+
+
 def test_what_a_study_sets_wins_over_the_recipe():
     settings = settings_of("unet", optimizer={"learning_rate": 0.5}, crop_vox="auto")
     assert (settings.optimizer.name, settings.optimizer.learning_rate) == ("muon", 0.5)

@@ -250,8 +250,8 @@ def simulated_gpu(
     Args:
         memory_mb: Free memory that the GPU reports, in MiB.
         total_mb: All of its memory.
-        convolves_pointwise: Whether the forward pass uses only each kernel's centre. The network of
-            `lidc` then takes a third of the time. Its tensors keep their shapes, but its output and
+        convolves_pointwise: Whether the forward pass uses only each kernel's centre. A wide
+            U-Net then takes a third of the time. Its tensors keep their shapes, but its output and
             its gradients mean nothing.
         is_apple: Whether it is Apple's GPU, and not NVIDIA's.
 

@@ -12,6 +12,7 @@ from simulated_series import annotated_series, write_simulated_series
 from slurm_runs import shards_on_disk, submitting, wait_for_success
 from workflow_copy import (
     ON_SIMULATED_GPU,
+    TINY_TRAINING,
     assert_trained_on_gpu,
     change,
     report_text,
@@ -22,22 +23,11 @@ from quorum.core.tables import read_table
 
 NUM_PATIENTS = 6
 # The study's own kind of network, but narrow.
-TRAINING = {
-    "network": {"channels": [4, 8, 16], "strides": [2, 2]},
-    "crop_vox": [24, 40, 40],
-    "max_shift_vox": [2, 3, 3],
-    "batch_size": 2,
-    "max_steps": 120,
-    "validate_every_steps": 60,
-    "checkpoint_every_steps": 60,
-    "optimizer": {"name": "muon", "learning_rate": 0.02},
-    "schedule": {"warmup_steps": 5},
-}
 SHORTER = {
     "pathvars": {"results": "results"},
     "plan_shards": {"num_shards": 2},
     "split_patients": {"test_fraction": 0.0, "num_folds": 3},
-    "train_model": TRAINING,
+    "train_model": TINY_TRAINING,
     "predict_samples": {"click_offsets_mm": [0], "flips": False},
     "explain_predictions": {"methods": []},
     "compare_experiments": {"bootstrap_resamples": 100},
