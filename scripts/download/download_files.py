@@ -2,7 +2,8 @@ r"""Download the published files of a data set or a paper, or take them from a c
 
 Example:
     python scripts/download/download_files.py \
-        --files '{"downloads": [{"name": "a.zip", "url": "URL", "sha256": "DIGEST"}]}' \
+        --files '{"downloads": [{"url": "https://example.org/a.zip", "names": ["*"],
+                                 "sha256": "unknown"}]}' \
         --out-folder out/files
 """
 

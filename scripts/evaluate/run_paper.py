@@ -2,7 +2,12 @@ r"""Measure a paper's results anew by its protocol, which never sees the publish
 
 Example:
     python scripts/evaluate/run_paper.py \
-        --protocol '{"name": "nodule_counts"}' \
+        --protocol '{"name": "nodule_counts", "scans": "all"}' \
+        --series results/list_series/series.csv \
+        --slices results/list_series/slices.parquet \
+        --annotations results/read_annotations/annotations.csv \
+        --contours results/read_annotations/contours.parquet \
+        --nodules results/group_annotations/nodules.csv \
         --out-measurements out/measurements.csv
 """
 

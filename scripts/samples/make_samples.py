@@ -1,9 +1,11 @@
 r"""Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
 
-Example:
+Example, after those of simulate_images.py and check_images.py:
     python scripts/samples/make_samples.py \
         --assignment results/plan_shards/shard00.parquet \
         --description results/list_samples/description.json \
+        --slices out/checked_slices.parquet \
+        --issues out/issues.csv \
         --out-shard out/shard.h5 \
         --out-samples out/samples.csv \
         --out-structure-agreement out/structure_agreement.csv \

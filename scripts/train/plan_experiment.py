@@ -2,7 +2,7 @@ r"""Write an experiment's full settings, checked before any training.
 
 Example:
     python scripts/train/plan_experiment.py \
-        --experiment '{"name": "unet"}' \
+        --experiment '{"name": "unet", "consensus": "majority", "settings": {"max_steps": 100}}' \
         --out-experiment out/experiment.yaml
 """
 

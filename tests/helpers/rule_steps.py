@@ -1,5 +1,6 @@
 """The step that each rule's script calls, and whether it accepts the rule's command."""
 
+import ast
 import importlib
 import re
 
@@ -38,3 +39,9 @@ def parse_command(command: Command) -> dict[str, object]:
     # Before a checkpoint has run, Snakemake leaves out what depends on it.
     flags = [flag.replace("<TBD>", "1") for flag in command.flags]
     return parse_flags(step_of(command.rule), flags, program=command.rule)
+
+
+def example_of(rule: str) -> str:
+    """Return the shell command at the end of a script's docstring."""
+    docstring = ast.get_docstring(ast.parse(SCRIPTS[rule].read_text()))
+    return re.search(r"^Example[^\n]*:\n(.+)", docstring, re.MULTILINE | re.DOTALL)[1]
