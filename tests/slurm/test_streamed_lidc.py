@@ -22,7 +22,6 @@ from workflow_copy import (
 from quorum.core.tables import read_table
 
 NUM_PATIENTS = 6
-# The study's own kind of network, but narrow.
 SHORTER = {
     "pathvars": {"results": "results"},
     "plan_shards": {"num_shards": 2},
