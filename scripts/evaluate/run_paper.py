@@ -2,7 +2,7 @@ r"""Measure a paper's results anew by its protocol, which never sees the publish
 
 Example:
     python scripts/evaluate/run_paper.py \
-        --protocol '{"name": "nodule_counts", "scans": "all"}' \
+        --protocol '{"name": "nodule_counts", "scans": "all", "grouping": "pylidc"}' \
         --series results/list_series/series.csv \
         --slices results/list_series/slices.parquet \
         --annotations results/read_annotations/annotations.csv \
