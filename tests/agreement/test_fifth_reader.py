@@ -224,6 +224,18 @@ def test_the_verdicts_hd95_is_that_of_the_tables():
     assert Votes.count(masks, {}, spacing_mm).hd95_mm[0, 1:] == pytest.approx(expected_mm)
 
 
+def test_the_cut_edge_of_an_ignored_region_is_no_surface_in_the_verdict():
+    """A square of 30 pixels around one of 10. Ignored stripes cut through both."""
+    coverage = np.ones((1, 40, 40), bool)
+    coverage[..., [12, 19, 27]] = False
+    masks = np.zeros((2, *coverage.shape), bool)
+    masks[0, :, 5:35, 5:35] = masks[1, :, 15:25, 15:25] = True
+    readers = dict(zip("ab", masks & coverage, strict=True))
+    pair = MaskPair(*(GridMask(mask, np.ones(3), coverage=coverage, is_2d=True) for mask in masks))
+    assert Votes.count(readers, {}, np.ones(3), coverage=coverage).hd95_mm[0, 1] == HD95.value(pair)
+    assert Votes.count(readers, {}, np.ones(3)).hd95_mm[0, 1] < HD95.value(pair)
+
+
 def test_the_boundarys_advantage_is_a_share_of_the_readers_distance():
     def bar(length):
         return np.arange(40)[None, None] < length

@@ -17,6 +17,7 @@ from cohort_factory import write_chest_series
 from dicom_factory import write_series
 from guides import DOCS, is_runnable, run_page
 from learning import assert_segmenter_learned
+from plain_dice import dice
 from workflow_copy import (
     FEW_STEPS,
     ROOT,
@@ -35,7 +36,6 @@ WITHOUT_RESULTS = [
     "guides/add-a-data-set.md",
     "guides/compare-readers.md",
     "guides/describe-a-folder.md",
-    "guides/own-images.md",
     "guides/public-data.md",
     "guides/read-in-a-browser.md",
     "guides/slurm.md",
@@ -45,6 +45,7 @@ WITH_OWN_TEST = [
     "guides/classifier.md",
     "guides/extension.md",
     "guides/manage-runs.md",
+    "guides/own-images.md",
     "guides/read-a-cohort.md",
     "guides/read-a-ct.md",
     "reference/api.md",
@@ -118,6 +119,23 @@ def test_the_tutorials_network_learns_and_joins_the_report(finished_clone):
     run_page(DOCS / "tutorial.md", finished_clone, train="whole run")
     assert_segmenter_learned(finished_clone / "results", "slow_learner")
     assert "slow_learner" in report_text(finished_clone / "results")
+    # The two experiments differ in nothing but the learning rate that the page sets.
+    assert 0 < highest_rate(finished_clone, "slow_learner") < highest_rate(finished_clone, "unet")
+
+
+@pytest.mark.slow
+def test_the_guide_to_own_images_ends_with_the_mask_of_a_new_patients_lesion(clone):
+    change(clone / "config/folder.yaml", {"train_model": {"max_steps": 60}})
+    for number in range(1, 7):
+        image, mask = scan_with_lesion(number)
+        write_volume(clone / f"my_folder/imagesTr/p{number}_0000.nii.gz", image)
+        write_volume(clone / f"my_folder/labelsTr/p{number}.nii.gz", mask)
+    image, mask = scan_with_lesion(7)
+    write_volume(clone / "new_images/p7.nii.gz", image)
+    run_page(DOCS / "guides/own-images.md", clone)
+
+    (path,) = clone.glob("predictions/**/p7.nii.gz")
+    assert dice(sitk.GetArrayFromImage(sitk.ReadImage(path)) > 0, mask > 0) > 0.8
 
 
 @pytest.mark.release
@@ -201,6 +219,20 @@ def write_users_files(folder: Path):
     write_volume(folder / "new_images/p7.nii.gz", PIXELS)
     description = {"channel_names": {"0": "CT"}, "labels": {"background": 0, "lesion": 1}}
     (folder / "my_folder/dataset.json").write_text(json.dumps(description))
+
+
+def scan_with_lesion(seed: int) -> tuple[np.ndarray, np.ndarray]:
+    """Return a small, noisy CT (z, y, x) with a bright box at a random place, and its mask."""
+    rng = np.random.default_rng(seed)
+    mask = np.zeros((16, 32, 32), np.uint8)
+    z, y, x = rng.integers(2, (8, 20, 20))
+    mask[z : z + 6, y : y + 10, x : x + 10] = 1
+    return rng.normal(np.where(mask, 40, -800), 100).astype(np.int16), mask
+
+
+def highest_rate(project: Path, experiment: str) -> float:
+    history = pd.read_csv(project / f"results/train_model/{experiment}/fold0_seed0/history.csv")
+    return history["learning_rate"].max()
 
 
 def write_volume(path: Path, values):

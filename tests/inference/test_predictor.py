@@ -4,7 +4,6 @@ import json
 import subprocess
 import sys
 import tracemalloc
-import warnings
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -13,6 +12,7 @@ from unittest.mock import Mock
 import nibabel
 import numpy as np
 import onnx
+import pydicom
 import pytest
 import SimpleITK as sitk
 import simulated_gpu
@@ -168,14 +168,18 @@ def test_a_spacing_that_contradicts_the_files_is_refused(predictor, tmp_path):
         predictor.predict(tmp_path / "a.nii.gz", (3, 3, 3))
 
 
+def test_loading_a_predictor_leaves_pydicoms_warnings_to_the_caller(exported):
+    with pytest.warns(UserWarning, match="Invalid value for VR UI"):  # noqa: PT031
+        quorum.load_predictor(exported, threads=1)
+        pydicom.uid.UID("1.02.abc")
+
+
 @pytest.mark.filterwarnings("ignore:::pydicom")
 def test_a_malformed_series_is_warned_of_in_the_result_and_the_table(exported, tmp_path, caplog):
     faults = {"SpecificCharacterSet": "ISO IR 100", "StudyInstanceUID": "1.02.abc"}
     write_series(tmp_path / "ct", range(len(HU)), HU, **faults)
-    with warnings.catch_warnings(record=True, action="always") as printed:
-        result = quorum.load_predictor(exported, threads=1).predict(tmp_path / "ct")
-        result.write(tmp_path / "written", "ct")
-    assert not [one for one in printed if one.category is UserWarning]
+    result = quorum.load_predictor(exported, threads=1).predict(tmp_path / "ct")
+    result.write(tmp_path / "written", "ct")
     assert "written as NIfTI" not in caplog.text
     assert "written as NIfTI" in result.warnings[-1]
 

@@ -1,47 +1,50 @@
 """How far apart the boundaries of masks are, for the fifth-reader test."""
 
+import itertools
 from collections.abc import Sequence
 
 import numpy as np
 
-from quorum.agreement.measures import PERCENTILE, GridMask, GridPoints
+from quorum.agreement.measures import HD95, GridMask, MaskPair
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 
 
 def hausdorff_distances(
-    masks: Sequence[BoolArray], lesions: Sequence[IntArray], spacing_mm: FloatArray
+    masks: Sequence[BoolArray],
+    lesions: Sequence[IntArray],
+    spacing_mm: FloatArray,
+    coverage: BoolArray | None,
 ) -> tuple[FloatArray, FloatArray]:
     """Return HD95 and the maximal Hausdorff distance of every two masks (z, y, x).
 
-    HD95 is that of the measure `HD95`, for all pairs at once, and with the limits named below.
+    HD95 is the measure `HD95`, with the limits named below.
 
     Args:
         masks: With a single slice, they are 2D.
         lesions: Each mask's `label_lesions`. The maximum ignores what is outside them, so that a
             stray voxel doesn't decide it.
         spacing_mm: Along z, y, x.
+        coverage: The voxels that count, as in `GridMask`. Where they end, a mask has no surface.
 
     Returns:
         Two symmetric arrays (masks, masks) [mm]. No distance is below a voxel's shortest side,
-        which the grid can't resolve. That to an empty mask is the diagonal of the other's box.
+        which the grid can't resolve. That to a mask without a surface, such as an empty one, is the
+        diagonal of the other surface's box.
     """
     is_2d = len(masks[0]) == 1
-    on_grid = [GridMask(mask, spacing_mm, is_2d=is_2d) for mask in masks]
-    drawn = [index for index, mask in enumerate(on_grid) if mask.num_voxels]
-    # One search per mask serves all of its pairs.
-    points = GridPoints(np.logical_or.reduce([mask.surface for mask in on_grid]), spacing_mm)
-    distances_mm = np.array([points.distances_mm(on_grid[index].surface_points) for index in drawn])
-
-    # From the surface of each row's mask to that of each column's.
+    on_grid = [GridMask(mask, spacing_mm, coverage=coverage, is_2d=is_2d) for mask in masks]
     hd95_mm = np.zeros((len(masks), len(masks)))
     maximum_mm = np.zeros_like(hd95_mm)
-    for row in drawn:
-        is_own = points.values_in(on_grid[row].surface)
-        is_counted = is_own & (points.values_in(lesions[row]) > 0)
-        if len(drawn) < len(masks):
-            hd95_mm[row] = _diagonal_mm(on_grid[row])
-        hd95_mm[row, drawn] = np.percentile(distances_mm[:, is_own], PERCENTILE, axis=1)
-        maximum_mm[row, drawn] = distances_mm[:, is_counted].max(axis=1, initial=0)
+    for indices in itertools.combinations(range(len(masks)), 2):
+        first, second = indices
+        pair = MaskPair(on_grid[first], on_grid[second])
+        if not pair.has_surfaces:
+            hd95_mm[indices] = max(_diagonal_mm(pair.subject), _diagonal_mm(pair.reference))
+            continue
+        hd95_mm[indices] = HD95.function(pair)
+        for index, distances_mm in zip(indices, pair.distances_mm, strict=True):
+            is_in_lesion = on_grid[index].surface_points.values_in(lesions[index]) > 0
+            maximum_mm[indices] = distances_mm[is_in_lesion].max(initial=maximum_mm[indices])
 
     resolution_mm = spacing_mm[1:].min() if is_2d else spacing_mm.min()
     hd95_mm = np.maximum(hd95_mm, hd95_mm.T).clip(min=resolution_mm)
@@ -49,4 +52,5 @@ def hausdorff_distances(
 
 
 def _diagonal_mm(mask: GridMask) -> float:
-    return float(np.linalg.norm(np.ptp(mask.surface_points_mm, axis=0)))
+    points_mm = mask.surface_points_mm
+    return float(np.linalg.norm(np.ptp(points_mm, axis=0))) if len(points_mm) else 0.0

@@ -27,7 +27,7 @@ def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[st
     readers, models = (
         {name: each.mask for name, each in masks.items()} for masks in (drawn.readers, drawn.models)
     )
-    votes = Votes.count(readers, models, drawn.spacing_mm, config.min_lesion_mm)
+    votes = Votes.count(readers, models, drawn.spacing_mm, config.min_lesion_mm, drawn.coverage)
     lesions = _Lesions(drawn, config.min_lesion_mm)
     return {
         "pairs": _pair_rows(drawn, config),

@@ -32,6 +32,7 @@ class DrawnStructure:
         readers: The readers' cropped masks.
         models: Those of the models.
         readings: By name, all masks of each reader or model, from the first on.
+        coverage: The box's voxels that count; None for all.
         start: The index of the box's first voxel on the grid.
         votes: How many readers drew each voxel of the box.
     """
@@ -58,7 +59,7 @@ class DrawnStructure:
             for side, length in zip(union.box, geometry.shape, strict=True)
         )
         self.start = np.array([side.start for side in box])
-        self._coverage = None if coverage is None else coverage[box]
+        self.coverage = None if coverage is None else coverage[box]
         self.readers = {name: self.on_grid(mask.within(box)) for name, mask in readers.items()}
         self.models = {name: self.on_grid(mask.within(box)) for name, mask in models.items()}
         self.readings = {
@@ -77,7 +78,7 @@ class DrawnStructure:
 
     def on_grid(self, mask: BoolArray) -> GridMask:
         """Return a mask of the box, ready to be measured."""
-        return GridMask(mask, self.spacing_mm, coverage=self._coverage, is_2d=self.is_2d)
+        return GridMask(mask, self.spacing_mm, coverage=self.coverage, is_2d=self.is_2d)
 
     def majority(self, ties: Ties) -> BoolArray:
         """Return the mask of the readers' majority."""
@@ -93,8 +94,8 @@ class DrawnStructure:
         """STAPLE's probability. Its box is the readers' own, so that models don't change it."""
         is_counted = np.zeros(self.votes.shape, bool)
         is_counted[tight_box(self.votes, margin=PADDING_VOX)] = True
-        if self._coverage is not None:
-            is_counted &= self._coverage
+        if self.coverage is not None:
+            is_counted &= self.coverage
         probability = np.zeros(self.votes.shape, np.float32)
         if self.votes.any():
             masks = [reader.mask[is_counted] for reader in self.readers.values()]

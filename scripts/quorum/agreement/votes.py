@@ -62,8 +62,12 @@ class Votes:
         models: Mapping[str, BoolArray],
         spacing_mm: FloatArray,
         min_lesion_mm: float = MIN_LESION_MM,
+        coverage: BoolArray | None = None,
     ) -> Self:
-        """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's."""
+        """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's.
+
+        If only the voxels of `coverage` count, the masks must be empty elsewhere.
+        """
         masks = [*readers.values(), *models.values()]
         is_drawn = np.logical_or.reduce(masks)
         patterns, numbers = find_patterns([mask[is_drawn] for mask in masks])
@@ -75,7 +79,7 @@ class Votes:
             np.bincount(numbers),
             *match_lesions(masks, lesions),
             np.array(list(map(count_specks, masks, lesions))),
-            *hausdorff_distances(masks, lesions, spacing_mm),
+            *hausdorff_distances(masks, lesions, spacing_mm, coverage),
             elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
             voxel_mm3=float(spacing_mm.prod()),
         )

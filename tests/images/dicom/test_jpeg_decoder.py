@@ -73,6 +73,17 @@ def test_a_frame_that_is_cut_short_is_refused():
         _decode(jpeg_lossless(RAMP)[:400], uid.JPEGLosslessSV1, RAMP, bits=16)
 
 
+@pytest.mark.parametrize(("dtype", "bits"), [(np.uint8, 8), (np.uint16, 12), (np.uint16, 16)])
+@pytest.mark.parametrize("num_lost_bytes", [20, 400])
+def test_a_truncated_lossless_frame_is_refused_despite_its_end_marker(dtype, bits, num_lost_bytes):
+    pixels = np.random.default_rng(0).integers(0, 2**bits, RAMP.shape, dtype)
+    frame = bytes(_jpeg(pixels, lossless=True, bitspersample=bits))
+    assert np.array_equal(_decode(frame, uid.JPEGLossless, pixels, bits), pixels)
+    data, end_marker = frame[:-2], frame[-2:]
+    with pytest.raises(RuntimeError, match="truncated"):
+        _decode(data[:-num_lost_bytes] + end_marker, uid.JPEGLossless, pixels, bits)
+
+
 def test_a_frame_of_another_shape_is_refused():
     with pytest.raises(RuntimeError, match="the header says"):
         _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, bits=16)

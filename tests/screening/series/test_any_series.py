@@ -119,6 +119,20 @@ def test_another_series_can_be_chosen_but_no_projection(tmp_path):
         open_series(tmp_path, "1.2.3.3")
 
 
+def test_a_series_that_is_skipped_for_a_damaged_slice_says_so(tmp_path):
+    write_slices(tmp_path, 2)
+    # The choice between series looks at twelve slices of each, the second among them.
+    path = write_slices(tmp_path, 1)[1]
+    dataset = pydicom.dcmread(path)
+    dataset.PixelData = pydicom.encaps.encapsulate([b"no JPEG data"])
+    dataset["PixelData"].VR = "OB"
+    dataset.file_meta.TransferSyntaxUID = pydicom.uid.JPEGLosslessSV1
+    dataset.save_as(path)
+    scan = open_series(tmp_path)
+    assert scan.info.series_number == 2
+    assert "one of its slices is damaged" in " ".join(scan.remarks)
+
+
 def test_a_damaged_archive_in_a_folder_is_skipped(tmp_path):
     write_slices(tmp_path, heights_mm=[0, 4])
     (tmp_path / "broken.zip").write_bytes(b"PK")  # a zip's first two bytes

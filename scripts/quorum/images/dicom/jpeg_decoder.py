@@ -24,6 +24,9 @@ _LABEL = "quorum"
 # ITU-T T.81, table B.1; T.87, table C.1.
 _START_OF_IMAGE = b"\xff\xd8"
 _END_OF_IMAGE = b"\xff\xd9"
+_START_OF_SCAN = b"\xff\xda"
+# libjpeg-turbo reads up to 64 bits beyond the sample that it decodes.
+_READ_AHEAD_BYTES = 8
 _FILL_BYTES = 0xFFFF
 _SYNTAX_BY_FRAME_MARKER = {
     0xFFC0: uid.JPEGExtended12Bit,
@@ -78,6 +81,8 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
     frame = _read_frame_header(encoded)
     if frame.shape != shape:
         raise ValueError(f"the frame has the shape {frame.shape}, but the header says {shape}")
+    if frame.transfer_syntax == uid.JPEGLossless:
+        encoded = _without_end_marker(encoded)
     if frame.bits == 8 and frame.transfer_syntax in uid.JPEGTransferSyntaxes:
         pixels = _decode_with_pillow(encoded)
     else:
@@ -107,6 +112,19 @@ def _read_frame_header(encoded: bytes) -> _FrameHeader:
                 return _FrameHeader(syntax, bits, (rows, columns, channels))
             position += 1 if marker == _FILL_BYTES else 2 + length
     raise ValueError("the frame has no JPEG header")
+
+
+def _without_end_marker(encoded: bytes) -> bytes:
+    """Return a codestream on which libjpeg fails if more than its last few bytes are missing.
+
+    If libjpeg meets the end-of-image marker too early, it makes up the remaining pixels. If it
+    runs out of data instead, it fails. Only a frame of several scans needs the marker.
+    """
+    if encoded.count(_START_OF_SCAN) != 1:
+        return encoded
+    header, marker, rest = encoded.partition(_START_OF_SCAN)
+    scan, _, _ = rest.partition(_END_OF_IMAGE)
+    return header + marker + scan + bytes(_READ_AHEAD_BYTES)
 
 
 def _decode_with_pillow(encoded: bytes) -> Array:
@@ -140,6 +158,6 @@ def _decode_with_gdcm(encoded: bytes, frame: _FrameHeader) -> Array:
         try:
             image = sitk.ReadImage(path, imageIO="GDCMImageIO")
         except RuntimeError as error:
-            raise RuntimeError("the frame's codestream is damaged") from error
+            raise RuntimeError("the frame's codestream is damaged or truncated") from error
     pixels: Array = sitk.GetArrayFromImage(image)
     return pixels.reshape(frame.shape)

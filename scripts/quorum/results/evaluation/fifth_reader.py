@@ -214,7 +214,7 @@ def count_votes(
             reader = legend.repeats[name][0] if name in legend.repeats else name
             readers.setdefault(reader, drawn[box] & coverage[box])
     model = {MODEL: mask[box] & coverage[box]}
-    votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion_mm)
+    votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion_mm, coverage[box])
     return votes.as_row() | {"is_located": not samples.is_whole}
 
 

@@ -14,8 +14,6 @@ from quorum.inference.predictor import Predictor
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
     """Open a model that segments or classifies whole images, to apply it in Python.
 
-    From then on, pydicom's remarks on malformed headers go only to its logger, not to `warnings`.
-
     Example:
         >>> predictor = quorum.load_predictor("heart.onnx")  # doctest: +SKIP
         >>> result = predictor.predict("patient7.nii.gz")  # doctest: +SKIP
@@ -30,7 +28,6 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     Raises:
         InputError: If a file is damaged or unsafe, the model is for nodules, or the choice is open.
     """
-    ignore_pydicom_warnings()
     locations = list(map(Path, models))
     if files := exported_files(locations):
         return load_onnx_predictor(files, threads)
@@ -50,7 +47,7 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
 
 def ignore_pydicom_warnings() -> None:
     """Keep pydicom from printing its remarks on harmless faults of headers, such as a long ID."""
-    # For the whole process, because `catch_warnings` isn't safe with threads.
+    # Only for commands, which own their process. `catch_warnings` isn't safe with threads.
     warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
 
 

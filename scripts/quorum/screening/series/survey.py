@@ -4,7 +4,6 @@ It reads headers. Only where a patient has several series does it look at a few 
 see which show the lungs. Copies, viewers, indexes such as DICOMDIR and damaged files are skipped.
 """
 
-import contextlib
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -72,6 +71,7 @@ class _DicomSeries:
     fault: str = ""
 
 
+_DAMAGED_SLICE = "one of its slices is damaged, and can't be decoded"
 _StudyKey: TypeAlias = tuple[str, str, str]
 
 
@@ -183,7 +183,12 @@ def _choose_for_patient(source: Path, series: Sequence[_DicomSeries]) -> list[Su
         if selection is None:
             surveyed.append(_unusable(member.info, source, member.paths, member.fault))
             continue
-        lung_ml = _lung_ml(source, selection) if has_choice else 0.0
+        try:
+            lung_ml = _lung_ml(source, selection) if has_choice else 0.0
+        except InputError:
+            # The error names a path, which may identify the patient. A reason goes into reports.
+            surveyed.append(_unusable(member.info, source, member.paths, _DAMAGED_SLICE))
+            continue
         contender = Candidate(member.info, selection, lung_ml)
         contenders_by_study[_visit_of(member.info)].append(contender)
 
@@ -212,11 +217,9 @@ def _visit_of(info: SeriesInfo) -> _StudyKey:
 
 
 def _lung_ml(source: Path, selection: SliceSelection) -> float:
-    """Return `estimate_lung_ml` of slices with relative paths; 0 if they can't be decoded."""
+    """Return `estimate_lung_ml` of slices with relative paths."""
     located, _files_in_use = on_disk(source, selection)
-    with contextlib.suppress(InputError):
-        return estimate_lung_ml(located)
-    return 0.0
+    return estimate_lung_ml(located)
 
 
 def _unusable(info: SeriesInfo, source: Path, paths: tuple[str, ...], fault: str) -> SurveyedSeries:
