@@ -15,6 +15,8 @@ REHEARSE = PYTHONPATH=scripts:tests/helpers:tests/slurm $(BIN)/python tests/rehe
 QUORUM = QUORUM_STARTED_BY=make PYTHONPATH="$(CURDIR)/scripts" $(BIN)/python -m quorum
 # Where npm is installed, the viewers come from its registry.
 FETCH = npm_config_registry="$${npm_config_registry:-$$(npm config get registry 2>/dev/null)}" $(QUORUM) fetch
+# `pip install`, with a line of progress every few seconds.
+PIP_INSTALL := workflow/tools/pip_install.py
 # Folders and files of your own; their names can contain spaces.
 DATA ?=
 SCAN ?=
@@ -31,7 +33,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS TORCH PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-data test-full release-check coverage check-gpu rehearsal lint lint-js viewer docs pictures clean help test-env env-export system-packages FORCE
+.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-side-topics test-data test-full release-check coverage check-gpu rehearsal lint lint-style lint-types lint-workflow lint-js viewer docs pictures clean help test-env env-export system-packages FORCE
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
@@ -50,20 +52,23 @@ test: test-env  ## run the quick tests, with a whole tiny study
 	  $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
 
 test-integration: test-env  ## run the rest of test-full: whole runs, servers, browsers and real data
-	$(PYTEST) -m "(slow or integration) and not release" $(WORKERS) $(ARGS)
+	$(PYTEST) -m "(slow or integration) and not (side_topic or release)" $(WORKERS) $(ARGS)
 
 test-full: test-env  ## run all tests that CI runs: those of test and of test-integration
-	$(PYTEST) -m "not release" $(WORKERS) $(ARGS)
+	$(PYTEST) -m "not (side_topic or release)" $(WORKERS) $(ARGS)
+
+test-side-topics: test-env  ## run the integration tests of the CT reader, its page and the extensions that CI leaves out
+	$(PYTEST) -m "side_topic and not release" $(WORKERS) $(ARGS)
 
 test-data: test-env  ## download public files for the tests on real data (1.5 GB)
 	PYTHONPATH=scripts:tests/helpers $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 # With CI set, a test whose requirement is missing fails instead of being skipped.
 release-check: test-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all environments, run the tests that CI leaves out, and the rehearsal
-	CI=true $(PYTEST) -m release $(WORKERS) --timeout 3600 --durations 25
+	CI=true $(PYTEST) -m "side_topic or release" $(WORKERS) --timeout 3600 --durations 25
 	@$(REHEARSE)
 
-coverage: test-env  ## run test-full, and write which lines it reaches to build/coverage
+coverage: test-env  ## run test-full and test-side-topics, and write which lines they reach to build/coverage
 	$(PYTEST) -m "not release" $(WORKERS) --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
 
 check-gpu: test-env  ## run each task and network, and a tiny study, on this machine's GPU
@@ -90,10 +95,17 @@ plan: env  ## show the jobs, memory, downloads and disk space of a run
 status: env  ## show progress, failures and time left of a run
 	@$(QUORUM) status $(ARGS)
 
-lint: test-env lint-js  ## check style, types and layers: ruff, mypy, import-linter, snakefmt, snakemake --lint
+lint: lint-types lint-workflow lint-js  ## check style, types and layers: ruff, mypy, import-linter, snakefmt, snakemake --lint
+
+# This takes a second, so the slow linters wait for it.
+lint-style: test-env
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
+
+lint-types: lint-style
 	$(BIN)/mypy
+
+lint-workflow: lint-style
 	PYTHONPATH=scripts $(BIN)/lint-imports
 	$(BIN)/snakefmt --check Snakefile workflow
 	$(BIN)/snakemake --lint
@@ -125,7 +137,7 @@ $(VENV)/constraints.txt: envs/constraints.txt | $(BIN)/python
 	@echo 'installing the chosen build of torch'
 	@rm -f $@ $(VENV)/.installed
 	@$(BIN)/python -m pip uninstall -qq --yes torch
-	@$(BIN)/python -m pip install -qq $(TORCH)
+	@$(BIN)/python $(PIP_INSTALL) $(TORCH)
 	@$(BIN)/python -m pip list --format freeze | grep '^torch==' > $@.tmp
 	@grep -v '^torch==' envs/constraints.txt >> $@.tmp
 	@echo $(call quoted,$(TORCH)) > $(VENV)/torch-build.txt
@@ -134,25 +146,26 @@ $(VENV)/constraints.txt: envs/constraints.txt | $(BIN)/python
 # One stamp per environment, created when everything is installed, so that a second call does nothing.
 $(VENV)/.installed: envs/requirements-read.txt envs/requirements.txt $(PINS) | $(BIN)/python
 	@echo 'installing the pinned packages (a few minutes)'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-read.txt -r envs/requirements.txt -c $(PINS)
-	@$(BIN)/python -m pip install -qq --no-deps highdicom -c $(PINS)
-	@$(BIN)/python -m pip install -qq --no-deps --no-build-isolation -e .
+	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-read.txt -r envs/requirements.txt -c $(PINS)
+	@$(BIN)/python $(PIP_INSTALL) --no-deps highdicom -c $(PINS)
+	@$(BIN)/python $(PIP_INSTALL) --no-deps --no-build-isolation -e .
+	@echo 'downloading the image viewers'
 	@$(FETCH) || true
 	@touch $@
 
 $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
 	@echo 'installing packages for the tests'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-test.txt -c $(PINS)
+	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-test.txt -c $(PINS)
 	@touch $@
 
 $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@echo 'installing packages for exports'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-export.txt -c $(PINS)
+	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-export.txt -c $(PINS)
 	@touch $@
 
 $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed
 	@echo 'installing what radiomics needs (1.5 GB)'
-	@$(BIN)/python -m pip install -qq -r envs/requirements-radiomics.txt -c $(PINS)
+	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-radiomics.txt -c $(PINS)
 	@touch $@
 
 test-env: $(VENV)/.installed-test $(VENV)/.installed-export
@@ -163,8 +176,8 @@ env-nnunet: $(NNUNET)/.installed  ## install nnU-Net, for train_nnunet
 $(NNUNET)/.installed: envs/requirements-nnunet.txt $(PINS)
 	@echo 'installing nnU-Net in a separate environment (a few minutes)'
 	@$(PYTHON) -m venv --clear $(NNUNET)
-	@$(NNUNET)/bin/python -m pip install -qq $(or $(TORCH),torch -c $(PINS))
-	@$(NNUNET)/bin/python -m pip install -qq \
+	@$(NNUNET)/bin/python $(PIP_INSTALL) $(or $(TORCH),torch -c $(PINS))
+	@$(NNUNET)/bin/python $(PIP_INSTALL) \
 	  --no-deps -r envs/requirements-nnunet.txt -c $(PINS)
 	@touch $@
 

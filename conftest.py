@@ -15,6 +15,7 @@ import hypothesis
 import pytest
 from made_once import in_turn, made_once
 from needs import ROOT, RealData, require
+from side_topics import is_side_topic
 from terminations import sigterm_kept
 from workflow_copy import copy_project, fill_code_caches, run_tiny
 
@@ -89,7 +90,7 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, None, None]:
-    """Mark the integration tests, and run the slowest tests first.
+    """Mark the integration tests and the side topics, and run the slowest tests first.
 
     One worker makes the tiny run. Tests that need it come later, so that no other worker waits,
     and so do those that can take LIDC-IDRI's tables from it.
@@ -97,6 +98,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, N
     for item in items:
         if is_integration(item.path) or "real_data" in item.fixturenames:
             item.add_marker(pytest.mark.integration)
+        if is_side_topic(item):
+            item.add_marker(pytest.mark.side_topic)
 
     files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}
     files_with_real_data = {item.path for item in items if "real_data" in item.fixturenames}

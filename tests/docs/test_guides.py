@@ -60,6 +60,7 @@ FOR_RELEASES = {
     "guides/slurm.md",
     "guides/snakemake.md",
 }
+ON_THE_CT_READER = {"guides/read-a-ct.md", "guides/read-in-a-browser.md"}
 RUNNABLE = [page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if is_runnable(page)]
 AFTER_A_RUN = sorted(set(RUNNABLE) - {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST})
 
@@ -69,11 +70,10 @@ MASK[15:20, 30:40, 30:36] = 1
 
 
 def marked(pages: list[str]) -> list:
-    """Return pages as parameters; those of `FOR_RELEASES` with their mark."""
-    return [
-        pytest.param(page, marks=[pytest.mark.release] if page in FOR_RELEASES else [])
-        for page in pages
-    ]
+    """Return pages as parameters; those that CI leaves out with their mark."""
+    marks = dict.fromkeys(FOR_RELEASES, pytest.mark.release)
+    marks |= dict.fromkeys(ON_THE_CT_READER, pytest.mark.side_topic)
+    return [pytest.param(page, marks=marks.get(page, ())) for page in pages]
 
 
 @pytest.fixture
@@ -159,13 +159,14 @@ def test_the_guide_to_classifiers_works(clone):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", ["guides/read-a-ct.md", "reference/api.md"])
+@pytest.mark.parametrize("page", marked(["guides/read-a-ct.md", "reference/api.md"]))
 def test_a_page_works_on_a_real_scan(page, finished_clone, real_data):
     (finished_clone / "my_scan").symlink_to(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
     run_page(DOCS / page, finished_clone)
 
 
 @pytest.mark.slow
+@pytest.mark.side_topic
 def test_the_guide_to_cohorts_works(clone):
     write_chest_series(clone / "my_scans/a", patient_id="P1", series_uid="2.25.1")
     write_chest_series(clone / "my_scans/b", patient_id="P2", series_uid="2.25.2")

@@ -266,7 +266,7 @@ def test_the_environment_of_nnunet_is_pinned_and_leaves_torchvision_out():
 
 def test_nnunets_environment_installs_torch_with_its_own_gpu_libraries():
     commands = call(ROOT, "make", "--dry-run", "--always-make", "env-nnunet").stdout.splitlines()
-    installs = [command for command in commands if "pip install" in command]
+    installs = [command for command in commands if "pip_install" in command]
     first_install = installs[0]
     assert "torch" in first_install.split()
     assert "--no-deps" not in first_install

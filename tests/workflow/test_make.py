@@ -2,9 +2,12 @@
 
 import os
 import re
+import shutil
+import sys
 import time
 
 import pytest
+from pip_install import describe_progress, run_with_progress
 from workflow_copy import ROOT, call
 
 
@@ -71,7 +74,7 @@ def test_another_build_of_torch_is_installed_first_and_is_never_replaced(folder)
     assert call(folder, "make", "env", "TORCH=torch==2.7.1 --find-links wheels").returncode == 0
     removal, torch, _, requirements, *_ = installation = calls(folder)
     assert removal.endswith("uninstall -qq --yes torch")
-    assert torch.endswith("install -qq torch==2.7.1 --find-links wheels")
+    assert torch.endswith("pip_install.py torch==2.7.1 --find-links wheels")
     assert requirements.endswith("-c .venv/constraints.txt")
     pins, tested = (
         set((folder / name / "constraints.txt").read_text().splitlines())
@@ -84,7 +87,7 @@ def test_another_build_of_torch_is_installed_first_and_is_never_replaced(folder)
     assert call(folder, "make", "env", TORCH="2.1.0").returncode == 0
     assert calls(folder) == installation
     commands = call(folder, "make", "--dry-run", "env-nnunet").stdout
-    assert "install -qq torch==2.7.1 --find-links wheels" in commands
+    assert "pip_install.py torch==2.7.1 --find-links wheels" in commands
 
 
 def test_only_the_target_system_packages_installs_system_packages():
@@ -143,3 +146,30 @@ def test_help_names_every_command(folder):
     result = call(folder, "make", "help")
     for target in re.findall(r"^([a-z-]+):.*##", (folder / "Makefile").read_text(), re.M):
         assert target in result.stdout
+
+
+def test_an_installation_shows_its_progress_while_pip_is_silent_and_then_pips_error(capsys):
+    pip = (
+        "import sys, time\n"
+        "print('  Downloading torch-2.13.0-cp311-none-any.whl (526.6 MB)', flush=True)\n"
+        "time.sleep(1)\n"
+        "sys.exit('ERROR: No space left on device')"
+    )
+    assert run_with_progress([sys.executable, "-c", pip], every_s=0.05) == 1
+    printed = capsys.readouterr()
+    assert printed.out.count("downloading: torch (526.6 MB)") > 1
+    assert "No space left on device" in printed.err
+
+
+def test_the_progress_counts_the_installed_packages():
+    assert "2 of 3" in describe_progress("Installing collected packages: a, b, c\n", 2)
+
+
+@pytest.mark.parametrize("failing", ["lint", "test", "test-integration"])
+def test_ci_ends_with_the_first_target_that_fails(tmp_path, failing):
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    targets = ["system-packages", "test-env", "lint", "test", "test-integration"]
+    recipe = f"echo $@ >> calls.txt; [ $@ != {failing} ]"
+    (tmp_path / "Makefile").write_text(f"{' '.join(targets)}:\n\t{recipe}\n")
+    assert call(tmp_path, ".ci/run").returncode != 0
+    assert calls(tmp_path) == targets[: targets.index(failing) + 1]

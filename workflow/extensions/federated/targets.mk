@@ -10,7 +10,7 @@ SITE_PACKAGES := -c 'import sysconfig; print(sysconfig.get_path("purelib"))'
 $(FEDERATED)/.installed: workflow/extensions/federated/envs/requirements.txt $(VENV)/.installed
 	@echo 'installing Flower in a separate environment'
 	@$(BIN)/python -m venv --clear $(FEDERATED)
-	@$(FEDERATED)/bin/python -m pip install -qq --no-deps -r $<
+	@$(FEDERATED)/bin/python $(PIP_INSTALL) --no-deps -r $<
 	@printf '%s\n' "$$($(BIN)/python $(SITE_PACKAGES))" "$(CURDIR)/scripts" \
 	  "$(CURDIR)/workflow/extensions/federated" > "$$($(FEDERATED)/bin/python $(SITE_PACKAGES))/quorum.pth"
 	@touch $@

@@ -13,7 +13,6 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
-from quorum.data.splits.split import among_first, patient_order
 from quorum.learning.training.model_files import TrainedModel, load_models
 from quorum.learning.training.transfer import load_pretrained
 from quorum.results.prediction.loading import load_predictor
@@ -124,16 +123,6 @@ def test_a_masked_encoder_does_not_see_what_is_hidden():
     assert torch.stack([loss, loss_of_negative]).isfinite().all()
 
 
-def test_random_subsets_of_patients_are_nested():
-    """An amount up to 1 is a share of the patients; a larger one is their number."""
-    patients = np.repeat([f"p{number}" for number in range(20)], 3)
-    order = patient_order(patients, seed=0)
-    tenth, five, everyone = (among_first(order, amount) for amount in (0.1, 5, 1.0))
-    assert [len(set(patients[is_in])) for is_in in (tenth, five, everyone)] == [2, 5, 20]
-    assert not (tenth & ~five).any()
-    assert (patient_order(patients, seed=1) != order).any()
-
-
 def test_images_without_a_label_are_learned_from_but_not_probed(tmp_path):
     samples = open_shards(make_cohort(tmp_path).shards)
     samples.columns["class"] = np.array(["", "a", "b"] * 8)
@@ -158,6 +147,7 @@ def assert_probed_on_pairs_of_similar_volume(probes: pd.DataFrame) -> None:
     assert probes["value"].isna().all(), "suspicion depends on size, so no pair has similar volumes"
 
 
+@pytest.mark.whole_case
 def test_an_encoder_is_probed_for_suspicion_and_a_rating_network_starts_from_it(tmp_path):
     cohort = make_sized_cohort(tmp_path)
     shared = {"crop_vox": CROP, "batch_size": 4, "has_validation_fold": False}

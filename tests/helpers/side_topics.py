@@ -1,0 +1,33 @@
+"""Which tests are those of `make test-side-topics`."""
+
+import pytest
+from needs import ROOT
+
+from quorum.core.extensions import extension_files
+
+SIDE_TOPIC_PATHS = (
+    "tests/screening",
+    "tests/cli/test_read_scan.py",
+    "tests/workflow/test_cohort.py",
+    "tests/browser/test_opening.py",
+    "tests/browser/test_page.py",
+    "tests/browser/test_scan_report.py",
+    "tests/browser/test_worklist_page.py",
+    "workflow/extensions",
+)
+# Some of the pipeline's tests try every network, task or study, as their parameter `name`.
+_NAMES_IN_EXTENSIONS = [
+    path.stem
+    for pattern in ("quorum_*/networks/*", "quorum_*/tasks/*", "config/studies/*")
+    for path in extension_files(pattern)
+]
+
+
+def is_side_topic(test: pytest.Item) -> bool:
+    """Return whether CI leaves a test out. It keeps all quick tests, and each `whole_case`."""
+    marks = {mark.name for mark in test.iter_markers()}
+    if "whole_case" in marks or not marks & {"slow", "integration"}:
+        return False
+    if hasattr(test, "callspec") and test.callspec.params.get("name") in _NAMES_IN_EXTENSIONS:
+        return True
+    return any(test.path.is_relative_to(ROOT / path) for path in SIDE_TOPIC_PATHS)
