@@ -7,7 +7,7 @@ BIN := $(VENV)/bin
 ARGS ?=
 # One more than the number of cores needed: some tests wait for a server or a cluster.
 WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
-# Waiting threads sleep, and memory is kept for the next array, as in scripts/quorum/jobs/hooks.py.
+# Waiting threads sleep, and memory is kept for the next array, as in scripts/quorum/jobs/environment.py.
 PYTEST = PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 OMP_WAIT_POLICY=PASSIVE \
   MALLOC_MMAP_THRESHOLD_=33554432 MALLOC_TRIM_THRESHOLD_=268435456 $(BIN)/python -m pytest
 REHEARSE = PYTHONPATH=scripts:tests/helpers:tests/slurm $(BIN)/python tests/rehearsal/rehearse.py

@@ -27,11 +27,15 @@ import copy
 import sys
 from pathlib import Path
 
+from snakemake.utils import min_version
+
+min_version("9.22")
+
 # A clone needs no installation: the package `quorum` is next to the scripts.
 PROJECT = Path(workflow.snakefile).parent
 sys.path.insert(0, str(PROJECT / "scripts"))
 
-from quorum.jobs.hooks import finish_run, load_study, start_run
+from quorum.jobs.hooks import finish_run, load_study, prepare_jobs, start_run
 
 # Until the defaults are loaded, `config` holds only what the user gave for this run.
 OVERRIDES = copy.deepcopy(config)
@@ -41,6 +45,7 @@ configfile: str(PROJECT / "config" / "config.yaml")
 
 
 STUDY = load_study(config, OVERRIDES)
+prepare_jobs(workflow)
 
 # The study that a paper names adds its rules, with the paper's name as in `luna16_train_model`.
 for paper_name, paper_study in STUDY.paper_studies.ready.items():

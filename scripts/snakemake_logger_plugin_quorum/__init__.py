@@ -25,7 +25,7 @@ class LogHandlerSettings(LogHandlerSettingsBase):  # type: ignore[misc]
     # Snakemake's parser expects `Optional`.
     path: Optional[Path] = field(  # noqa: UP045
         default=None,
-        metadata={"help": "File to write. Default: .snakemake/run.jsonl, or none in a dry run."},
+        metadata={"help": "File to write. Default: one in .snakemake/runs, or none in a dry run."},
     )
 
 
@@ -59,9 +59,6 @@ class LogHandler(LogHandlerBase):  # type: ignore[misc]
                     is_local=fields["local"],
                     threads=fields["threads"],
                     resources=dict(fields["resources"].items()),
-                    reason=fields["reason"],
-                    inputs=fields["input"],
-                    outputs=fields["output"],
                 )
             case LogEvent.JOB_FINISHED:
                 self._write("job_ended", job_id=fields["job_id"], state="done")
@@ -79,7 +76,9 @@ class LogHandler(LogHandlerBase):  # type: ignore[misc]
     def _start(self, time_s: float, counts: dict[str, int]) -> None:
         if self.common_settings.dryrun and not self.settings.path:
             return
-        self._path = Path(self.settings.path or ".snakemake/run.jsonl").absolute()
+        default = f".snakemake/runs/{socket.gethostname()}.{os.getpid()}.jsonl"
+        self._path = Path(self.settings.path or default).absolute()
+        self._path.parent.mkdir(exist_ok=True)
         self._path.unlink(missing_ok=True)
         self._write("run_started", time_s=time_s, host=socket.gethostname(), pid=os.getpid())
         by_rule = {rule: count for rule, count in counts.items() if rule != "total"}

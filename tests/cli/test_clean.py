@@ -53,10 +53,10 @@ def test_other_programs_files_stay(results):
 
 
 def test_nothing_is_removed_during_a_run(results, monkeypatch):
-    def refuse():
+    def refuse(folder):
         raise InputError("Snakemake is at work", "one run", "wait")
 
-    monkeypatch.setattr(workflow, "refuse_live_run", refuse)
+    monkeypatch.setattr(workflow, "require_idle", refuse)
     with pytest.raises(InputError):
         workflow.clean()
     assert files_in(results) == {*KEPT, *UNDECLARED}

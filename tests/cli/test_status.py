@@ -9,7 +9,7 @@ import pytest
 from quorum.cli.workflow import cluster_lines, status, status_lines
 from quorum.core.errors import InputError
 from quorum.jobs.events import (
-    EVENTS_FILE,
+    RUNS_FOLDER,
     JobEnded,
     JobsCounted,
     JobStarted,
@@ -17,10 +17,10 @@ from quorum.jobs.events import (
     RunEnded,
     RunStarted,
 )
-from quorum.jobs.locks import LOCK_OWNER
 from quorum.jobs.slurm import QueuedJob
 from quorum.jobs.status import RunStatus, format_duration
 
+EVENTS_FILE = RUNS_FOLDER / "host.1.jsonl"
 NO_SUCH_PID = 2**22 + 1  # above Linux's largest process ID
 
 
@@ -56,14 +56,14 @@ def folder(tmp_path):
 
 def append(folder, *events):
     """Add events to the log of the run in a folder."""
-    (folder / EVENTS_FILE).parent.mkdir(exist_ok=True)
+    (folder / EVENTS_FILE).parent.mkdir(parents=True, exist_ok=True)
     with open(folder / EVENTS_FILE, "a") as stream:
         stream.writelines(f"{event.model_dump_json()}\n" for event in events)
 
 
 def read(folder) -> RunStatus:
     """Return the status of the run in a folder."""
-    run = RunStatus(folder)
+    run = RunStatus(folder, folder / EVENTS_FILE)
     run.update()
     return run
 
@@ -160,7 +160,8 @@ def test_the_status_without_a_run_is_an_input_error(tmp_path):
 
 
 def test_an_earlier_run_is_not_shown_for_one_without_the_logger(folder):
-    (folder / LOCK_OWNER).write_text('{"host": "another", "pid": 1}')
+    os.utime(folder / EVENTS_FILE, (0, 0))
+    (folder / RUNS_FOLDER / "another.1.jsonl").touch()
     with pytest.raises(InputError, match="--logger quorum"):
         status(folder=folder)
 

@@ -16,7 +16,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from quorum.jobs.hooks import JOB_VARIABLES
+from quorum.jobs.environment import JOB_VARIABLES
 
 REPORT_RULES = ("explain_predictions", "write_cards", "write_report")
 _MAX_CHECKPOINTS = 2
@@ -57,7 +57,8 @@ def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
             is_ready = not any("<TBD>" in flag for flag in command.flags)
             if is_ready and command.rule not in skipped_rules:
                 _call(command)
-            if command.rule in checkpoints:
+            # No command depends on the digest, so the dry run has listed them all.
+            if command.rule in checkpoints and command.rule != "digest_samples":
                 break
         else:
             return

@@ -1,9 +1,7 @@
 """Live runs, leftover jobs and stale locks are distinguished, with real processes."""
 
 import contextlib
-import json
 import os
-import socket
 import subprocess
 import sys
 import time
@@ -11,8 +9,9 @@ import time
 import pytest
 
 from quorum.core.errors import InputError
+from quorum.core.files import write_text
 from quorum.jobs import locks
-from quorum.jobs.locks import LOCK_OWNER, RUN_FOLDER_VARIABLE
+from quorum.jobs.locks import RUN_VARIABLE, Run
 
 
 @contextlib.contextmanager
@@ -36,44 +35,39 @@ def folder(tmp_path):
 
 
 def test_a_live_run_is_refused_with_its_process(folder):
-    locks.refuse_live_run(folder)
+    locks.require_idle(folder)
     with (
         process(folder, "snakemake", "--cores", "2") as child,
         pytest.raises(InputError, match=f"process {child.pid}"),
     ):
-        locks.refuse_live_run(folder)
-    locks.refuse_live_run(folder)
+        locks.require_idle(folder)
+    locks.require_idle(folder)
 
 
 def test_dry_runs_and_runs_in_other_folders_do_not_count_as_live(folder, tmp_path_factory):
     with process(folder, "snakemake", "-n"), process(folder, "snakemake", "--cores", "2"):
-        assert len(locks.live_processes(folder).runs) == 1
-        assert locks.live_processes(tmp_path_factory.mktemp("other")) == ([], [])
+        assert len(locks.active_runs(folder)) == 1
+        assert locks.active_runs(tmp_path_factory.mktemp("other")) == []
 
 
-def test_a_leftover_job_is_recognised_by_its_environment_variable(folder):
-    variables = {RUN_FOLDER_VARIABLE: str(folder)}
-    with process(folder, "other.py", **variables) as job, process(folder, "other.py"):
-        runs, jobs = locks.live_processes(folder)
-        assert (runs, [each.pid for each in jobs]) == ([], [job.pid])
+def test_a_job_is_left_over_once_its_run_has_ended(folder):
+    with process(folder, "snakemake") as run, process(folder, "other.py"):
+        variables = {RUN_VARIABLE: Run(pid=run.pid, folder=folder).name}
+        with process(folder, "other.py", **variables) as job:
+            assert locks.leftover_jobs(folder) == []
+            run.kill()
+            run.wait()
+            assert [leftover.pid for leftover in locks.leftover_jobs(folder)] == [job.pid]
 
 
-def test_a_lock_of_another_machine_is_refused(folder):
-    lock = folder / locks.RUN_LOCK
-    lock.parent.mkdir()
-    lock.touch()
+def test_a_run_of_another_machine_counts_until_its_record_is_removed(folder):
+    record = folder / ".snakemake/runs/run.json"
+    # On this machine, the process table shows that it is gone.
+    write_text(record, Run(pid=1, folder=folder).model_dump_json())
+    locks.require_idle(folder)
 
-    def record_start_on(host):
-        (folder / LOCK_OWNER).write_text(json.dumps({"host": host, "pid": 1}))
-
-    # A lock of an unknown machine, or of this one, is stale and raises nothing.
-    locks.refuse_live_run(folder)
-    record_start_on(socket.gethostname())
-    locks.refuse_live_run(folder)
-
-    record_start_on("not-this-one")
+    write_text(record, Run(host="not-this-one", pid=1, folder=folder).model_dump_json())
     with pytest.raises(InputError, match="not-this-one"):
-        locks.refuse_live_run(folder)
-    # Without the lock, the other machine's start raises nothing.
-    lock.unlink()
-    locks.refuse_live_run(folder)
+        locks.require_idle(folder)
+    record.unlink()
+    locks.require_idle(folder)

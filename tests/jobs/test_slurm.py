@@ -89,6 +89,24 @@ def test_a_retry_gets_more_time_up_to_the_sites_limit():
     assert [runtime(None, attempt) for attempt in (1, 2, 3)] == [240, 480, 500]
 
 
+@pytest.mark.parametrize(
+    ("entries", "work_tflop", "minutes"),
+    [
+        ("", None, 240),
+        # Ten hours of steps, with the margin and an hour more.
+        ("", 360_000, 960),
+        ("training_gflop_per_s=20000", 360_000, 510),
+        ("max_runtime=480", 360_000, 480),
+        ("gpu_partition=short", 360_000, 120),
+    ],
+)
+def test_a_trainings_time_follows_its_plan(monkeypatch, entries, work_tflop, minutes):
+    partitions = {"short": slurm.Partition("short", True, 120, 1)}
+    monkeypatch.setattr("quorum.jobs.profiles.read_partitions", lambda: partitions)
+    site = Site.parse(["gpus_per_job=1", *entries.split()])
+    assert site.training_runtime(lambda wildcards: work_tflop)(None, 1) == minutes
+
+
 @pytest.fixture
 def squeue(tmp_path, monkeypatch):
     """A squeue with a run's two jobs in this folder, the run itself, and a job elsewhere."""
@@ -97,17 +115,14 @@ def squeue(tmp_path, monkeypatch):
     lines = "".join(f"{row}|{Path.cwd()}\\n" for row in rows) + f"99|RUNNING|{name}|/elsewhere"
     (tmp_path / "squeue").write_text(f"#!/bin/sh\nprintf '{lines}\\n'\n")
     (tmp_path / "squeue").chmod(0o755)
-    # A substitute, for the check that sbatch is installed.
-    (tmp_path / "sbatch").symlink_to("squeue")
     monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
 
 
-def test_jobs_of_an_earlier_run_are_refused_by_their_ids(squeue, monkeypatch, tmp_path):
+def test_jobs_of_an_earlier_run_are_refused_by_their_ids(squeue, tmp_path):
     with pytest.raises(InputError, match=r"2 SLURM jobs .* scancel 12 13_4"):
-        slurm.check_slurm()
+        slurm.refuse_queued_jobs(Path())
     # A run in another folder is not refused.
-    monkeypatch.chdir(tmp_path)
-    slurm.check_slurm()
+    slurm.refuse_queued_jobs(tmp_path)
 
 
 def test_programs_that_came_with_the_folder_are_not_put_on_the_path(tmp_path, monkeypatch):

@@ -7,6 +7,7 @@ import shlex
 import shutil
 
 import pytest
+from script_files import script_files
 from slurm_cluster import MEMORY_MB, wait_for
 from slurm_runs import (
     ACCEPTED,
@@ -34,6 +35,12 @@ from quorum.core.errors import InputError
 from quorum.jobs import locks
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
 from quorum.jobs.readiness import Level, check_partitions
+
+SLOW_STEPS = """
+import time
+from torch.optim.optimizer import register_optimizer_step_post_hook
+register_optimizer_step_post_hook(lambda *_: time.sleep(0.5))
+"""
 
 
 @pytest.fixture
@@ -105,6 +112,21 @@ def test_a_training_that_times_out_resumes_in_a_job_with_twice_the_time(cluster,
 
 
 @pytest.mark.release
+def test_a_training_outlasts_its_partitions_limit_without_a_retry(cluster, untrained):
+    # Each step takes at least 0.5 s, so 200 don't fit into the first allocation on any machine.
+    script = script_files(untrained)["train_model"]
+    script.write_text(SLOW_STEPS + script.read_text())
+    cluster.run("scontrol", "update", "PartitionName=gpu", "MaxTime=2")
+    try:
+        with submitting(untrained, TRAINED, "--retries=0", *training_flags(200)) as process:
+            wait_for_success(process, untrained)
+    finally:
+        cluster.run("scontrol", "update", "PartitionName=gpu", "MaxTime=INFINITE")
+    assert has_resumed(untrained)
+    assert len(submissions(untrained)) == 1
+
+
+@pytest.mark.release
 def test_an_active_run_shows_its_status_blocks_a_second_run_and_leaves_no_job_after_ctrl_c(
     cluster,
     untrained,
@@ -119,7 +141,7 @@ def test_an_active_run_shows_its_status_blocks_a_second_run_and_leaves_no_job_af
         assert "failed" not in status
         second = quorum(untrained, "train")
         assert second.returncode != 0
-        assert f"another run is active in {untrained} (process {process.pid})" in second.stdout
+        assert f"another run writes to results (process {process.pid} " in second.stdout
         interrupt(process)
         wait_until_idle(cluster)  # fails if a job is left
     assert process.returncode != 0
@@ -148,6 +170,8 @@ def test_a_run_inside_sbatch_submits_its_jobs_and_its_lock_ends_with_it(cluster,
     """Many sites allow no long process on the head node. Another job of the user is no obstacle."""
     folder = fresh_project(tmp_path / "project")
     substitute_steps(folder)
+    script = script_files(folder)["download_files"]
+    script.write_text(script.read_text() + "os.system('cp results/.lock owner.json')\n")
     notebook = call(folder, "sbatch", "--parsable", "--hold", "--wrap=true").stdout.strip()
     argv = ["python", "-m", "quorum", "train", "results/run_paper/yang2023_breast.csv"]
     # The node has two cores, of which the run takes one.
@@ -160,16 +184,18 @@ def test_a_run_inside_sbatch_submits_its_jobs_and_its_lock_ends_with_it(cluster,
     assert rules_run(folder) == ["download_files", "run_paper"]
     assert "gpu" in {job.partition for job in cluster.jobs()}
 
+    assert json.loads((folder / "owner.json").read_text())["slurm_job"] == result.stdout.strip()
+
     # As if SLURM had killed the run on another node.
-    owner = locks.read_owner(folder)._replace(host="another")
-    assert owner.slurm_job == result.stdout.strip()
-    (folder / locks.RUN_LOCK).touch()
-    (folder / locks.LOCK_OWNER).write_text(json.dumps(owner._replace(slurm_job=notebook)._asdict()))
-    with pytest.raises(InputError, match="a run on the machine another holds the lock"):
-        locks.refuse_live_run(folder)
+    records = folder / ".snakemake/runs"
+    assert not any(records.glob("*.json"))
+    owner = locks.Run(host="another", pid=1, folder=folder, slurm_job=notebook)
+    (records / f"{owner.name}.json").write_text(owner.model_dump_json())
+    with pytest.raises(InputError, match="process 1 on another"):
+        locks.require_idle(folder)
     cluster.run("scancel", notebook)
     wait_until_idle(cluster)
-    locks.refuse_live_run(folder)
+    locks.require_idle(folder)
 
 
 @pytest.mark.slow

@@ -18,8 +18,10 @@ import pytest
 from workflow_copy import copy_project, environment_of, quorum, snakemake
 
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.console import error_lines, outcome_lines
-from quorum.jobs.locks import RUN_LOCK, live_processes
+from quorum.jobs.console import outcome_lines
+from quorum.jobs.display import error_lines
+from quorum.jobs.locks import Run, active_runs, leftover_jobs
+from quorum.jobs.snakemake_internals import has_locks
 from quorum.jobs.status import RunStatus
 
 # Two steps; the second waits for a file, so that a test can stop during it. With the rule `all`,
@@ -28,16 +30,16 @@ SNAKEFILE = """\
 import sys
 sys.path.insert(0, "scripts")
 from pathlib import Path
-from quorum.jobs.locks import end_on_sigterm, lock_results, mark_run
+from quorum.jobs.hooks import end_on_sigterm
+from quorum.jobs.locks import sign_in
 
 
 configfile: "config/config.yaml"
 
 
 onstart:
-    lock_results(Path("results"))
+    sign_in([Path("other" if "pathvars" in config else "results")])
     end_on_sigterm()
-    mark_run()
 
 
 rule all:
@@ -61,7 +63,13 @@ rule second:
         "results/second.log",
     shell:
         "python scripts/step.py {output} > {log} 2>&1"
+
+
+rule other_study:
+    output:
+        touch("other/done"),
 """
+OTHER_STUDY = ("other_study", "--config", "pathvars={results: other}")
 TRAIN = [sys.executable, "-m", "quorum", "train", "--cores", "1"]
 STEP = """\
 import pathlib, sys, time
@@ -85,19 +93,15 @@ def folder(tmp_path):
     (tmp_path / "scripts" / "step.py").write_text(STEP)
     (tmp_path / "Snakefile").write_text(SNAKEFILE)
     yield tmp_path
-    for process in [*live_runs(tmp_path), *live_jobs(tmp_path)]:
-        with contextlib.suppress(psutil.Error):
-            process.kill()
+    for process in psutil.process_iter(["cwd"]):
+        if process.info["cwd"] == str(tmp_path) and process.pid != os.getpid():
+            with contextlib.suppress(psutil.Error):
+                process.kill()
 
 
 def live_runs(folder) -> list[psutil.Process]:
     """Return the Snakemake processes working in a folder."""
-    return live_processes(folder).runs
-
-
-def live_jobs(folder) -> list[psutil.Process]:
-    """Return the job processes working in a folder."""
-    return live_processes(folder).jobs
+    return [psutil.Process(run.pid) for run in active_runs(folder)]
 
 
 def start(folder, *flags) -> subprocess.Popen:
@@ -145,11 +149,11 @@ def kill_in_the_middle(folder, *, job_too: bool):
         process.kill()
     starter.kill()
     starter.wait()
-    if job_too:
-        for process in live_jobs(folder):
-            process.kill()
-        wait_until(lambda: not live_jobs(folder), "the job's end")
     wait_until(lambda: not live_runs(folder), "the run's end")
+    if job_too:
+        for process in leftover_jobs(folder):
+            process.kill()
+        wait_until(lambda: not leftover_jobs(folder), "the job's end")
 
 
 def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
@@ -173,7 +177,7 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
 @pytest.mark.slow
 def test_a_run_after_a_crash_goes_on(folder):
     kill_in_the_middle(folder, job_too=True)
-    assert (folder / RUN_LOCK).exists()
+    assert has_locks(folder)
     first = (folder / "results" / "first.txt").stat().st_mtime_ns
     (folder / "go").touch()
     result = train(folder)
@@ -186,7 +190,7 @@ def test_a_run_after_a_crash_goes_on(folder):
 @pytest.mark.release
 def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
     kill_in_the_middle(folder, job_too=False)
-    assert live_jobs(folder)
+    assert leftover_jobs(folder)
     starter = start(folder)
     assert any("waiting for a job left behind" in line for line in starter.stdout)
     time.sleep(1.5)  # time in which the new run could wrongly start the step
@@ -202,7 +206,7 @@ def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
 @pytest.mark.release
 def test_a_leftover_job_that_does_not_end_is_an_error_that_says_how_to_kill_it(folder):
     kill_in_the_middle(folder, job_too=False)
-    pids = " ".join(str(job.pid) for job in live_jobs(folder))
+    pids = " ".join(str(job.pid) for job in leftover_jobs(folder))
     result = train(folder, "--wait-s", "0.2")
     assert result.returncode == 1
     assert f"error: a job of an earlier run is still writing in {folder}" in result.stdout
@@ -216,15 +220,40 @@ def test_a_second_run_is_refused_and_leaves_the_active_one_alone(folder):
     wait_until(lambda: num_starts(folder) == 1, "the second step")
     result = train(folder)
     assert result.returncode == 1
-    assert "error: another run is active" in result.stdout
+    assert "error: another run writes to results" in result.stdout
     by_hand = snakemake(folder, "--cores", "1", "--rerun-incomplete")
-    assert "another run writes to results" in by_hand.stdout
-    assert (folder / RUN_LOCK).exists()
+    assert "Directory cannot be locked" in by_hand.stdout
+    assert has_locks(folder)
     assert (folder / "results" / "write_report" / "index.html").read_text() == "half"
     (folder / "go").touch()
     output, _ = starter.communicate()
     assert starter.returncode == 0, output
     assert num_starts(folder) == 1
+
+
+@pytest.mark.slow
+def test_another_study_runs_beside_the_first_which_stays_protected(folder):
+    starter = start(folder)
+    wait_until(lambda: num_starts(folder) == 1, "the second step")
+    result = train(folder, *OTHER_STUDY)
+    assert result.returncode == 0, result.stdout
+    assert (folder / "other/done").is_file()
+    assert "1 of 3 steps done" in quorum(folder, "status").stdout
+    # As it ended, the other study's Snakemake may have removed all locks.
+    assert snakemake(folder, "--cores", "1", "--rerun-incomplete").returncode
+    (folder / "go").touch()
+    assert starter.wait() == 0
+    assert num_starts(folder) == 1
+
+
+@pytest.mark.slow
+def test_a_stale_lock_is_not_freed_while_another_run_is_at_work(folder):
+    kill_in_the_middle(folder, job_too=True)
+    elsewhere = Run(host="another", pid=1, folder=folder)
+    (folder / ".snakemake/runs/another.1.json").write_text(elsewhere.model_dump_json())
+    assert train(folder).stdout.startswith("error: another run has locked")
+    assert "another run is active" in train(folder, "--unlock").stdout
+    assert has_locks(folder)
 
 
 @pytest.mark.release
@@ -249,7 +278,7 @@ def test_a_snakemake_started_by_hand_blocks_a_second_run_and_is_shown_by_status(
         wait_until(lambda: num_starts(folder) == 1, "the second step")
         result = train(folder)
         assert result.returncode == 1
-        assert f"error: another run is active in {folder} (process {by_hand.pid})" in result.stdout
+        assert f"error: another run writes to results (process {by_hand.pid} " in result.stdout
         status = quorum(folder, "status").stdout.splitlines()
         assert status[0].startswith("1 of 3 steps done")
         # The running job, and one waiting job of the rule `all`.
@@ -286,8 +315,8 @@ def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_gr
     output, _ = starter.communicate(timeout=60)
     assert starter.returncode == 143, output  # 128 + SIGTERM
     assert output.splitlines()[-1] == "interrupted; run again to continue"
-    wait_until(lambda: not live_runs(folder) and not live_jobs(folder), "the end")
-    assert not (folder / RUN_LOCK).exists()
+    wait_until(lambda: not live_runs(folder) and not leftover_jobs(folder), "the end")
+    assert not has_locks(folder)
     assert not (folder / "results" / ".lock").exists()
     (folder / "go").touch()
     assert train(folder).returncode == 0
@@ -303,7 +332,7 @@ def test_two_clones_dont_write_to_one_results_folder(folder, tmp_path_factory):
     (clone / "results").symlink_to(folder / "results")
     result = train(clone, "--forceall")
     assert result.returncode == 1
-    assert re.search(f"another run writes to results: on .*, in {folder}", result.stdout)
+    assert re.search(f"another run writes to results .*, in {folder}", result.stdout)
     (folder / "go").touch()
     assert starter.wait() == 0
 
@@ -398,10 +427,10 @@ def test_in_a_terminal_progress_is_redrawn_and_ctrl_c_ends_a_run_that_can_be_con
 
 
 def test_a_full_disk_is_a_one_line_error(tmp_path, monkeypatch):
-    assert error_lines(RunStatus(tmp_path), 1, "Traceback\n") == ["Traceback"]
+    assert error_lines(RunStatus(tmp_path, Path("events")), 1, "Traceback\n") == ["Traceback"]
     full = shutil.disk_usage(tmp_path)._replace(free=0)
     monkeypatch.setattr(shutil, "disk_usage", lambda path: full)
-    (line,) = error_lines(RunStatus(tmp_path), 1, "Traceback\n")
+    (line,) = error_lines(RunStatus(tmp_path, Path("events")), 1, "Traceback\n")
     assert line.startswith("error: the disk filled up; expected")
 
 

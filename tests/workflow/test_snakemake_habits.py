@@ -1,12 +1,14 @@
 """What users of Snakemake expect of any workflow."""
 
 import os
+import re
 import shutil
+import venv
 from pathlib import Path
 
 import pytest
 from needs import require
-from workflow_copy import ROOT, TINY, failed_logs, planned_jobs, snakemake, tiny
+from workflow_copy import ROOT, TINY, call, failed_logs, planned_jobs, snakemake
 
 IMPORTING_SNAKEFILE = """\
 module quorum:
@@ -58,23 +60,60 @@ def test_optional_results_join_the_dag_on_request_and_not_because_their_files_ex
     assert "results/score_radiomics" in asked.stdout
 
 
+def test_a_dry_run_needs_only_snakemakes_packages_and_pandas(project):
+    """The test below does this in real environments."""
+    snakefile = project / "Snakefile"
+    blocked = ["rich", "scipy", "tyro", "tqdm", "PIL", "h5py", "pydicom", "SimpleITK", "truststore"]
+    blocking = f"import sys\nsys.modules.update(dict.fromkeys({blocked}))\n"
+    snakefile.write_text(blocking + snakefile.read_text())
+    result = snakemake(project, "-n", "--configfile", "config/studies/lidc.yaml")
+    assert "write_report" in planned_jobs(result)
+
+
+@pytest.fixture(scope="module", params=["snakemake==9.22.0", "snakemake"])
+def own_snakemake(request, tmp_path_factory) -> Path:
+    """The oldest allowed Snakemake or the newest, in an environment with only pandas besides."""
+    folder = tmp_path_factory.mktemp("own_snakemake")
+    venv.create(folder, with_pip=True, symlinks=True)
+    result = call(folder, "bin/pip", "install", request.param, "pandas")
+    assert result.returncode == 0, result.stdout
+    return folder / "bin/snakemake"
+
+
 @pytest.mark.release
-def test_the_first_study_runs_in_the_environment_that_conda_builds(project, tmp_path):
+def test_a_users_snakemake_plans_the_studies_and_says_what_jobs_lack(project, own_snakemake):
+    for study in ("nodules", "lidc"):
+        result = call(project, own_snakemake, "-n", "--configfile", f"config/studies/{study}.yaml")
+        assert "write_report" in planned_jobs(result)
+    last_line = call(project, own_snakemake, "--cores", "1").stdout.splitlines()[-1]
+    assert re.fullmatch("error: .*--sdm conda.*pip install.*", last_line)
+    assert not (project / "results").exists()
+
+    trial = "from quorum.jobs.snakemake_internals import *; print(keeps_finished_jobs())"
+    python = own_snakemake.with_name("python")
+    assert call(project, python, "-c", trial, PYTHONPATH="scripts").stdout == "True\n"
+
+
+@pytest.mark.release
+def test_the_first_study_runs_in_the_environment_that_conda_builds(
+    project, own_snakemake, tmp_path_factory
+):
     """With few patients and steps. SNAKEMAKE_CONDA_PREFIX keeps the environment for next time."""
     require(shutil.which("conda") is not None, "conda is not installed")
-    prefix = Path(os.environ.get("SNAKEMAKE_CONDA_PREFIX", tmp_path / "envs"))
+    prefix = os.environ.get("SNAKEMAKE_CONDA_PREFIX", tmp_path_factory.getbasetemp() / "envs")
     (project / "config/tiny.yaml").write_text(TINY)
-    # Snakemake's own Python has the same packages, so the training has to say which one runs it.
+    # The tests' own Python is on the PATH too, so the training has to say which one runs it.
     script = project / "scripts/train/train_model.py"
     script.write_text("import sys; print(sys.prefix)\n" + script.read_text())
 
-    flags = ["--sdm", "conda", "--conda-prefix", prefix]
-    result = tiny(project, *flags)
+    flags = [
+        "--cores=2",
+        "--sdm=conda",
+        f"--conda-prefix={prefix}",
+        "--configfile=config/tiny.yaml",
+    ]
+    of_an_extension = "results/learn_gates/gates.csv"
+    result = call(project, own_snakemake, "all", of_an_extension, *flags)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     assert str(prefix) in (project / "results/logs/train_model/unet/fold0_seed0.log").read_text()
     assert (project / "results/write_report/index.html").is_file()
-
-    # An extension's script finds its package only if Snakemake keeps PYTHONPATH.
-    flags.append("--conda-not-block-search-path-envvars")
-    result = tiny(project, *flags, "--", "results/learn_gates/gates.csv")
-    assert result.returncode == 0, result.stdout + failed_logs(project)

@@ -88,12 +88,11 @@ def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
 
 def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server):
     with server as source:
-        assert "be repeated" not in make_samples(project, source)
+        assert "--forcerun" not in make_samples(project, source)
 
     edit(project, "__init__.py", __version__, "99.0")
     edit(project, "core/errors.py", "is unknown", "isn't known")
     edit(project, "core/errors.py", "to fix it, ", "remedy: ")
-    edit(project, "../../workflow/rules/download.smk", " 2>&1 | tee", " 2>&1  | tee")
     assert "Nothing to be done" in make_samples(project, source)
     study = ("--configfile", "config/studies/lung_tumours.yaml", "served.yaml")
     assert "Nothing to be done" in snakemake(project, "samples", "--dry-run", *study).stdout
@@ -102,7 +101,7 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
         edit(project, step_file(project, step), "@step", "NEW = 1\n@step")
     edit(project, "images/settings.py", "    max_tilt_deg:", "    new: int = 1\n    max_tilt_deg:")
     printed = make_samples(project, source)
-    assert printed.startswith("will be repeated, because their code has changed: list_dataset\n")
+    assert re.search(r"steps done.*: list_dataset$", printed, re.M)
     assert "--forcerun check_images" in printed
 
 

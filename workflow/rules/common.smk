@@ -32,7 +32,7 @@ from quorum.jobs.params import (
     untracked_flags,
 )
 from quorum.jobs.profiles import Site
-from quorum.jobs.snakemake_internals import DownloadCommand, default_resources, untracked
+from quorum.jobs.snakemake_internals import default_resources, untracked
 from quorum.results.report import (
     CARD_FILES,
     CARD_TEMPLATES,

@@ -43,6 +43,7 @@ checkpoint list_scans:
         " > {log:q} 2>&1"
 
 
+# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule download_scans:
     """Download and verify one shard of public series."""
     input:
@@ -67,16 +68,15 @@ rule download_scans:
         flags=as_flags(source="idc", partial=resolve("<results>/.partial")),
         server=untracked_flags(endpoint=SOURCE.endpoint),
     shell:
-        DownloadCommand(
-            "python {params.script:q}"
-            " --scans {input.scans:q}"
-            " --out-folder {output.folder:q}"
-            " {params.server}"
-            " {params.flags}"
-            " > {log:q} 2>&1"
-        )
+        "python {params.script:q}"
+        " --scans {input.scans:q}"
+        " --out-folder {output.folder:q}"
+        " {params.server}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
+# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule read_scans:
     """Find, segment, measure and rate the nodules in one shard's scans."""
     input:
@@ -99,7 +99,7 @@ rule read_scans:
         gpu_share=GPU_SHARE,
     params:
         script=script("read_scans"),
-        code=step_code("read_scans"),
+        code=SCANS.reading_code(),
         models=SCANS.reading_models_digest,
         python=python,
         optional=optional_inputs("downloads"),

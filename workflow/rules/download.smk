@@ -27,6 +27,7 @@ rule list_dataset:
         " > {log:q} 2>&1"
 
 
+# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule download_images:
     """Download and verify one shard of series."""
     input:
@@ -70,18 +71,16 @@ rule download_images:
             is_kept=SOURCE.keep_dicom,
         ),
     shell:
-        DownloadCommand(
-            "python {params.script:q}"
-            " --assignment {input.assignment:q}"
-            " --series {input.series:q}"
-            " {params.optional}"
-            " --out-files {output.files:q}"
-            " --out-manifest {output.manifest:q}"
-            " --out-folder {output.folder:q}"
-            " {params.server}"
-            " {params.flags}"
-            " 2>&1 | tee {log:q}"
-        )
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --series {input.series:q}"
+        " {params.optional}"
+        " --out-files {output.files:q}"
+        " --out-manifest {output.manifest:q}"
+        " --out-folder {output.folder:q}"
+        " {params.server}"
+        " {params.flags}"
+        " 2>&1 | tee {log:q}"
 
 
 rule download_files:
@@ -198,7 +197,7 @@ rule find_images:
         script=script("find_images"),
         code=step_code("find_images"),
         optional=optional_inputs("series"),
-        volumes=DATA.volumes_digest(),
+        files=DATA.source_files_digest,
         flags=as_flags(root=ROOT, volumes=SOURCE.volumes),
     shell:
         "python {params.script:q}"
@@ -210,6 +209,7 @@ rule find_images:
         " > {log:q} 2>&1"
 
 
+# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule check_images:
     """Check the geometry and completeness of one shard's series: accept, repair or exclude them."""
     input:
@@ -243,19 +243,16 @@ rule check_images:
         optional=optional_inputs("slices"),
         flags=as_flags(**CONFIG.check_images.non_defaults(), root=ROOT),
     shell:
-        DATA.command_unless_streamed(
-            "check_images",
-            "python {params.script:q}"
-            " --assignment {input.assignment:q}"
-            " --files {input.files:q}"
-            " --series {input.series:q}"
-            " {params.optional}"
-            " --out-issues {output.issues:q}"
-            " --out-slices {output.slices:q}"
-            " --out-headers {output.headers:q}"
-            " {params.flags}"
-            " > {log:q} 2>&1",
-        )
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --files {input.files:q}"
+        " --series {input.series:q}"
+        " {params.optional}"
+        " --out-issues {output.issues:q}"
+        " --out-slices {output.slices:q}"
+        " --out-headers {output.headers:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule summarize_series:

@@ -6,6 +6,7 @@ RUN_OR_ENSEMBLE = r"fold\d+_seed\d+|ensemble"
 rule predict_samples:
     """Predict the held-out fold with one run, or the test set with the ensemble of all runs."""
     input:
+        DATA.samples_digest,
         experiment=rules.plan_experiment.output.experiment,
         models=RUNS.models_of,
         splits=rules.split_patients.output.splits,

@@ -298,7 +298,7 @@ rule list_samples:
     params:
         script=script("list_samples"),
         code=step_code("list_samples", SOURCE_MODULE),
-        files=DATA.source_files_digest(),
+        files=DATA.source_files_digest,
         flags=as_flags(
             CONFIG.make_samples,
             source=SOURCE,
@@ -324,7 +324,7 @@ checkpoint plan_shards:
         samples=rules.list_samples.output.samples,
         series=branch(SERIES_RULE, SERIES_INDEX),
     output:
-        shards=DATA.all_shards("<results>/plan_shards/{shard}.parquet"),
+        shards=[update(path) for path in DATA.all_shards("<results>/plan_shards/{shard}.parquet")],
         summary="<results>/plan_shards/shards.csv",
     log:
         "<logs>/plan_shards/plan_shards.log",

@@ -1,6 +1,7 @@
 # Build consensus masks, resample them with their images, and write and check HDF5 shards.
 
 
+# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule make_samples:
     """Resample one shard's images and readers' masks, add their STAPLE, and write them as HDF5."""
     input:
@@ -38,20 +39,17 @@ rule make_samples:
         # A streamed shard ignores a newer description, but must follow the planned voxel size.
         num_voxels=round(SAMPLE_VOXELS) if SOURCE.is_streamed else None,
     shell:
-        DATA.command_unless_streamed(
-            "make_samples",
-            "python {params.script:q}"
-            " --assignment {input.assignment:q}"
-            " --description {input.description:q}"
-            " {params.optional}"
-            " --out-shard {output.shard:q}"
-            " --out-pairs {output.pairs:q}"
-            " --out-samples {output.samples:q}"
-            " --out-structure-agreement {output.structure_agreement:q}"
-            " --out-dropped {output.dropped:q}"
-            " {params.flags}"
-            " > {log:q} 2>&1",
-        )
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --description {input.description:q}"
+        " {params.optional}"
+        " --out-shard {output.shard:q}"
+        " --out-pairs {output.pairs:q}"
+        " --out-samples {output.samples:q}"
+        " --out-structure-agreement {output.structure_agreement:q}"
+        " --out-dropped {output.dropped:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule require_samples:
@@ -170,6 +168,33 @@ rule accept_samples:
         "python {params.script:q}"
         " --checks {input.checks:q}"
         " --out-accepted {output.accepted:q}"
+        " > {log:q} 2>&1"
+
+
+checkpoint digest_samples:
+    """Hash the samples and their split, so that only other contents repeat a training."""
+    input:
+        rules.accept_samples.output.accepted,
+        splits="<results>/split_patients/splits.csv",
+        shards=SHARD_FILES,
+    output:
+        digest="<results>/digest_samples/samples.sha256",
+    log:
+        "<logs>/digest_samples/digest_samples.log",
+    benchmark:
+        "<benchmarks>/digest_samples/digest_samples.tsv"
+    priority: 15
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("digest_samples"),
+        code=step_code("digest_samples"),
+    shell:
+        "python {params.script:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " --out-digest {output.digest:q}"
         " > {log:q} 2>&1"
 
 

@@ -39,6 +39,7 @@ rule split_patients:
 rule plan_experiment:
     """Write an experiment's full settings: the train_model block with the experiment's changes."""
     input:
+        branch(RUNS.fingerprint, DATA.samples_digest),
         fingerprint=RUNS.fingerprint,
     output:
         experiment="<results>/plan_experiment/{experiment}.yaml",
@@ -65,6 +66,7 @@ rule plan_experiment:
 rule download_weights:
     """Download and check an experiment's starting weights, from the Hugging Face hub or a URL."""
     input:
+        branch(RUNS.plan_of_weights, DATA.samples_digest),
         experiment=RUNS.plan_of_weights,
     output:
         weights="<results>/download_weights/{experiment}.weights",
@@ -90,13 +92,14 @@ rule download_weights:
 rule train_model:
     """Train one run, and record its history and provenance."""
     input:
-        rules.accept_samples.output.accepted,
+        DATA.samples_digest,
+        DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
         RUNS.weights_of_needed_study,
         experiment=rules.plan_experiment.output.experiment,
-        splits=rules.split_patients.output.splits,
+        splits=DATA.ancient_if_digested("<results>/split_patients/splits.csv"),
         slices=RUNS.position_slices,
         start=RUNS.starting_model,
-        shards=SHARD_FILES,
+        shards=DATA.ancient_if_digested(SHARD_FILES),
     output:
         model="<results>/train_model/{experiment}/fold{fold}_seed{seed}/model.pt",
         history="<results>/train_model/{experiment}/fold{fold}_seed{seed}/history.csv",
@@ -117,7 +120,7 @@ rule train_model:
         **ON_GPU,
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
         mem_mb=RESOURCES.for_training(3500),
-        runtime=SITE.runtime(240),
+        runtime=SITE.training_runtime(RESOURCES.work_tflop),
     params:
         script=script("train_model"),
         code=step_code("train_model"),
@@ -168,10 +171,11 @@ ruleorder: fit_baseline > train_model
 rule train_nnunet:
     """Train nnU-Net on the same samples and folds, with a stated, small budget."""
     input:
-        rules.accept_samples.output.accepted,
+        DATA.samples_digest,
+        DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
         branch(RUNS.is_native, DATA.all_shards(IMAGE_FOLDER)),
-        splits=rules.split_patients.output.splits,
-        shards=SHARD_FILES,
+        splits=DATA.ancient_if_digested("<results>/split_patients/splits.csv"),
+        shards=DATA.ancient_if_digested(SHARD_FILES),
         nodules=branch(RUNS.is_native, rules.select_nodules.output.nodules),
         slices=branch(RUNS.is_native, DATA.all_shards("<results>/check_images/{shard}.parquet")),
         contours=branch(RUNS.is_native, rules.read_annotations.output.contours),

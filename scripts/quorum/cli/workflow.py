@@ -15,9 +15,10 @@ from quorum.core.files import remove
 from quorum.core.logs import LOG
 from quorum.core.terminal import say
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.console import failed_job_lines
+from quorum.jobs.display import failed_job_lines
+from quorum.jobs.events import RUNS_FOLDER
 from quorum.jobs.launch import run_workflow
-from quorum.jobs.locks import read_owner, refuse_live_run, wait_for_jobs
+from quorum.jobs.locks import active_runs, require_idle
 from quorum.jobs.slurm import QueuedJob, read_queue
 from quorum.jobs.status import RunStatus
 
@@ -80,9 +81,9 @@ def plan(
 
 
 def status(*, folder: Path = Path()) -> None:
-    """Show the running, waiting and failed jobs of the newest run, and the time left.
+    """Show the running, waiting and failed jobs of the active runs, and the time left.
 
-    It works at any time, from any machine that sees the folder.
+    If none is active, it shows the last one. It works from any machine that sees the folder.
 
     Args:
         folder: The run's working directory.
@@ -90,31 +91,34 @@ def status(*, folder: Path = Path()) -> None:
     Raises:
         InputError: If no run was started there.
     """
-    run = RunStatus(folder)
-    run.update()
-    owner = read_owner(folder)
-    # A run that was refused before its first job has events, but never became the owner.
-    was_refused = run.pid and not run.jobs
-    if owner and (owner.host, owner.pid) != (run.host, run.pid) and not was_refused:
-        raise InputError(
-            f"the newest run in {folder.resolve()} didn't record its progress",
-            "a run with Quorum's logger",
-            "read .snakemake/log, and next time use: snakemake --logger quorum",
-        )
-    if not run.pid:
+    files = sorted((folder / RUNS_FOLDER).glob("*.jsonl"), key=lambda path: path.stat().st_mtime)
+    if not files:
         raise InputError(
             f"no run was ever started in {folder.resolve()}",
             "a folder in which Snakemake has run",
             f"start a run with: {advice.command('train')}",
         )
+    active_names = {run.name for run in active_runs(folder)}
+    shown_files = [path for path in files if path.stem in active_names] or files[-1:]
+    runs = [RunStatus(folder, path) for path in shown_files if path.stat().st_size]
+    if not runs:
+        raise InputError(
+            f"the newest run in {folder.resolve()} didn't record its progress",
+            "a run with Quorum's logger",
+            "read .snakemake/log, and next time use: snakemake --logger quorum",
+        )
     lines = []
-    if run.has_ended:
-        lines.append("the run has ended")
-    elif run.host == socket.gethostname() and not psutil.pid_exists(run.pid):
-        lines.append("the run was killed; run again to continue")
-        run.has_ended = True
-    lines += status_lines(run)
-    if run.uses_cluster and not run.has_ended:
+    for run in runs:
+        run.update()
+        if len(runs) > 1:
+            lines.append(f"process {run.pid} on {run.host}:")
+        if run.has_ended:
+            lines.append("the run has ended")
+        elif run.host == socket.gethostname() and not psutil.pid_exists(run.pid):
+            lines.append("the run was killed; run again to continue")
+            run.has_ended = True
+        lines += status_lines(run)
+    if any(run.uses_cluster and not run.has_ended for run in runs):
         lines += cluster_lines(folder, read_queue())
     say(*"\n".join(lines).split("\n"))
 
@@ -128,8 +132,7 @@ def clean(*, results: Path = Path("results")) -> None:
     Raises:
         InputError: If a run or one of its jobs is active in the working directory.
     """
-    refuse_live_run()
-    wait_for_jobs(0)  # raises at once if a killed run's job is still there
+    require_idle(Path())
     leftovers = find_leftovers(results)
     for path in leftovers:
         LOG.info("removing %s", path)

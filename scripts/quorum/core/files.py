@@ -2,7 +2,6 @@
 
 import contextlib
 import errno
-import fnmatch
 import glob
 import hashlib
 import json
@@ -26,6 +25,7 @@ _KIND_KEY = "."
 _SNAKEMAKE_MARKER = ".snakemake_timestamp"
 # File browsers, Python and Snakemake add these to a folder. They hold nobody's work.
 _DISPOSABLE_PATTERNS = (".DS_Store", "._*", "Thumbs.db", "__pycache__/*.pyc", _SNAKEMAKE_MARKER)
+_NO_DATA = re.compile(r"(?:^|/)(?:\.|Thumbs\.db$)")
 # Some libraries fail on a full disk without saying so. With less than this, a disk counts as full.
 _MIN_FREE_BYTES = 1 << 16
 # File systems allow 255, and suffixes are added to a name.
@@ -279,13 +279,12 @@ def sha256_text(text: str) -> str:
 
 def listing_digest(folder: str | Path) -> str:
     """Return a digest of the names, sizes and times of a folder's files, without reading any."""
-    files = list_files(folder)
-    names = {os.path.basename(file.relative_path) for file in files}
-    # Looking at a folder in a file browser must not repeat a study.
-    for pattern in _DISPOSABLE_PATTERNS:
-        names.difference_update(fnmatch.filter(names, pattern))
-    content = [file for file in files if os.path.basename(file.relative_path) in names]
-    return sha256_text(repr(content))[:16]
+    return sha256_text(repr(list_data_files(folder)))[:16]
+
+
+def list_data_files(folder: str | Path) -> list[ListedFile]:
+    """Return `list_files` without hidden files, and without those that file browsers leave."""
+    return [file for file in list_files(folder) if not _NO_DATA.search(file.relative_path)]
 
 
 def leads_above(link: Path, root: str | Path) -> bool:

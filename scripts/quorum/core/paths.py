@@ -32,3 +32,14 @@ def find_own_files(pattern: str) -> list[Path]:
     root = PACKAGE if is_in_package else PROJECT
     matches = glob.glob(pattern.removeprefix("scripts/quorum/"), root_dir=root)
     return [root / match for match in matches]
+
+
+def portable_path(path: Path, directory: Path = Path()) -> str:
+    """Return a path relative to a working directory if it is below that, and otherwise absolute.
+
+    Either way, it stays valid when the directory is moved.
+    """
+    path = path.absolute()
+    directory = directory.resolve()
+    is_below = directory in path.parents and ".." not in path.parts
+    return path.relative_to(directory).as_posix() if is_below else str(path)

@@ -14,12 +14,13 @@ import yaml
 from quorum.core.advice import STARTED_BY
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
-from quorum.core.paths import CONFIG, PACKAGE, PROJECT
+from quorum.core.paths import CONFIG, PACKAGE, PROJECT, portable_path
 from quorum.core.yaml_files import Block, merge, parse_yaml
 from quorum.jobs.gpus import GPU_SHARE
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.needs import ASSUME_NEEDED_FILES, find_prerequisites
 from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
+from quorum.jobs.snakemake_internals import is_lock_error
 from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
 
 _SNAKEMAKE = (sys.executable, "-m", "snakemake", "--snakefile", str(PROJECT / "Snakefile"))
@@ -28,10 +29,7 @@ _DEFAULT_FLAGS = (
     f"--workflow-profile={DEFAULT_PROFILE}",
     # That profile says why.
     "--scheduler=greedy",
-    # Under PYTHONSAFEPATH, a script finds the package beside it only through PYTHONPATH.
-    "--conda-not-block-search-path-envvars",
     "--rerun-incomplete",
-    "--nolock",
 )
 # Snakemake imports the plugins in this folder as it starts. It only fills it inside cloud jobs.
 _DEPLOYED_PACKAGES = Path(".snakemake", "pip-deployments")
@@ -76,7 +74,8 @@ class SnakemakeCall:
         for folder in (Path(), cls(tuple(flags)).folder):
             _refuse_deployed_packages(folder)
         if data:
-            source = f"source={{kind: folder, root: {json.dumps(str(data.absolute()))}}}"
+            root = portable_path(data, cls(tuple(flags)).folder)
+            source = f"source={{kind: folder, root: {json.dumps(root)}}}"
             flags = _with_first_values(flags, "--config", source)
         if study:
             flags = _with_first_values(flags, "--configfile", str(find_study(study)))
@@ -228,6 +227,11 @@ def failure_message(exit_status: int, output: str) -> str:
     lines = output.splitlines()
     if own_errors := [line for line in lines if line.startswith("error: ")]:
         return own_errors[-1]
+    if is_lock_error(output):
+        return (
+            "error: another run has locked this study's files; expected no lock; to fix it, run "
+            "again once the other runs in this folder have ended. A stale lock is then freed."
+        )
     if exit_status == _EXIT_WRONG_FLAG and lines:
         complaint = lines[-1].rpartition("error: ")[2]
         return f"error: {_wrong_flag_error(complaint)}"

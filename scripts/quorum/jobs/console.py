@@ -1,107 +1,19 @@
-"""What `quorum train` prints: the running steps, and at the end the outcome or the error."""
+"""The lines that end a run, with `quorum train` or with Snakemake alone: its data and results."""
 
 import csv
+import importlib.util
 import json
-import shutil
-import sys
-import time
-from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections import Counter
 from pathlib import Path
-
-from rich.live import Live
-from rich.text import Text
 
 from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
 from quorum.core import advice
 from quorum.core.data_kinds import label_of
-from quorum.core.terminal import printable, say
-from quorum.jobs.call import failure_message
 from quorum.jobs.repeats import outdated_sample_lines
-from quorum.jobs.status import Job, RunStatus, format_duration
 from quorum.jobs.study import Study
 from quorum.results.report import ASSETS, RESULT_LINES
 
-# Without a terminal, a long step is announced again after this time [s].
-_REMIND_EVERY_S = 600.0
 _MAX_NAMED_JOBS = 5
-_MAX_WARNINGS_PER_RULE = 3
-# With less, a failure is put down to the disk.
-_MIN_FREE_BYTES = 1 << 20
-
-
-class TerminalProgress:
-    """Shows the running steps in place."""
-
-    def __init__(self) -> None:
-        self._live = Live(auto_refresh=False, transient=True)
-        self._live.start()
-
-    def show(self, status: RunStatus) -> None:
-        """Replace what was shown before."""
-        if status.num_jobs:
-            lines = [status.progress_line(), *status.running_lines()]
-        else:
-            lines = ["planning the run"]
-        text = "\n".join(map(printable, lines))
-        self._live.update(Text(text, no_wrap=True, overflow="ellipsis"), refresh=True)
-
-    def close(self) -> None:
-        """Clear the display."""
-        self._live.stop()
-
-
-class LogProgress:
-    """Prints one line per rule as it starts, for output that goes to a file or a pipe."""
-
-    def __init__(self) -> None:
-        self._announced_rules = {"all", "samples"}
-        self._last_line_s = time.time()
-
-    def show(self, status: RunStatus) -> None:
-        """Announce the rules that have just started; after a long silence, the running ones."""
-        now_s = time.time()
-        jobs = [job for job in status.jobs.values() if job.rule not in self._announced_rules]
-        if not jobs and now_s - self._last_line_s > _REMIND_EVERY_S:
-            jobs = status.jobs_in("running")
-        for rule in dict.fromkeys(job.rule for job in jobs):
-            say(f"{status.progress_line()}: {rule}")
-            self._announced_rules.add(rule)
-            self._last_line_s = now_s
-
-    def close(self) -> None:
-        """Do nothing: the lines stay."""
-
-
-class Warnings:
-    """Prints each warning once, and only the first few of each rule."""
-
-    def __init__(self) -> None:
-        self.shown: set[str] = set()
-        self._counts: Counter[str] = Counter()
-
-    def show(self, lines: Iterable[str], source: str = "Snakemake") -> None:
-        """Print the new ones among the warnings of a rule, or of Snakemake itself."""
-        for line in lines:
-            if line in self.shown:
-                continue
-            self._counts[source] += 1
-            if self._counts[source] > _MAX_WARNINGS_PER_RULE:
-                line = f"warning: there are more warnings in the logs of {source}"
-            if line not in self.shown:
-                say(line, file=sys.stderr)
-                self.shown.add(line)
-
-
-def open_progress() -> TerminalProgress | LogProgress:
-    """Return the display that suits standard output."""
-    return TerminalProgress() if sys.stdout.isatty() else LogProgress()
-
-
-def closing_line(status: RunStatus) -> str:
-    """Return how many steps a run did, and in what time."""
-    duration = format_duration(time.time() - status.started_s)
-    return f"{len(status.jobs_in('done'))} of {status.num_jobs} steps done in {duration}"
 
 
 def other_study_lines(study: Study, folder: Path) -> list[str]:
@@ -156,39 +68,6 @@ def outcome_lines(results: Path) -> list[str]:
     if not retrained:
         lines += _result_lines(results)
     return lines + _verdict_lines(results) + _next_study_lines(results)
-
-
-def error_lines(status: RunStatus, exit_status: int, output: str) -> list[str]:
-    """Return what to print after a failed run, with the most helpful line last.
-
-    Args:
-        status: The run's last status.
-        exit_status: Snakemake's.
-        output: All that Snakemake printed.
-    """
-    if shutil.disk_usage(status.folder).free < _MIN_FREE_BYTES:
-        return [
-            "error: the disk filled up; expected space for the results; to fix it, free some space "
-            "and run again: finished steps are kept."
-        ]
-    return failed_job_lines(status) or [failure_message(exit_status, output)]
-
-
-def failed_job_lines(status: RunStatus) -> list[str]:
-    """Return two lines per distinct error: the jobs that failed with it, and the error itself.
-
-    The first line also names the log of one of these jobs.
-    """
-    jobs_by_error = defaultdict(list)
-    for job in status.jobs_in("failed"):
-        jobs_by_error[_error_of(job)].append(job)
-    lines = []
-    for error, jobs in jobs_by_error.items():
-        names = [str(job) for job in jobs[:_MAX_NAMED_JOBS]]
-        if len(jobs) > _MAX_NAMED_JOBS:
-            names.append("...")
-        lines += [f"failed: {', '.join(names)} ({jobs[0].log})", error]
-    return lines
 
 
 def _data_lines(results: Path) -> list[str]:
@@ -389,7 +268,9 @@ def _verdict_lines(results: Path) -> list[str]:
 
 def _test_set_lines(table: Path, network: str) -> list[str]:
     """Return the verdict on the test set with its evidence; for several structures, one line."""
-    # These import pandas, which the Snakefile otherwise doesn't need.
+    # These imports need scipy, which Snakemake's own Python may lack under `--sdm conda`.
+    if importlib.util.find_spec("scipy") is None:
+        return ["test set: see the report"]
     from quorum.agreement.fifth_reader.wording import Statement, summarize_verdicts
     from quorum.core.tables import read_table
     from quorum.pages.formatting import python_rows
@@ -404,19 +285,3 @@ def _test_set_lines(table: Path, network: str) -> list[str]:
 def _read_rows(path: Path) -> list[dict[str, str]]:
     with open(path, newline="", encoding="utf-8") as stream:
         return list(csv.DictReader(stream))
-
-
-def _error_of(job: Job) -> str:
-    """Return the error line in a failed job's log, or else say how the job ended."""
-    log_lines = job.log_tail()
-    if errors := [line for line in log_lines if line.startswith("error: ")]:
-        return errors[-1]
-    ending = f"with {log_lines[-1]!r}" if log_lines else "without a message"
-    error = f"error: {job} ended {ending}; expected a result; to fix it, read its log: {job.log}."
-    has_traceback = any(line.startswith('File "') for line in log_lines)
-    if has_traceback:
-        return error
-    return (
-        f"{error} If the job ran out of memory, give it more, or run fewer jobs at a time "
-        f"with {advice.flags('--cores 1')}."
-    )

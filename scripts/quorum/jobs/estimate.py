@@ -8,7 +8,6 @@ import contextlib
 import math
 from collections import Counter
 from dataclasses import dataclass
-from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
@@ -25,7 +24,6 @@ from quorum.images.sample_grid import shape_on_grid
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
-from quorum.jobs.repeats import repeat_lines
 from quorum.jobs.status import format_duration
 from quorum.jobs.study import Study
 from quorum.learning.planning.costs import expected_voxels
@@ -76,7 +74,7 @@ class Estimate:
         study: The study.
         jobs: Its jobs, without the targets `all` and `samples`.
         sizes: Its downloads and disk space.
-        notes: Lines on each training's time, and on the finished jobs that run again.
+        notes: Lines on each training's time.
     """
 
     study: Study
@@ -187,7 +185,7 @@ def measure_sizes(study: Study, num_jobs: Counter[str]) -> Sizes:
 
 def _estimate_study(study: Study, jobs: list[JobStarted]) -> Estimate:
     sizes = measure_sizes(study, Counter(job.rule for job in jobs))
-    return Estimate(study, jobs, sizes, training_lines(study, jobs) + repeat_lines(jobs, Path()))
+    return Estimate(study, jobs, sizes, training_lines(study, jobs))
 
 
 def _jobs_with_prefix(jobs: list[JobStarted], prefix: str) -> list[JobStarted]:

@@ -1,4 +1,4 @@
-"""A run's events in `.snakemake/run.jsonl`, one JSON object per line.
+"""A run's events in `.snakemake/runs/HOST.PID.jsonl`, one JSON object per line.
 
 Snakemake writes it with `--logger quorum`, the plugin in `snakemake_logger_plugin_quorum`.
 `quorum train` and `quorum status` read it while it grows.
@@ -9,7 +9,7 @@ from typing import Annotated, Literal, TypeAlias
 
 from pydantic import BaseModel, Field, TypeAdapter
 
-EVENTS_FILE = Path(".snakemake", "run.jsonl")
+RUNS_FOLDER = Path(".snakemake", "runs")
 
 
 class RunStarted(BaseModel):
@@ -37,13 +37,9 @@ class JobStarted(BaseModel):
     rule: str
     wildcards: dict[str, str] = {}
     log: str = ""
-    inputs: list[str] = []
-    outputs: list[str] = []
     is_local: bool = True
     threads: int = 1
     resources: dict[str, int | float | str | None] = {}
-    reason: str = ""
-    """Why it runs, in Snakemake's words."""
 
 
 class JobEnded(BaseModel):

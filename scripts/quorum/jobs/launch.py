@@ -15,21 +15,14 @@ from types import FrameType
 
 from quorum.config.experiment import replacing_files
 from quorum.core.terminal import say
+from quorum.jobs import locks
 from quorum.jobs.call import SnakemakeCall, snakemake_environment
-from quorum.jobs.console import (
-    Warnings,
-    closing_line,
-    description_lines,
-    error_lines,
-    open_progress,
-    other_study_lines,
-    outcome_lines,
-)
+from quorum.jobs.console import description_lines, other_study_lines, outcome_lines
+from quorum.jobs.display import Warnings, closing_line, error_lines, open_progress
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.gpus import check_gpus, may_use_gpu
-from quorum.jobs.locks import LOCK_OWNER, refuse_live_run, wait_for_jobs
-from quorum.jobs.repeats import repeat_lines
-from quorum.jobs.slurm import check_requests
+from quorum.jobs.slurm import check_requests, refuse_queued_jobs
+from quorum.jobs.snakemake_internals import has_locks
 from quorum.jobs.status import RunStatus, find_warnings
 
 _REFRESH_EVERY_S = 0.5
@@ -52,11 +45,9 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
         The exit status.
 
     Raises:
-        InputError: If a setting is wrong, or another run is active in the folder.
+        InputError: If a setting is wrong, or another run writes to the same results.
     """
-    (call.folder / LOCK_OWNER).parent.mkdir(parents=True, exist_ok=True)
-    refuse_live_run(call.folder)
-    wait_for_jobs(wait_s, call.folder)
+    call.folder.mkdir(parents=True, exist_ok=True)
     study = call.load_study()
 
     warnings = Warnings()
@@ -68,8 +59,12 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
         if needed_calls:
             role = "this study" if each is study else "a study that is needed first"
             say(f"{role}: {each.config.results}")
-        _look_ahead(each_call, warnings)
-        if exit_status := _run_snakemake(each_call, call.folder / each.config.results, warnings):
+        results = call.folder / each.config.results
+        if not call.is_dry_run:
+            locks.refuse_other_writer(results)
+            _recover_from_kill(each_call, wait_s)
+            _check_hardware(each_call, warnings)
+        if exit_status := _run_snakemake(each_call, results, warnings):
             return exit_status
 
     results = call.folder / study.config.results
@@ -79,20 +74,30 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     return 0
 
 
-def _look_ahead(call: SnakemakeCall, warnings: Warnings) -> None:
-    """Say what a run will repeat, and check that its jobs can get their GPUs and nodes."""
-    has_history = (call.folder / LOCK_OWNER).is_file()
-    needs_checks = not call.is_dry_run and (call.executor == "slurm" or may_use_gpu())
-    if not (has_history or needs_checks):
+def _recover_from_kill(call: SnakemakeCall, wait_s: float) -> None:
+    """Wait for a killed run's jobs, and free its lock.
+
+    `--unlock` frees the whole directory, so it is only used if nothing else is at work there.
+    """
+    locks.wait_for_leftover_jobs(call.folder, wait_s)
+    if "--unlock" in call.flags:
+        locks.require_idle(call.folder)
+    elif has_locks(call.folder) and not locks.active_runs(call.folder):
+        refuse_queued_jobs(call.folder)
+        locks.forget_killed_runs(call.folder)
+        variables = snakemake_environment(is_dry_run=False)
+        # If this fails, so does the run, which says why.
+        subprocess.run(call.argv("--unlock"), env=variables, capture_output=True, check=False)
+
+
+def _check_hardware(call: SnakemakeCall, warnings: Warnings) -> None:
+    """Check that a run's jobs can get their GPUs and nodes."""
+    if call.executor != "slurm" and not may_use_gpu():
         return
     try:
         plan = plan_run(call)
     except DryRunError:
         return  # The run itself will fail, and say why.
-    for line in repeat_lines(plan.jobs, call.folder):
-        say(line)
-    if not needs_checks:
-        return
     if call.executor == "slurm":
         check_requests(itertools.chain(*plan.submitted_groups()))
     if not call.has_own_software and (warning := check_gpus(plan.jobs, call.executor)):
@@ -163,17 +168,15 @@ def _follow(
     warnings: Warnings,
 ) -> RunStatus:
     """Show a run's progress and warnings until it has ended, and return its last status."""
-    status = RunStatus(folder)
+    status = RunStatus(folder, locks.Run(pid=snakemake.pid, folder=folder).events_file)
+    # An earlier run may have had the same process ID.
+    status.events_file.unlink(missing_ok=True)
     has_begun = False
     is_described = False
     with contextlib.closing(open_progress()) as progress:
         while True:
             has_ended = snakemake.poll() is not None
             status.update()
-            # Until the new Snakemake has replaced the file of events, it is that of the last run.
-            is_of_earlier_run = status.pid != snakemake.pid
-            if is_of_earlier_run:
-                status = RunStatus(folder)
             # The Snakefile's own warnings come before the first job.
             if not has_begun:
                 warnings.show(find_warnings(output.getvalue().decode(errors="replace")))

@@ -1,211 +1,188 @@
-"""Allow one run at a time in a working directory, and in a results folder.
+"""What Snakemake's lock lacks: who is at work in a directory, and whether a lock is stale.
 
-Snakemake's own lock doesn't name its owner, so after a crash nobody can tell that it is stale.
-`quorum train` therefore runs with `--nolock`. On this machine, the process table shows who is at
-work. For other machines, a run leaves a file with its host's name and, if it was started
-by `sbatch`, its job's ID.
+Snakemake locks a run's files, so studies with different outputs run side by side. But its lock
+names no owner, and only covers one working directory. Every run that ends also removes the locks
+of the others (seen in 9.22 to 9.27). So each run signs in, in `.snakemake/runs` and its results.
 """
 
 import atexit
 import contextlib
-import json
 import os
-import signal
 import socket
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
-from types import FrameType
-from typing import NamedTuple
 
 import psutil
+from pydantic import BaseModel
 
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.jobs import slurm
+from quorum.jobs.events import RUNS_FOLDER
 
-RUN_LOCK = Path(".snakemake", "quorum.lock")
-"""Exists from a run's first job to its end."""
-LOCK_OWNER = Path(".snakemake", "owner.json")
-"""The `RunOwner` of the newest run, however it was started."""
+RUN_VARIABLE = "QUORUM_RUN"
+"""Holds the run's name in all its jobs, so that they can be found if Snakemake was killed."""
 
-RUN_FOLDER_VARIABLE = "QUORUM_RUN"
-"""Set for all jobs of a run, so that they can be found if Snakemake was killed."""
-
-_FLAGS_THAT_BUILD_NOTHING = {
-    "-n",
-    "--dry-run",
-    "--dryrun",
-    "--unlock",
-    "--lint",
-    "--list-rules",
-    "--summary",
-}
+_OWNER_FILE = ".lock"
+_FLAGS_THAT_BUILD_NOTHING = {"-n", "--dry-run", "--dryrun", "--unlock", "--lint", "--summary"}
 _POLL_EVERY_S = 0.5
 
 
-class LiveProcesses(NamedTuple):
-    """The processes that work in a folder."""
+class Run(BaseModel, frozen=True):
+    """A Snakemake process."""
 
-    runs: list[psutil.Process]
-    """Snakemakes that build something, and the commands that started them."""
-    jobs: list[psutil.Process]
-    """The jobs of any run, living or dead."""
-
-
-class RunOwner(NamedTuple):
-    """The Snakemake process of a run."""
-
-    host: str
+    host: str = socket.gethostname()
     pid: int
+    folder: Path
+    """Its working directory."""
     slurm_job: str | None = None
+    """The job that it runs in, if it was started by `sbatch`."""
+
+    def __str__(self) -> str:
+        return f"process {self.pid} on {self.host}"
+
+    @property
+    def name(self) -> str:
+        """The stem of its files in `RUNS_FOLDER`."""
+        return f"{self.host}.{self.pid}"
+
+    @property
+    def events_file(self) -> Path:
+        """Where `--logger quorum` writes its events."""
+        return self.folder / RUNS_FOLDER / f"{self.name}.jsonl"
+
+    def may_run_elsewhere(self) -> bool:
+        """Return whether it is on another machine, and isn't known to have ended."""
+        if self.host == socket.gethostname():
+            return False
+        return not (self.slurm_job and slurm.has_job_ended(self.slurm_job))
 
 
-def mark_run() -> None:
-    """Record that this process runs the workflow in the working directory, and mark its jobs."""
-    os.environ[RUN_FOLDER_VARIABLE] = os.getcwd()
-    owner = RunOwner(socket.gethostname(), os.getpid(), slurm.OWN_JOB_ID)
-    write_text(LOCK_OWNER, json.dumps(owner._asdict()))
-    RUN_LOCK.touch()
-    atexit.register(RUN_LOCK.absolute().unlink, missing_ok=True)
+def sign_in(results_folders: Iterable[Path]) -> None:
+    """Record, until this process ends, that it runs the workflow and writes to these folders.
+
+    Raises:
+        InputError: If another run writes to one of them.
+    """
+    run = Run(pid=os.getpid(), folder=Path.cwd(), slurm_job=slurm.OWN_JOB_ID)
+    records = [RUNS_FOLDER / f"{run.name}.json"]
+    for results in results_folders:
+        refuse_other_writer(results)
+        records.append(results / _OWNER_FILE)
+    for record in records:
+        write_text(record, run.model_dump_json())
+        atexit.register(record.absolute().unlink, missing_ok=True)
+    run.events_file.touch()
+    os.environ[RUN_VARIABLE] = run.name
 
 
-def read_owner(folder: Path) -> RunOwner | None:
-    """Return the process that last called `mark_run` in a folder, if any."""
-    try:
-        return RunOwner(**json.loads((folder / LOCK_OWNER).read_bytes()))
-    except (OSError, TypeError, ValueError):
-        return None
+def refuse_other_writer(results: Path) -> None:
+    """Check that no run writes to a results folder, from any working directory.
+
+    Raises:
+        InputError: If one does.
+    """
+    for owner in _read_runs([results / _OWNER_FILE]):
+        if owner.name in {run.name for run in active_runs(owner.folder)}:
+            raise _busy_error(f"another run writes to {results}", owner)
 
 
-def live_processes(folder: Path = Path()) -> LiveProcesses:
-    """Return the runs and jobs in a folder, except this process and its parents."""
-    real_folder = os.path.realpath(folder)
-    own_pids = {os.getpid(), *(parent.pid for parent in psutil.Process().parents())}
-    live = LiveProcesses(runs=[], jobs=[])
-    for process in psutil.process_iter():
-        # A process may end while we look at it, or belong to another user.
-        with contextlib.suppress(psutil.Error):
-            if process.pid in own_pids or os.path.realpath(process.cwd()) != real_folder:
-                continue
-            if process.environ().get(RUN_FOLDER_VARIABLE) == real_folder:
-                live.jobs.append(process)
-            elif is_run(process.cmdline()):
-                live.runs.append(process)
-    return live
-
-
-def is_run(argv: list[str]) -> bool:
-    """Return whether a command line is a Snakemake or a `quorum train` that builds something."""
-    # Such as `snakemake`, `python -m snakemake` or `python bin/quorum train`.
-    start = [os.path.basename(word) for word in argv[:4]]
-    # On macOS, a framework build runs as `Python`.
-    if not start or not start[0].lower().startswith(("python", "snakemake")):
-        return False
-    starts_workflow = "snakemake" in start[:3] or {"quorum", "train"} <= set(start)
-    return starts_workflow and not _FLAGS_THAT_BUILD_NOTHING.intersection(argv)
-
-
-def refuse_live_run(folder: Path = Path()) -> None:
-    """Check that no run is active in a folder, on this machine or another.
+def require_idle(folder: Path) -> None:
+    """Check that no run and no job is at work in a working directory.
 
     Raises:
         InputError: If one is.
     """
-    real_folder = os.path.realpath(folder)
-    if runs := live_processes(folder).runs:
-        raise InputError(
-            f"another run is active in {real_folder} (process {_pids(runs)})",
-            "one run at a time per folder",
-            f"wait until it has ended, or stop it with: kill {_pids(runs)}",
-        )
-    # No run is alive on this machine. A lock is thus stale, or held by a run on another machine.
-    lock = folder / RUN_LOCK
-    if not lock.exists():
-        return
-    owner = read_owner(folder)
-    if owner and _may_run_elsewhere(owner.host, owner.slurm_job):
-        raise InputError(
-            f"a run on the machine {owner.host} holds the lock of {real_folder}",
-            "one run at a time per folder",
-            f"wait until that run has ended; if it has crashed, remove {lock}",
-        )
+    if runs := active_runs(folder):
+        raise _busy_error("another run is active", runs[0])
+    wait_for_leftover_jobs(folder, wait_s=0)
 
 
-def wait_for_jobs(wait_s: float, folder: Path = Path()) -> None:
-    """Wait until all jobs that a killed run left behind have ended: they may still be writing.
+def active_runs(folder: Path) -> list[Run]:
+    """Return the other runs in a working directory: any Snakemake here, and Quorum's elsewhere."""
+    local_runs = []
+    for process in _processes_in(folder):
+        with contextlib.suppress(psutil.Error):
+            if _is_run(process.cmdline()) and RUN_VARIABLE not in process.environ():
+                local_runs.append(Run(pid=process.pid, folder=folder.resolve()))
+    signed_in = _read_runs((folder / RUNS_FOLDER).glob("*.json"))
+    return local_runs + [run for run in signed_in if run.may_run_elsewhere()]
+
+
+def leftover_jobs(folder: Path) -> list[psutil.Process]:
+    """Return this machine's processes in a working directory whose run has ended."""
+    active_names = {run.name for run in active_runs(folder)}
+    jobs = []
+    for process in _processes_in(folder):
+        with contextlib.suppress(psutil.Error):
+            run_name = process.environ().get(RUN_VARIABLE)
+            if run_name and run_name not in active_names:
+                jobs.append(process)
+    return jobs
+
+
+def wait_for_leftover_jobs(folder: Path, wait_s: float) -> None:
+    """Wait until the jobs that a killed run left behind have ended: they may still be writing.
 
     Raises:
-        InputError: If one is still there after `wait_s` seconds.
+        InputError: If one is still there after `wait_s` seconds, or is in SLURM's queue.
     """
-    deadline = time.monotonic() + wait_s
+    was_a_run_killed = any((folder / RUNS_FOLDER).glob("*.json")) and not active_runs(folder)
+    if was_a_run_killed:
+        slurm.refuse_queued_jobs(folder)
+    deadline_s = time.monotonic() + wait_s
     has_announced = False
-    while jobs := live_processes(folder).jobs:
-        if time.monotonic() >= deadline:
+    while jobs := leftover_jobs(folder):
+        pids = " ".join(str(job.pid) for job in jobs)
+        if time.monotonic() >= deadline_s:
             raise InputError(
-                f"a job of an earlier run is still writing in {folder.resolve()} "
-                f"(process {_pids(jobs)})",
+                f"a job of an earlier run is still writing in {folder.resolve()} (process {pids})",
                 "no active job",
-                f"wait until it has ended, or stop it with: kill {_pids(jobs)}",
+                f"wait until it has ended, or stop it with: kill {pids}",
             )
         if not has_announced:
-            LOG.info("waiting for a job left behind by an earlier run (process %s)", _pids(jobs))
+            LOG.info("waiting for a job left behind by an earlier run (process %s)", pids)
             has_announced = True
         time.sleep(_POLL_EVERY_S)
 
 
-def lock_results(results: Path) -> None:
-    """Lock a results folder until this process ends, since two clones of Quorum may share it.
-
-    An existing lock is taken over if it is from this machine or from a SLURM job that has ended,
-    and no other run or job is active in the working directory that it names.
-
-    Raises:
-        InputError: If another run holds it.
-    """
-    lock = results / ".lock"
-    # A lock that is missing, or isn't valid JSON, has no owner.
-    with contextlib.suppress(FileNotFoundError, ValueError):
-        owner = json.loads(lock.read_text(encoding="utf-8"))
-        is_elsewhere = _may_run_elsewhere(owner["host"], owner.get("slurm_job"))
-        # `live_processes` returns two lists, runs and jobs; `any` asks whether either has entries.
-        if is_elsewhere or any(live_processes(Path(owner["folder"]))):
-            raise InputError(
-                f"another run writes to {results}: on {owner['host']}, in {owner['folder']}",
-                "one run at a time per results folder",
-                f"wait until that run has ended; if it has crashed, remove {lock}",
-            )
-    ours = {"host": socket.gethostname(), "folder": os.getcwd(), "slurm_job": slurm.OWN_JOB_ID}
-    write_text(lock, json.dumps(ours) + "\n")
-    atexit.register(lock.absolute().unlink, missing_ok=True)
+def forget_killed_runs(folder: Path) -> None:
+    """Remove the records of all runs in a working directory. It must be idle."""
+    for record in (folder / RUNS_FOLDER).glob("*.json"):
+        record.unlink(missing_ok=True)
 
 
-def end_on_sigterm() -> None:
-    """Let SIGTERM end a run with its jobs, as Ctrl-C does. A training first writes a checkpoint.
-
-    Snakemake's own handler waits for a lock, and never gets it if the signal comes while the same
-    thread holds it. It would also wait hours for a cluster's jobs.
-    """
-    signal.signal(signal.SIGTERM, _terminate_jobs)
-
-
-def _may_run_elsewhere(host: str, slurm_job: str | None) -> bool:
-    """Return whether a run may be alive on another machine, whose processes can't be seen."""
-    if host == socket.gethostname():
-        return False
-    return not (slurm_job and slurm.has_job_ended(slurm_job))
+def _read_runs(records: Iterable[Path]) -> list[Run]:
+    runs = []
+    for record in records:
+        with contextlib.suppress(OSError, ValueError):
+            runs.append(Run.model_validate_json(record.read_bytes()))
+    return runs
 
 
-def _terminate_jobs(signal_number: int, frame: FrameType | None) -> None:
-    """Handle SIGTERM: terminate all child processes, then stop Snakemake as Ctrl-C would."""
-    # The program `timeout` sends the signal twice.
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    for job in psutil.Process().children(recursive=True):
-        with contextlib.suppress(psutil.NoSuchProcess):
-            job.terminate()
-    raise KeyboardInterrupt
+def _processes_in(folder: Path) -> Iterator[psutil.Process]:
+    """Yield the processes with this working directory, except this one and its parents."""
+    real_folder = os.path.realpath(folder)
+    our_pids = {os.getpid(), *(parent.pid for parent in psutil.Process().parents())}
+    for process in psutil.process_iter(["cwd"]):
+        if process.pid not in our_pids and process.info["cwd"] == real_folder:
+            yield process
 
 
-def _pids(processes: Iterable[psutil.Process]) -> str:
-    return " ".join(str(process.pid) for process in processes)
+def _is_run(argv: list[str]) -> bool:
+    """Return whether a command line is a Snakemake that builds something."""
+    # Such as `snakemake` or `python -m snakemake`. On macOS, a framework build runs as `Python`.
+    start = [os.path.basename(word).lower() for word in argv[:3]]
+    is_snakemake = "snakemake" in start and start[0].startswith(("python", "snakemake"))
+    return is_snakemake and _FLAGS_THAT_BUILD_NOTHING.isdisjoint(argv)
+
+
+def _busy_error(what: str, run: Run) -> InputError:
+    remedy = f"or stop it with: kill {run.pid}"
+    if run.host != socket.gethostname():
+        remedy = f"or, if it has crashed, remove {run.folder / RUNS_FOLDER / run.name}.json"
+    return InputError(
+        f"{what} ({run}, in {run.folder})", "no other run there", f"wait for its end, {remedy}"
+    )

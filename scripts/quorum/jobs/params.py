@@ -13,16 +13,18 @@ from quorum.core.code_digest import code_digest, script_digest
 from quorum.core.errors import one_line_errors
 from quorum.core.extensions import extension_files
 from quorum.core.files import sha256_file, sha256_text
-from quorum.core.paths import PRETRAINED, PROJECT
+from quorum.core.paths import PRETRAINED, PROJECT, portable_path
 from quorum.core.registry import Plugin, Registry
 from quorum.core.settings import Settings
 from quorum.jobs.slurm import requested_gpus
-from quorum.jobs.snakemake_internals import CODE_LABEL, untracked
+from quorum.jobs.snakemake_internals import untracked
 
 if TYPE_CHECKING:
     from snakemake.iocontainers import InputFiles, ResourceList, Wildcards
 
 
+# Starts each param that stands for code. It shows in Snakemake's reason for a rerun.
+_CODE_LABEL = "code_digest="
 # As in profiles/default/config.yaml.
 _WHOLE_RESOURCE = 1000
 
@@ -41,10 +43,7 @@ def project_file(path: str | Path, project: Path = PROJECT) -> str:
 
     Inside a clone it is relative, so that moving the clone reruns nothing.
     """
-    file = project / path
-    if file.is_relative_to(Path.cwd()):
-        return file.relative_to(Path.cwd()).as_posix()
-    return str(file)
+    return portable_path(project / path)
 
 
 def step_code(rule: str, *other_modules: str) -> str:
@@ -74,7 +73,7 @@ def module_code(*modules: str) -> str:
         scripts += PROJECT.glob(f"scripts/*/{name}.py")
         scripts += extension_files(f"scripts/{name}.py")
     with one_line_errors():
-        return CODE_LABEL + code_digest(*modules) + "".join(map(script_digest, scripts))
+        return _CODE_LABEL + code_digest(*modules) + "".join(map(script_digest, scripts))
 
 
 def plugin_modules(registry: Registry[Plugin]) -> list[str]:
@@ -93,7 +92,7 @@ def files_digest(*folders: Path) -> str:
             if path.is_file():
                 digest.update(path.relative_to(folder).as_posix().encode())
                 digest.update(path.read_bytes())
-    return CODE_LABEL + digest.hexdigest()[:16]
+    return _CODE_LABEL + digest.hexdigest()[:16]
 
 
 @functools.cache

@@ -1,5 +1,7 @@
 """Read a Snakemake profile: what a site has set for its cluster."""
 
+import functools
+import math
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,12 +12,22 @@ import yaml
 from quorum.core.errors import reading
 from quorum.core.paths import PROJECT
 from quorum.core.yaml_files import Block, load_yaml
+from quorum.jobs.slurm import read_partitions
 
 ResourceValues: TypeAlias = dict[str, int | str]
 """Values by the resource's name. A text may be an expression that Snakemake evaluates."""
 
 DEFAULT_PROFILE = PROJECT / "profiles" / "default"
 SLURM_PROFILE = PROJECT / "workflow" / "profiles" / "slurm"
+
+# ASSUME: a GPU does 10^13 of a plan's operations per second, and a job without one 5 * 10^10. The
+# first is a guess, with which `--study full` takes about nnU-Net's day per fold.
+_GPU_GFLOP_PER_S = 10_000
+_CPU_GFLOP_PER_S = 50
+# ASSUME: a training gets half as much again as its estimate, and an hour to load and calibrate.
+_TIME_MARGIN = 1.5
+_OVERHEAD_MIN = 60
+_UNPLANNED_TRAINING_MIN = 240
 
 _FILE_NAMES = ("profile.yaml", "config.yaml")
 # The entries of `default-resources` for jobs that use a GPU, and the resources that they set there.
@@ -66,6 +78,33 @@ class Site:
             return min(minutes * attempt, int(limit)) if limit else minutes * attempt
 
         return of_attempt
+
+    def training_runtime(
+        self, work_tflop: Callable[[object], float | None]
+    ) -> Callable[[object, int], int]:
+        """Return a training's time limit [min], within `max_runtime` and its partition's limit.
+
+        `work_tflop` gives a job's planned operations [10^12], or None if it has no plan. They are
+        divided by the site's `training_gflop_per_s`.
+        """
+        usual = _GPU_GFLOP_PER_S if self.defaults.get("gpus_per_job") else _CPU_GFLOP_PER_S
+        gflop_per_min = 60 * float(self.defaults.get("training_gflop_per_s") or usual)
+
+        def of_attempt(wildcards: object, attempt: int) -> int:
+            minutes = _UNPLANNED_TRAINING_MIN
+            if tflop := work_tflop(wildcards):
+                minutes = _OVERHEAD_MIN + math.ceil(_TIME_MARGIN * 1000 * tflop / gflop_per_min)
+            return int(min(self.runtime(minutes)(wildcards, attempt), self._partition_limit_min))
+
+        return of_attempt
+
+    @functools.cached_property
+    def _partition_limit_min(self) -> float:
+        """The shortest time limit of the partitions for trainings, as far as SLURM tells it."""
+        names = (self.defaults | self.gpu_resources()).get("slurm_partition")
+        partitions = read_partitions() if names else {}
+        named = [partitions[name] for name in str(names).split(",") if name in partitions]
+        return min((partition.max_runtime_min for partition in named), default=math.inf)
 
 
 @dataclass(frozen=True)

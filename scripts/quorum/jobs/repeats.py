@@ -1,34 +1,12 @@
-"""What a run repeats of earlier runs, and what it keeps although the code has changed."""
+"""What a run keeps although its code has changed, because repeating it would download scans."""
 
 import json
-from collections import Counter, defaultdict
-from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.core import advice
 from quorum.core.code_digest import code_digest
-from quorum.jobs.events import JobStarted
 from quorum.jobs.params import step_module
-from quorum.jobs.snakemake_internals import is_for_new_code, short_reason
 from quorum.jobs.study import Study
-
-_NEW_CODE = "will be repeated, because their code has changed"
-_FOLLOWING = "may be repeated, because their inputs will be made again"
-
-
-def repeat_lines(planned: Sequence[JobStarted], folder: Path) -> list[str]:
-    """Return a line for each reason why jobs run again that have outputs in `folder` already."""
-    rules_by_cause: defaultdict[str, Counter[str]] = defaultdict(Counter)
-    planned_outputs = {output for job in planned for output in job.outputs}
-    for job in planned:
-        if any((folder / output).exists() for output in job.outputs):
-            rules_by_cause[_cause_of(job, planned_outputs)][job.rule] += 1
-    lines = []
-    for cause in sorted(rules_by_cause, key=lambda cause: cause == _FOLLOWING):
-        counts = rules_by_cause[cause].items()
-        names = [rule if count == 1 else f"{rule} ({count} jobs)" for rule, count in counts]
-        lines.append(f"{cause}: {', '.join(names)}")
-    return lines
 
 
 def outdated_sample_lines(study: Study, folder: Path) -> list[str]:
@@ -37,31 +15,34 @@ def outdated_sample_lines(study: Study, folder: Path) -> list[str]:
     `folder` is the run's working directory.
     """
     source = study.config.source
+    results = folder / study.config.results
+    if study.config.list_scans.is_public and not source.keep_dicom:
+        return _outdated_reading_lines(results)
     if not source.is_streamed:
         return []
-    results = folder / study.config.results
     plugins_by_rule = {"check_images": [], "make_samples": [type(source).__module__]}
     for rule, plugins in plugins_by_rule.items():
         current = code_digest(step_module(rule), *plugins)
         paths = results.glob(f"{rule}/*.csv-metadata.json")
         made_by = [json.loads(path.read_bytes())["made_by"] for path in paths]
         if any(each.get("code_digest", current) != current for each in made_by):
-            return [kept_samples_warning(rule, results)]
+            return [_kept_samples_warning(rule, results)]
     return []
 
 
-def kept_samples_warning(rule: str, results: Path) -> str:
-    """Return the warning that a rule isn't repeated, although its code or command has changed."""
+def _outdated_reading_lines(results: Path) -> list[str]:
+    current = code_digest(step_module("read_scans"))
+    for shard in results.glob("read_scans/[0-9a-f]*"):
+        path = shard / "code_digest.txt"
+        if not path.is_file() or path.read_text(encoding="utf-8") != current:
+            return [_kept_samples_warning("read_scans", results)]
+    return []
+
+
+def _kept_samples_warning(rule: str, results: Path) -> str:
+    """Return the warning that a rule isn't repeated, although its code has changed."""
     return (
-        f"warning: the code of {rule} has changed since the samples in {results} were made. "
+        f"warning: the code of {rule} has changed since it made the results in {results}. "
         "They are kept, because remaking them would download their images again. "
         f"To remake them, run their study with: {advice.flags(f'--forcerun {rule}')}"
     )
-
-
-def _cause_of(job: JobStarted, planned_outputs: set[str]) -> str:
-    if is_for_new_code(job.reason):
-        return _NEW_CODE
-    if planned_outputs.intersection(job.inputs):
-        return _FOLLOWING
-    return f"will be repeated ({short_reason(job.reason)})"

@@ -5,8 +5,10 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
+from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
+from quorum.core.paths import portable_path
 from quorum.data.samples.source import SourceConfig
 
 _MARKER = "source.json"
@@ -22,9 +24,12 @@ class _Owner(BaseModel):
     """How patients were found in the names of a user's images."""
     number: str | None = None
     """Random. A file in `.snakemake` is named after it, to show that they belong together."""
+    contents: str | None = None
+    """A digest of the files in `root`, by which they are recognised in another place."""
 
     def source(self) -> dict[str, str | None]:
-        return {"kind": self.kind, "root": self.root, "volumes": self.volumes}
+        root = self.root and portable_path(Path(self.root))
+        return {"kind": self.kind, "root": root, "volumes": self.volumes}
 
 
 def refuse_other_results(results: Path, source: SourceConfig) -> None:
@@ -53,12 +58,13 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
             "the same in every run, so that no patient is in both training and test data",
             f"add --config 'source={{patient: {owner.patient}}}', or remove {marker}",
         )
-    if owner.source() != ours.source():
+    if owner.source() != ours.source() and not _has_only_moved(owner, source):
         raise InputError(
             f"the folder {results} contains results of the source {owner.source()}, "
             f"but this run uses {ours.source()}",
             "one results folder per source",
-            "move that folder away, or choose another: --config 'pathvars={results: other}'",
+            f"remove {marker} if these are the same data; otherwise move that folder away, or "
+            "choose another: --config 'pathvars={results: other}'",
         )
 
 
@@ -72,8 +78,20 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     earlier_number = _read_owner(marker).number if marker.is_file() else None
     owner = _owner_of(source)
     owner.number = earlier_number or secrets.token_hex(8)
+    owner.root = owner.source()["root"]
+    owner.contents = _contents_of(source)
     write_text(marker, owner.model_dump_json(indent=1) + "\n")
     _history_file(owner.number, marker).touch()
+
+
+def _has_only_moved(owner: _Owner, source: SourceConfig) -> bool:
+    is_same_kind = (owner.kind, owner.volumes) == (source.kind, source.volumes)
+    return is_same_kind and bool(owner.contents) and owner.contents == _contents_of(source)
+
+
+def _contents_of(source: SourceConfig) -> str | None:
+    root = source.root_folder
+    return content_digest([root]) if root and root in source.watched_folders() else None
 
 
 def _owner_of(source: SourceConfig) -> _Owner:

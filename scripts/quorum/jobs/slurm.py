@@ -1,4 +1,4 @@
-"""Problems that Snakemake's SLURM executor doesn't report: jobs that can't start."""
+"""What Snakemake's SLURM executor doesn't tell: jobs that can't start, and their time limits."""
 
 import math
 import os
@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
+from quorum.core.logs import LOG
 from quorum.jobs.events import JobStarted
 
 OWN_JOB_ID = os.environ.get("SLURM_JOB_ID")
@@ -45,7 +46,9 @@ _SBATCH_FLAG_BY_RESOURCE = {
     "tasks": "ntasks",
 }
 # Such as `30:00`, `4:00:00` or `2-00:00:00`.
-_TIME_LIMIT = re.compile(r"(?:(?P<days>\d+)-)?(?:(?P<hours>\d+):)?(?P<minutes>\d+):\d+")
+_TIME_LIMIT = re.compile(
+    r"(?:(?P<days>\d+)-)?(?:(?P<hours>\d+):)?(?P<minutes>\d+):(?P<seconds>\d+)"
+)
 _TIMEOUT_S = 60
 _SINFO_TIMEOUT_S = 15
 
@@ -79,7 +82,7 @@ def check_slurm() -> None:
     """Check that a run can submit its jobs to SLURM.
 
     Raises:
-        InputError: If SLURM is missing, or jobs of an earlier run are still active in this folder.
+        InputError: If SLURM is missing.
     """
     if shutil.which("sbatch") is None:
         raise InputError(
@@ -87,10 +90,19 @@ def check_slurm() -> None:
             "a machine from which jobs can be submitted",
             "log in to the cluster's head node, or run without the profile",
         )
-    active_ids = [slurm_id for slurm_id, job in read_queue().items() if job.folder == Path.cwd()]
+
+
+def refuse_queued_jobs(folder: Path) -> None:
+    """Check that SLURM has no job that Snakemake submitted from a working directory.
+
+    Raises:
+        InputError: If it has.
+    """
+    folder = folder.resolve()
+    active_ids = [slurm_id for slurm_id, job in read_queue().items() if job.folder == folder]
     if active_ids:
         raise InputError(
-            f"{len(active_ids)} SLURM jobs of an earlier run are still active in {Path.cwd()}",
+            f"{len(active_ids)} SLURM jobs of an earlier run are still active in {folder}",
             "no other jobs that write there",
             f"wait until they have ended, or cancel them with: scancel {' '.join(active_ids)}",
         )
@@ -164,8 +176,6 @@ def read_queue() -> dict[str, QueuedJob]:
     The user's other jobs don't count, such as the one in which Snakemake itself runs. If SLURM
     doesn't respond, the result is empty.
     """
-    if shutil.which("squeue") is None:
-        return {}
     # A line per job, without a header: ID|state|name|working folder.
     listing = _run(["squeue", "-h", "-r", "--me", "-o", "%i|%T|%j|%Z"])
     rows = (line.split("|", 3) for line in listing.stdout.splitlines())
@@ -180,25 +190,36 @@ def has_job_ended(job_id: str) -> bool:
     """Return whether SLURM confirms that a job is over, or has requeued it as this very job."""
     if job_id == OWN_JOB_ID:
         return True
-    if shutil.which("squeue") is None:
-        return False
     listing = _run(["squeue", "-h", "--all", "-o", "%A"])
     return listing.returncode == 0 and job_id not in listing.stdout.split()
 
 
+def time_left_s() -> float | None:
+    """Return the time until this job's limit; None without one, or if it isn't Snakemake's job."""
+    is_submitted = _SNAKEMAKE_JOB_NAME.search(os.environ.get("SLURM_JOB_NAME", ""))
+    if not (OWN_JOB_ID and is_submitted):
+        return None
+    left_s = _seconds(_run(["squeue", "-h", "-j", OWN_JOB_ID, "-o", "%L"]).stdout.strip())
+    return left_s if math.isfinite(left_s) else None
+
+
+def requeue() -> None:
+    """Ask SLURM to end this job, and to put it back into the queue."""
+    answer = _run(["scontrol", "requeue", str(OWN_JOB_ID)])
+    if answer.returncode > 0:
+        LOG.warning("warning: SLURM didn't requeue this job: %s", answer.stderr.strip())
+
+
 def read_partitions() -> dict[str, Partition]:
     """Return SLURM's partitions by their name; none if SLURM doesn't respond."""
-    try:
-        listing = _run(["sinfo", "--all", "-h", "-o", "%R|%a|%l|%G"], _SINFO_TIMEOUT_S)
-    except subprocess.TimeoutExpired:
-        return {}
+    listing = _run(["sinfo", "--all", "-h", "-o", "%R|%a|%l|%G"], _SINFO_TIMEOUT_S)
     partitions: dict[str, Partition] = {}
     # A partition has one line per kind of node. The one with the most GPUs is kept.
     for line in listing.stdout.splitlines():
         name, state, time_limit, gres = line.split("|")
         num_gpus = requested_gpus({"gres": gres})
         if name not in partitions or num_gpus > partitions[name].gpus_per_node:
-            partitions[name] = Partition(name, state == "up", _minutes(time_limit), num_gpus)
+            partitions[name] = Partition(name, state == "up", _seconds(time_limit) / 60, num_gpus)
     return partitions
 
 
@@ -229,14 +250,18 @@ def _refuse_endless_wait(job: JobStarted) -> None:
         )
 
 
-def _minutes(time_limit: str) -> float:
-    """Return a partition's time limit, such as 1-00:00:00, in minutes; infinity if it has none."""
-    match = _TIME_LIMIT.fullmatch(time_limit)
+def _seconds(duration: str) -> float:
+    """Return one of SLURM's durations, such as 1-00:00:00, in seconds; infinity for any other."""
+    match = _TIME_LIMIT.fullmatch(duration)
     if match is None:
         return math.inf
-    days, hours, minutes = (int(part) for part in match.groups(default="0"))
-    return (24 * days + hours) * 60 + minutes
+    days, hours, minutes, seconds = (int(part) for part in match.groups(default="0"))
+    return ((24 * days + hours) * 60 + minutes) * 60 + seconds
 
 
 def _run(argv: list[str], timeout_s: float = _TIMEOUT_S) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(argv, capture_output=True, text=True, timeout=timeout_s, check=False)
+    """Run one of SLURM's commands. If it is missing or doesn't answer, it counts as failed."""
+    try:
+        return subprocess.run(argv, capture_output=True, text=True, timeout=timeout_s, check=False)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        return subprocess.CompletedProcess(argv, returncode=1, stdout="", stderr=str(error))

@@ -1,57 +1,28 @@
 """All that Quorum needs of Snakemake, and that Snakemake doesn't promise.
 
-Any release may break these, so only tested versions are allowed. Before you add one to
-`TESTED_VERSIONS`, run tests/jobs/test_snakemake_internals.py with it.
+If a release changes `default_resources`, `has_locks` or `is_lock_error`, the cost is a poorer
+message. A change in what it reruns could cost downloads and trainings, so `check_reruns` tries
+each new release on a tiny workflow before that release may touch existing results.
 """
 
 import importlib.metadata
+import subprocess
 import sys
+import tempfile
 from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from packaging.version import Version
+
 from quorum.core.errors import InputError
+from quorum.core.paths import WORKFLOW
 
 if TYPE_CHECKING:
     from snakemake.iocontainers import ResourceList, Wildcards
 
-TESTED_VERSIONS = ("9.27.1",)
-
-CODE_LABEL = "code_digest="
-"""The start of each param that stands for code. It shows in Snakemake's reason for a rerun."""
-
-
-def check_snakemake_version() -> None:
-    """Check that the installed Snakemake is one of `TESTED_VERSIONS`.
-
-    Raises:
-        InputError: If it isn't. Another one might download and train everything again.
-    """
-    version = importlib.metadata.version("snakemake")
-    if version not in TESTED_VERSIONS:
-        raise InputError(
-            f"Quorum hasn't been tested with Snakemake {version}",
-            " or ".join(TESTED_VERSIONS),
-            f"run: pip install snakemake=={TESTED_VERSIONS[-1]}",
-        )
-
-
-class DownloadCommand(str):
-    """A shell command whose edits repeat nothing, because that would download deleted scans again.
-
-    Snakemake repeats a rule if the command that it has recorded `!=` the rule's command. Its
-    `--rerun-triggers` can't exempt single rules, so this text never says that it differs.
-
-    Attributes:
-        warning: What to tell the user, once, if the command was edited.
-    """
-
-    warning: str | None = None
-
-    def __ne__(self, recorded: object) -> bool:
-        if self.warning and super().__ne__(recorded):
-            print(self.warning, file=sys.stderr)
-            self.warning = None
-        return False
+_NEWEST_TESTED = Version("9.27.2")
+_TRIAL = WORKFLOW / "rerun_trial.smk"
 
 
 def untracked(param: Callable[["Wildcards"], str]) -> Callable[["Wildcards", "ResourceList"], str]:
@@ -63,20 +34,49 @@ def untracked(param: Callable[["Wildcards"], str]) -> Callable[["Wildcards", "Re
     return lambda wildcards, resources: param(wildcards)
 
 
-def is_for_new_code(reason: str) -> bool:
-    """Return whether a job runs because its command or a param with `CODE_LABEL` has changed.
+def check_reruns() -> None:
+    """Check that a Snakemake newer than the tested ones `keeps_finished_jobs`; once per version.
 
-    Snakemake gives its loggers a job's reason only as text.
+    Raises:
+        InputError: If it doesn't.
     """
-    return CODE_LABEL in reason or "Code has changed" in reason
+    version = Version(importlib.metadata.version("snakemake"))
+    passed = Path(".snakemake", f"reruns_checked_{version}")
+    if version <= _NEWEST_TESTED or passed.is_file():
+        return
+    if not keeps_finished_jobs():
+        raise InputError(
+            f"in a trial, Snakemake {version} repeated a finished job, so it might download and "
+            "train again",
+            "that finished jobs are kept",
+            f"use Snakemake {_NEWEST_TESTED}, or accept that with: touch {passed.absolute()}",
+        )
+    passed.touch()
 
 
-def short_reason(reason: str) -> str:
-    """Return a job's reason in Snakemake's words, without the list of files or values."""
-    return reason.partition(":")[0].lower()
+def keeps_finished_jobs() -> bool:
+    """Return whether Snakemake keeps the output of workflow/rerun_trial.smk in a second run."""
+    argv = [sys.executable, "-m", "snakemake", "--snakefile", str(_TRIAL), "--cores=1"]
+    argv += ["--profile=none", "--workflow-profile=none", "--scheduler=greedy"]
+    with tempfile.TemporaryDirectory(prefix="quorum-") as folder:
+        for run in ("first", "second"):
+            trial = subprocess.run([*argv, f"--config=run={run}"], cwd=folder, capture_output=True)
+            if trial.returncode:
+                return False
+        return Path(folder, "made_by").read_bytes() == b"first\n"
 
 
 def default_resources(workflow: Any) -> list[str]:
     """Return the entries of `--default-resources` or of a profile, such as `gpu_partition=a100`."""
     defaults = workflow.resource_settings.default_resources
     return [] if defaults is None else list(defaults.args)
+
+
+def has_locks(folder: Path) -> bool:
+    """Return whether a run, living or killed, has locked files in a working directory."""
+    return any(folder.glob(".snakemake/locks/*"))
+
+
+def is_lock_error(output: str) -> bool:
+    """Return whether Snakemake's output says that its files are locked."""
+    return "Directory cannot be locked" in output

@@ -11,7 +11,6 @@ from pydantic import ValidationError
 
 from quorum.jobs.events import (
     EVENT,
-    EVENTS_FILE,
     Event,
     JobEnded,
     JobsCounted,
@@ -95,9 +94,11 @@ def find_warnings(log: str) -> list[str]:
 
 @dataclass
 class RunStatus:
-    """What the events of the newest run in a folder say so far. Call `update` to read on."""
+    """What the events of a run say so far. Call `update` to read on."""
 
-    folder: Path = Path()
+    folder: Path
+    """Its working directory."""
+    events_file: Path
     host: str = ""
     pid: int = 0
     started_s: float = 0.0
@@ -117,15 +118,14 @@ class RunStatus:
 
     def update(self) -> None:
         """Read the events written since the last call, if any."""
-        path = self.folder / EVENTS_FILE
-        if not path.is_file():
+        if not self.events_file.is_file():
             return
-        with open(path, "rb") as stream:
+        with open(self.events_file, "rb") as stream:
             stream.seek(self._num_bytes_read)
             for line in stream:
                 is_complete = line.endswith(b"\n")
                 if is_complete:
-                    # An earlier run's file may be of another version, or just being replaced.
+                    # An earlier run's file may be of another version.
                     with contextlib.suppress(ValidationError):
                         self._apply(EVENT.validate_json(line))
                     self._num_bytes_read += len(line)

@@ -9,10 +9,11 @@ with one_line_errors():
 rule search_skips:
     """Search BiX-Net's skip connections on the training folds, and write them as an experiment."""
     input:
-        rules.accept_samples.output.accepted,
+        DATA.samples_digest,
+        DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
         experiment="<results>/plan_experiment/bixnas.yaml",
-        splits=rules.split_patients.output.splits,
-        shards=SHARD_FILES,
+        splits=DATA.ancient_if_digested("<results>/split_patients/splits.csv"),
+        shards=DATA.ancient_if_digested(SHARD_FILES),
     output:
         architecture="<results>/search_skips/fold{fold}_seed{seed}.yaml",
         tried="<results>/search_skips/fold{fold}_seed{seed}.csv",

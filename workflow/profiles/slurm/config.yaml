@@ -23,6 +23,8 @@ default-resources:
   # gpu_constraint: a100    # sbatch --constraint=a100
   # If the partitions limit a job's time [min]:
   # max_runtime: 480
+  # The speed from which a planned training's time is estimated [10^9 operations per second]:
+  # training_gflop_per_s: 10000
 
 # If the cluster has no accounting, so that `sacct` doesn't work:
 # slurm-no-account: true
@@ -46,7 +48,7 @@ groups:
 retries: 2
 
 # SLURM itself requeues jobs after preemption or a node failure. Without this line, Snakemake would
-# wait forever for preempted jobs.
+# wait forever for preempted jobs. A training also requeues itself before its time limit.
 slurm-requeue: true
 
 # `sacct` also works on clusters with accounting, except that version 2.8.0 of the executor doesn't

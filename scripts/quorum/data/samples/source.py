@@ -172,12 +172,12 @@ class SourceConfig(Settings):
     def watched_folders(self) -> list[Path]:
         """Return the folders to watch: if a file in them changes, the samples are listed again.
 
-        There are none if the data set has no folder, or if a rule supplies its series.
+        There are none if the data set has no folder, or if its series are simulated.
         """
         root = self.root_folder
-        if root is None or self.series_rule is not None:
+        if root is None or self.series_rule not in (None, "find_images"):
             return []
-        return [root]
+        return [root, root / self.volumes] if self.volumes else [root]
 
     def study_defaults(self) -> Block:
         """Return study settings that suit the user's files, nested as in a configuration file.
@@ -217,8 +217,8 @@ class SourceConfig(Settings):
         """Return the files that a sample is made from, if users may correct or replace them.
 
         If their content changes, the sample's shard is made again. They must be in the
-        `watched_folders`, and are read in full whenever the samples are listed. A published data
-        set has none.
+        `watched_folders`. If a data set names none, a change to any file in its `root` makes all
+        shards again.
         """
         return []
 

@@ -1,18 +1,17 @@
 """Inputs and params of the rules that make samples."""
 
-from pathlib import Path
+from itertools import filterfalse
 
 from snakemake.checkpoints import Checkpoints
 from snakemake.io import ancient, temp
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.downloads import PublishedFiles
+from quorum.core.content_digests import content_digest
 from quorum.core.errors import one_line_errors
-from quorum.core.files import listing_digest, sha256_file, sha256_text
-from quorum.jobs.inputs.paths import expand_paths, optional_path
+from quorum.core.files import sha256_text
+from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
 from quorum.jobs.params import format_flags, step_code
-from quorum.jobs.repeats import kept_samples_warning
-from quorum.jobs.snakemake_internals import DownloadCommand
 from quorum.jobs.study import Study
 from quorum.results.papers.paper import find_paper
 
@@ -78,32 +77,24 @@ class DataInputs:
             source.model_dump_json(exclude=_TRANSFER_SETTINGS, exclude_defaults=True)
         )
 
-    def command_unless_streamed(self, rule: str, command: str) -> str:
-        """Return a rule's shell command. As with `code_unless_streamed`, an edit may only warn."""
-        if not self._config.source.is_streamed:
-            return command
-        kept = DownloadCommand(command)
-        kept.warning = kept_samples_warning(rule, self._config.results)
-        return kept
+    def source_files_digest(self, wildcards: Wildcards) -> str:
+        """Return a digest of the contents of the data set's own folders."""
+        folders = self._config.source.watched_folders()
+        return content_digest(list(filterfalse(self._study.is_from_needed_study, folders)))
 
-    def source_files_digest(self) -> list[str]:
-        """Return digests that change when a file in the data set's own folders does."""
-        folders = [
-            folder
-            for folder in self._config.source.watched_folders()
-            if not self._study.is_from_needed_study(folder)
-        ]
-        return [listing_digest(folder) for folder in folders]
+    def samples_digest(self, wildcards: Wildcards) -> Paths:
+        """Return the digest of the samples, once it is made, if the study has one.
 
-    def volumes_digest(self) -> str | None:
-        """Return the SHA-256 of the file `source.volumes`, or None if there is no such file.
-
-        A missing file is reported by the script of find_images, not here.
+        After the checkpoint, Snakemake keeps the jobs whose inputs have unchanged contents.
         """
-        if not (self.root and self._config.source.volumes):
-            return None
-        path = Path(self.root, self._config.source.volumes)
-        return sha256_file(path) if path.is_file() else None
+        if not self._has_samples_digest:
+            return []
+        self._checkpoints.digest_samples.get()
+        return "<results>/digest_samples/samples.sha256"
+
+    def ancient_if_digested(self, paths: Paths) -> object:
+        """Mark inputs whose times don't matter, because `samples_digest` stands for them."""
+        return ancient(paths) if self._has_samples_digest else paths
 
     def shard_assignment(self, wildcards: Wildcards) -> str:
         """Return the path of a shard's list of samples, once the checkpoint plan_shards has run.
@@ -112,3 +103,14 @@ class DataInputs:
         """
         self._checkpoints.plan_shards.get()
         return f"<results>/plan_shards/{wildcards.shard}.parquet"
+
+    @property
+    def _has_samples_digest(self) -> bool:
+        """Whether the samples come from the user's disk.
+
+        Snakemake deletes no temporary file while a checkpoint is pending. So a study that streams
+        its images can't have this late one, nor can LUNA16, which `papers` runs beside one.
+        """
+        source = self._config.source
+        is_on_disk = self.root is not None and source.series_rule in (None, "find_images")
+        return is_on_disk and source.kind != "luna16"

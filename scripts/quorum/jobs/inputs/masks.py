@@ -1,11 +1,12 @@
 """Inputs and params of the rules that compare readers' masks."""
 
 import functools
+from pathlib import Path
 
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.types import expand_path
-from quorum.core.files import listing_digest
+from quorum.core.content_digests import content_digest
 from quorum.jobs.inputs.paths import optional_path
 from quorum.study_config import StudyConfig
 
@@ -36,4 +37,4 @@ class MaskInputs:
     @functools.cached_property
     def _digest(self) -> str:
         folders = [self._own_folder, *self._models]
-        return " ".join(listing_digest(folder) for folder in folders if folder)
+        return content_digest([Path(folder) for folder in folders if folder])

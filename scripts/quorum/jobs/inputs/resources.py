@@ -115,6 +115,11 @@ class JobResources:
 
         return of_attempt
 
+    def work_tflop(self, wildcards: Wildcards) -> float | None:
+        """Return the operations of a training [10^12], if the planner has counted them."""
+        experiment = self._read_experiment(wildcards)
+        return experiment.plan.work_tflop if experiment and experiment.plan else None
+
     @property
     def _num_runs_at_once(self) -> int:
         config = self.study.config
@@ -147,10 +152,12 @@ class JobResources:
 
     def _planned(self, wildcards: Wildcards) -> Experiment | None:
         """Return a job's experiment, if it is on whole images and has been planned."""
+        is_on_cubes = self.study.config.make_samples.shape_vox is not None
+        return None if is_on_cubes else self._read_experiment(wildcards)
+
+    def _read_experiment(self, wildcards: Wildcards) -> Experiment | None:
         path = self._results / "plan_experiment" / f"{wildcards.experiment}.yaml"
-        if self.study.config.make_samples.shape_vox or not path.is_file():
-            return None
-        # A file of an earlier version is about to be replaced.
+        # The file may be missing, or be of an earlier version and about to be replaced.
         with contextlib.suppress(InputError):
             return Experiment.read(path)
         return None

@@ -4,6 +4,7 @@ import functools
 import os
 from collections.abc import Iterable
 
+from snakemake.io import ancient
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.nnunet import NNUNET_VARIANTS
@@ -143,11 +144,12 @@ class RunInputs:
         uses_position = self.settings_of(wildcards.experiment).inputs == "position"
         return "<results>/list_series/slices.parquet" if uses_position else []
 
-    def starting_model(self, wildcards: Wildcards) -> Paths:
+    def starting_model(self, wildcards: Wildcards) -> object:
         """Return what a run starts from: a download, or a model of the same fold and seed."""
         start_from = self.settings_of(wildcards.experiment).start_from
         if start_from.is_published or self.plan_of_weights(wildcards):
-            return f"<results>/download_weights/{wildcards.experiment}.weights"
+            # The plan names these weights, so their file's time says nothing more.
+            return ancient(f"<results>/download_weights/{wildcards.experiment}.weights")
         experiment = start_from.experiment
         if experiment is None:
             return []

@@ -5,9 +5,12 @@ from snakemake.iocontainers import Wildcards
 
 from quorum.core.files import listing_digest
 from quorum.jobs.inputs.paths import expand_paths, optional_path
-from quorum.jobs.params import models_digest
+from quorum.jobs.params import models_digest, step_code
 from quorum.jobs.study import Study
 from quorum.screening.worklist.shards import ShardAssignment, scan_shards_of
+
+# Any constant would do, but Snakemake has recorded this one for the results of version 1.1.
+_FROZEN_CODE = "code_digest=9da2194159e9d8b13969e5cc"
 
 
 class ScanInputs:
@@ -21,6 +24,11 @@ class ScanInputs:
     def scan_files_digest(self, wildcards: Wildcards) -> str | None:
         """Return a digest that changes when a file in the cohort's folder does."""
         return listing_digest(self.folder) if self.folder else None
+
+    def reading_code(self) -> str:
+        """Return `step_code` of read_scans, unless a rerun would download deleted scans again."""
+        is_streamed = self._config.list_scans.is_public and not self._config.source.keep_dicom
+        return _FROZEN_CODE if is_streamed else step_code("read_scans")
 
     def reading_models_digest(self, wildcards: Wildcards) -> str:
         """Return a digest that changes when a model that may read the scans does."""

@@ -31,6 +31,11 @@ class ShardResults:
         """The `CohortReadingConfig` that it was read with."""
         return self.folder / "settings.json"
 
+    @property
+    def code_digest(self) -> Path:
+        """The digest of the code that it was read with."""
+        return self.folder / "code_digest.txt"
+
     def record(self, scan_id: str) -> Path:
         """Return the file of a scan's `ScanRecord`. It exists if the scan was read."""
         return self.folder / f"{scan_id}.npz"

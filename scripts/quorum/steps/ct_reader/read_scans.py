@@ -5,7 +5,7 @@ from pathlib import Path
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder, write_text
 from quorum.core.logs import log_counts, progress
-from quorum.core.provenance import step
+from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import Row, write_table
 from quorum.screening.settings import CohortReadingConfig
 from quorum.screening.worklist.results import ShardResults
@@ -62,6 +62,7 @@ def read_scans(
         write_table(series_rows, results.series, "listed_series")
         write_table(finding_rows, results.findings, "shard_findings")
         write_text(results.settings, config.model_dump_json())
+        write_text(results.code_digest, current_provenance()["code_digest"])
 
     statuses = [str(row["status"]) for row in series_rows]
     dropped = [status for status in statuses if status != "read"]

@@ -1,6 +1,5 @@
 """The step of the rule list_samples."""
 
-import functools
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -12,8 +11,9 @@ import pandas as pd
 
 from quorum.config.samples import SamplesConfig
 from quorum.core.command_line import json_flag
+from quorum.core.content_digests import DigestCache, content_digest
 from quorum.core.errors import Dropped, InputError
-from quorum.core.files import sha256_file, sha256_text, write_text
+from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms
@@ -30,7 +30,6 @@ from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.resolution import Resolution, plan_resolution
 
 _MAX_NAMED = 3
-_UNREADABLE = "unreadable"
 
 
 @step
@@ -53,8 +52,8 @@ def list_samples(
     After this step, all data sets look alike. Unless it is set, the voxel size is chosen from
     the images' headers and some of their masks; see `quorum.learning.planning.resolution`.
 
-    The patients of your own DICOM files have pseudonyms from here on. Your own files are read in
-    full for a digest, so that a corrected mask changes the list, and its shard is made again.
+    The patients of your own DICOM files have pseudonyms from here on. Each sample gets a digest
+    of its files, so that a corrected mask changes the list, and its shard is made again.
 
     Args:
         tables: The data set's `listing_tables` in their order, then a public collection's index.
@@ -134,30 +133,24 @@ def _with_files_digests(
     listed: Sequence[ListedSample], source: SourceConfig, threads: int
 ) -> list[ListedSample]:
     """Return the samples, each with its `files_digest` and `image_digest`, if it has files."""
-    # Samples can share files.
-    digest_of = functools.cache(_content_digest)
+    root = source.root_folder
+    if root is None:
+        return list(listed)
+    folder_digest = content_digest([root]) if root in source.watched_folders() else None
+    cache = DigestCache(root)
 
     def joint_digest(paths: Sequence[Path]) -> str | None:
-        return sha256_text(" ".join(map(digest_of, paths))) if paths else None
+        return sha256_text(" ".join(map(cache.digest, paths))) if paths else None
 
     def with_digest(sample: ListedSample) -> ListedSample:
         return replace(
             sample,
-            files_digest=joint_digest(source.editable_files(sample)),
+            files_digest=joint_digest(source.editable_files(sample)) or folder_digest,
             image_digest=joint_digest(source.image_files(sample)),
         )
 
-    with ThreadPoolExecutor(threads) as pool:
+    with cache, ThreadPoolExecutor(threads) as pool:
         return list(progress(pool.map(with_digest, listed), "digests", len(listed)))
-
-
-def _content_digest(path: Path) -> str:
-    """Return a file's SHA-256, or a placeholder if it can't be read: make_samples will say why."""
-    try:
-        # A pipe or a device would never end.
-        return sha256_file(path) if path.is_file() else _UNREADABLE
-    except OSError:
-        return _UNREADABLE
 
 
 def _measure_all(

@@ -12,7 +12,7 @@ from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step, without_provenance
 from quorum.core.tables import Row, read_columns, write_table
-from quorum.data.samples.listing import read_listing, write_listing
+from quorum.data.samples.listing import has_samples, read_listing, write_listing
 from quorum.data.samples.sample import ListedSample
 
 
@@ -49,10 +49,12 @@ def plan_shards(
         shards[shard_of(sample.patient_id, config.num_shards)].append(sample)
     log_counts("samples", came_in=len(listed), went_out=sum(map(len, shards)))
 
-    # A shard whose samples are the same stays the same file, also after an upgrade.
+    # A shard whose samples are the same stays the same file, also after an upgrade of Quorum or
+    # of the libraries that write it. Other bytes would download its images again.
     with without_provenance():
         for path, shard in zip(out_shards, shards, strict=True):
-            write_listing(shard, path)
+            if not has_samples(path, shard):
+                write_listing(shard, path)
 
     bytes_by_series = {}
     if series:

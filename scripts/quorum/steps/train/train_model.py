@@ -13,6 +13,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
+from quorum.jobs.allocations import requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import (
@@ -92,7 +93,7 @@ def train_model(
     """
     started_s = time.monotonic()
     # Until the loop starts, there is nothing to save: end at once, and let the job be retried.
-    with preempted_by_sigterm():
+    with preempted_by_sigterm(), requeueing_at_time_limit(checkpoints):
         torch.set_num_threads(hardware.threads)
         planned = complete_experiment(Experiment.read(experiment))
         task, data = prepare_run(

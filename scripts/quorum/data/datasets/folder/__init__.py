@@ -95,11 +95,11 @@ class FolderSource(FolderSettings, CaseSource):
         return not self._splits_file and has_too_few_new_patients(self.require_root(), self, known)
 
     def watched_folders(self) -> list[Path]:
-        """Return the folder, and any splits_final.json or table of files."""
+        """Return the folder, any splits_final.json or table of files, and what that names."""
         splits = [self._splits_file.path] if self._splits_file else []
         files = read_settings(self.require_root(), self).files
         tables = [self.require_root() / os.path.expanduser(files)] if files else []
-        return super().watched_folders() + splits + tables
+        return super().watched_folders() + splits + tables + self._files_elsewhere
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per image."""
@@ -166,6 +166,12 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.data.datasets.folder.samples import case_fields
 
         return case_fields(self._description.cases[0])
+
+    @functools.cached_property
+    def _files_elsewhere(self) -> list[Path]:
+        from quorum.data.datasets.folder.study import files_elsewhere
+
+        return files_elsewhere(self.require_root(), self)
 
     @functools.cached_property
     def _splits_file(self) -> SplitsFile | None:

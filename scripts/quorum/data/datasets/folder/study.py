@@ -8,8 +8,9 @@ from typing import TypeVar
 
 from quorum.config.cohort import SplitConfig
 from quorum.core.bootstrap import MIN_PATIENTS
+from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError
-from quorum.core.files import list_files, listing_digest, sha256_text, write_text
+from quorum.core.files import list_files, sha256_text, write_text
 from quorum.core.paths import CONFIG
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.yaml_files import Block, load_yaml, merge
@@ -20,8 +21,10 @@ from quorum.folders.declarations import read_dataset_json, read_declaration
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
 from quorum.folders.names import plain_name, published_part
+from quorum.folders.outlines import file_of
 from quorum.folders.settings import FolderSettings, UnclearRolesError, read_settings
 from quorum.folders.spreadsheets import find_spreadsheets
+from quorum.images.volume_files import detached_data_files
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
 _BYTES_PER_SHARD = 2e9
@@ -50,7 +53,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     settings: Block = {
         "pathvars": {"results": f"results/studies/{folder_name}"},
         "experiments": _choose_experiments(query, table),
-        "plan_shards": {"num_shards": _choose_num_shards(query.root)},
+        "plan_shards": {"num_shards": _choose_num_shards(query.root, table)},
         "make_samples": {"spacing_mm": None},
     }
     # The browser page writes `start_from` when it saves corrected masks. A pretrained model is then
@@ -77,6 +80,14 @@ def has_too_few_new_patients(
     if _has_folds(table):
         return False
     return _has_too_few_to_score(query, table, known, is_split_given=False)
+
+
+def files_elsewhere(root: Path, folder_settings: FolderSettings) -> list[Path]:
+    """Return the files that a folder's table names outside of it, or in its hidden folders."""
+    table = _find_roles(FolderQuery(root, read_settings(root, folder_settings)))
+    names = dict.fromkeys(file_of(row.path) for row in table.rows if row.role != "unused")
+    paths = [root / name for name in names if name.startswith(("/", ".")) or "/." in name]
+    return paths + [file for path in paths for file in detached_data_files(path)]
 
 
 def _find_roles(query: FolderQuery) -> FileTable:
@@ -127,7 +138,7 @@ def _remembered(
 
     It is needed whenever Snakemake starts, but takes all of DICOM's headers, or all masks.
     """
-    state = compute.__name__ + listing_digest(query.root) + query.settings.model_dump_json()
+    state = compute.__name__ + content_digest([query.root]) + query.settings.model_dump_json()
     cache = _COUNTS_FOLDER / sha256_text(json.dumps([state, *map(sorted, sets)]))
     if not cache.is_file():
         write_text(cache, json.dumps(compute(query, *sets)))
@@ -182,12 +193,15 @@ def _experiments_for(table: FileTable) -> list[str]:
     return ["unet", "classes"] if table.with_role("mask") else ["classes"]
 
 
-def _choose_num_shards(root: Path) -> int:
-    """Return enough shards for a folder's files, at least 2.
+def _choose_num_shards(root: Path, table: FileTable) -> int:
+    """Return enough shards for a folder's images and masks, at least 2.
 
     It is a power of two, so that more images seldom move the others to new shards.
     """
-    cost_bytes = sum(file.size_bytes + _BYTES_PER_OPENED_FILE for file in list_files(root))
+    # Without its suffix, a header such as a.mhd also stands for its voxels in a.raw.
+    stems = {os.path.splitext(row.path)[0] for row in table.rows if row.role != "unused"}
+    files = [file for file in list_files(root) if os.path.splitext(file.relative_path)[0] in stems]
+    cost_bytes = sum(file.size_bytes + _BYTES_PER_OPENED_FILE for file in files)
     num_full_shards = int(cost_bytes / _BYTES_PER_SHARD)
     next_power_of_two = 1 << num_full_shards.bit_length()
     return max(2, next_power_of_two)

@@ -1,0 +1,104 @@
+"""The software of jobs: their environment variables, and the packages that they need."""
+
+import contextlib
+import importlib.metadata
+import importlib.util
+import os
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from packaging.requirements import Requirement
+
+from quorum.core.advice import STARTED_BY
+from quorum.core.errors import InputError
+from quorum.core.extensions import find_extensions
+from quorum.core.paths import PACKAGE, PROJECT
+
+JOB_VARIABLES = {
+    STARTED_BY: "snakemake",
+    # Some shared file systems refuse HDF5's locks, or wait for them forever. We don't need them:
+    # a shard is written under a temporary name, and renamed once it is complete.
+    "HDF5_USE_FILE_LOCKING": "FALSE",
+    # By default, a thread that waits for the others keeps its core busy. If another program needs
+    # that core, training takes three times as long.
+    "OMP_WAIT_POLICY": "PASSIVE",
+    # By default, glibc hands each large array back to the system, which clears it for the next.
+    "MALLOC_MMAP_THRESHOLD_": str(32 << 20),
+    "MALLOC_TRIM_THRESHOLD_": str(256 << 20),
+    # By default, pydantic searches all installed packages for plugins as each job starts.
+    "PYDANTIC_DISABLE_PLUGINS": "__all__",
+}
+
+CONDA_SHELL_PREFIX = (
+    'set -euo pipefail; export PYTHONPATH="$QUORUM_PYTHONPATH"; '
+    # Activating an environment doesn't put it ahead of a virtual one that the user has activated.
+    'if printenv CONDA_PREFIX > /dev/null; then PATH="$CONDA_PREFIX/bin:$PATH"; fi; '
+)
+"""Starts each command under `--sdm conda`, where Snakemake clears PYTHONPATH."""
+
+_REQUIREMENTS = ("envs/requirements-read.txt", "envs/requirements.txt")
+_MAX_NAMED = 3
+
+
+def set_job_environment() -> None:
+    """Set the environment variables that jobs inherit: `JOB_VARIABLES`, PATH and PYTHONPATH."""
+    for name, value in JOB_VARIABLES.items():
+        os.environ.setdefault(name, value)
+    # Jobs use the Python that runs Snakemake, even if its environment isn't activated.
+    _prepend_to("PATH", [Path(sys.executable).parent])
+    is_clone = PACKAGE.is_relative_to(PROJECT)
+    folders = [PACKAGE.parent] if is_clone else []
+    for extension in find_extensions():
+        extension.make_importable()
+        folders.append(extension.folder)
+    _prepend_to("PYTHONPATH", folders)
+    _prepend_to("QUORUM_PYTHONPATH", folders)
+
+
+def check_job_packages() -> None:
+    """Check that this Python has the packages that jobs import.
+
+    Raises:
+        InputError: If it lacks any.
+    """
+    if missing := [name for name in _job_packages() if not _is_installed(name)]:
+        raise InputError(
+            f"{sys.executable} lacks {len(missing)} of the jobs' packages, such as "
+            f"{', '.join(missing[:_MAX_NAMED])}",
+            "an environment that has them",
+            f'add --sdm conda, or install them with: pip install "{PROJECT}[train]"',
+        )
+
+
+@contextlib.contextmanager
+def explaining_missing_packages() -> Iterator[None]:
+    """Turn a failed import into an `InputError`. Some studies need more to plan their jobs."""
+    try:
+        yield
+    except ModuleNotFoundError as error:
+        raise InputError(
+            f"planning this study needs the module {error.name}, which {sys.executable} lacks",
+            "Quorum's basic packages next to Snakemake, even with --sdm conda",
+            f'run: pip install "{PROJECT}"',
+        ) from error
+
+
+def _job_packages() -> Iterator[str]:
+    for path in _REQUIREMENTS:
+        for line in (PROJECT / path).read_text(encoding="utf-8").splitlines():
+            if line and not line.startswith(("#", "snakemake")):
+                requirement = Requirement(line)
+                if requirement.marker is None or requirement.marker.evaluate():
+                    yield requirement.name
+
+
+def _is_installed(package: str) -> bool:
+    # A module may come from a package of another name, such as onnxruntime-gpu.
+    has_module = importlib.util.find_spec(package.replace("-", "_")) is not None
+    return has_module or any(importlib.metadata.distributions(name=package))
+
+
+def _prepend_to(variable: str, folders: Sequence[Path]) -> None:
+    entries = [*map(str, folders), *os.environ.get(variable, "").split(os.pathsep)]
+    os.environ[variable] = os.pathsep.join(filter(None, dict.fromkeys(entries)))
