@@ -39,6 +39,7 @@ def test_a_second_round_learns_from_a_predicted_mask_and_from_skipped_slices(pro
     assert "--config 'run_folds=[0, 1, 2, 3, 4]'" in printed
     assert "every image (3)" in printed
     assert "Dice" not in printed
+    assert "to 3 training images (not a score)" in printed
     first_model = model.read_bytes()
 
     run(project, "predict", data / "images", "--models", results, "--out-folder", "predictions")

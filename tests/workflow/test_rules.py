@@ -33,6 +33,7 @@ OTHER_TARGETS = [
     "require_samples/dropped.csv",
     "score_radiomics",
     "preview_masks",
+    "measure_fit/unet/fold0_seed0.csv",
     "list_dataset/rider_lung_ct.csv",
     "reproduce_papers/results.csv",
 ]
@@ -43,6 +44,7 @@ STEPS_WITH_NETWORKS = {
     "infer_membership",
     "learn_gates",
     "generate_nodules",
+    "measure_fit",
     "predict_samples",
     "preview_masks",
     "score_other_tasks",

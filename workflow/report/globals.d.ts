@@ -13,8 +13,12 @@ interface CubeLayer {
   data: string;
   /** Of a model's mask: the CSS class with its colour. */
   tone?: string;
-  /** Of a model's mask: whether it is shown at first. */
+  /** Of a mask: whether it is shown at first. */
   is_shown?: boolean;
+  /** Of a mask whose voxels number several structures from 1: their colours, as #rrggbb. */
+  colors?: string[];
+  /** Of the image: black and white in the report's pictures. */
+  window_hu?: number[];
 }
 
 /** One sample, from quorum.results.report.viewer. */

@@ -572,6 +572,15 @@ structures:
     others others_low others_high: Dice of a reader with the others (95 % CI)
     share_all: fraction of the volume segmented by all readers
 
+training-fit:
+  caption: Fit of each structure
+  columns:
+    structure:
+    experiment: model
+    num_samples: 'training {samples}'
+    fit: [fit, 2]
+    lowest: [fit of the poorest run, 2]
+
 summary:
   caption: All measures against all references
   columns:

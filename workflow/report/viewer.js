@@ -8,9 +8,8 @@ const MARGIN_MM = 12;
 /** Contours are thin lines only on a finer grid. The highest factor that fits the limit is used. */
 const UPSAMPLING_FACTORS = [4, 3, 2];
 const MAX_UPSAMPLED_VOXELS = 1.6e6;
-/** @type {Record<string, number[]>} The first is the default. */
+/** @type {Record<string, number[]>} */
 const DISPLAY_WINDOWS_HU = {
-  "lung, as in the pictures (−1000 to 400 HU)": [-1000, 400],
   "lung (−1350 to 150 HU)": [-1350, 150],
   "mediastinum (−160 to 240 HU)": [-160, 240],
   "bone (−450 to 1050 HU)": [-450, 1050],
@@ -43,7 +42,9 @@ const CLIP_PLANE_OFF = [2, 270, 0];
  * @typedef {object} Contour
  * @property {string} label
  * @property {string} className The CSS class with its colour.
- * @property {Int32Array} surface The offsets of a mask's outermost voxels on the upsampled grid.
+ * @property {Int32Array[]} surfaces The offsets of each structure's outermost voxels on the
+ *   upsampled grid.
+ * @property {string[]} colours Each structure's, as #rrggbb.
  * @property {boolean} isShown
  */
 
@@ -51,7 +52,12 @@ const CLIP_PLANE_OFF = [2, 270, 0];
 
 /**
  * All that can be drawn of a cube. The image and the heat maps are on the region's grid.
- * @typedef {{region: Region, image: Voxels, contours: Contour[], heatMaps: HeatMap[]}} Scene
+ * @typedef {object} Scene
+ * @property {Region} region
+ * @property {Voxels} image
+ * @property {number[]} windowHu Black and white, as in the report's pictures.
+ * @property {Contour[]} contours
+ * @property {HeatMap[]} heatMaps
  */
 
 // Arrays
@@ -194,6 +200,33 @@ function surfaceOf(mask, region) {
     if (touchesOutside) surface.push(offset);
   }
   return Int32Array.from(surface);
+}
+
+/**
+ * Return `surfaceOf` for one structure. Only the box around it is upsampled.
+ * @param {Voxels} labels The number of each voxel's structure, on the region's grid.
+ * @param {number} label
+ * @param {Region} region
+ */
+function structureSurface(labels, label, region) {
+  const offsets = [];
+  for (let offset = 0; offset < labels.length; offset++) {
+    if (labels[offset] === label) offsets.push(offset);
+  }
+  const box = boundingBox(offsets, region.shape);
+  if (!box) return new Int32Array();
+  const start = box.start.map((position) => Math.max(position - 1, 0));
+  const shape = box.stop.map((stop, axis) => Math.min(stop + 1, region.shape[axis]) - start[axis]);
+  const part = { ...region, start, shape };
+  const mask = cropToRegion(labels, region.shape, part).map((value) => Number(value === label));
+
+  const partShape = upsampledGrid(part).shape;
+  const wholeShape = upsampledGrid(region).shape;
+  const fineStart = start.map((position) => position * region.upsampling);
+  const firstOffset = ravelIndex(fineStart, wholeShape);
+  return surfaceOf(mask, part).map(
+    (offset) => firstOffset + ravelIndex(unravelIndex(offset, partShape), wholeShape),
+  );
 }
 
 // Geometry
@@ -420,17 +453,19 @@ async function buildScene(cube, showsWholeCube) {
 
   /** @type {Contour[]} */
   const contours = [];
-  /** @type {(label: string, className: string, mask: Voxels, isShown: boolean) => void} */
-  const addContour = (label, className, mask, isShown) => {
-    contours.push({ label, className, surface: surfaceOf(crop(mask), region), isShown });
-  };
-  for (const { label, voxels, tone = "" } of layersOf("reader")) {
-    addContour(label, tone, voxels, true);
-  }
-  addContour("consensus", "consensus", layersOf("consensus")[0].voxels, true);
-  for (const { label, voxels } of layersOf("latent")) addContour(label, "latent", voxels, false);
-  for (const { label, voxels, tone = "", is_shown = true } of layersOf("model")) {
-    addContour(label, tone, voxels, is_shown);
+  for (const kind of /** @type {const} */ (["reader", "consensus", "latent", "model"])) {
+    for (const layer of layersOf(kind)) {
+      const className = layer.tone ?? kind;
+      const colours = layer.colors ?? [colourOf(className)];
+      const labels = crop(layer.voxels);
+      contours.push({
+        label: layer.label,
+        className,
+        colours,
+        surfaces: colours.map((_, number) => structureSurface(labels, number + 1, region)),
+        isShown: layer.is_shown ?? kind !== "latent",
+      });
+    }
   }
 
   /** @type {HeatMap[]} */
@@ -449,11 +484,12 @@ async function buildScene(cube, showsWholeCube) {
   for (const { label, voxels } of layersOf("map")) {
     heatMaps.push({ label, colormap: "inferno", values: toFractions(voxels) });
   }
-  return { region, image: crop(layersOf("image")[0].voxels), contours, heatMaps };
+  const [image] = layersOf("image");
+  return { region, image: crop(image.voxels), windowHu: image.window_hu ?? [], contours, heatMaps };
 }
 
 /**
- * Return [red, green, blue] of a CSS class's colour, which is its property `--tone: #rrggbb`.
+ * Return a CSS class's colour, which is its property `--tone: #rrggbb`.
  * @param {string} className
  */
 function colourOf(className) {
@@ -461,7 +497,12 @@ function colourOf(className) {
   document.body.append(probe);
   const hex = getComputedStyle(probe).getPropertyValue("--tone").trim();
   probe.remove();
-  return [1, 3, 5].map((start) => Number.parseInt(hex.slice(start, start + 2), 16));
+  return hex;
+}
+
+/** @param {string} hex As #rrggbb. */
+function toRgba(hex) {
+  return [...[1, 3, 5].map((start) => Number.parseInt(hex.slice(start, start + 2), 16)), 255];
 }
 
 /**
@@ -470,10 +511,12 @@ function colourOf(className) {
  */
 function contourVoxels({ contours, region }) {
   const rgba = new Uint8Array(4 * numVoxels(upsampledGrid(region).shape));
-  for (const { className, surface, isShown } of contours) {
+  for (const { colours, surfaces, isShown } of contours) {
     if (!isShown) continue;
-    const colour = [...colourOf(className), 255];
-    for (const offset of surface) rgba.set(colour, 4 * offset);
+    for (const [number, surface] of surfaces.entries()) {
+      const colour = toRgba(colours[number]);
+      for (const offset of surface) rgba.set(colour, 4 * offset);
+    }
   }
   return rgba;
 }
@@ -485,7 +528,8 @@ function contourVoxels({ contours, region }) {
  * @returns {Zyx}
  */
 function consensusCenter({ contours, region }) {
-  const surface = contours.find(({ className }) => className === "consensus")?.surface ?? [];
+  const surfaces = contours.find(({ className }) => className === "consensus")?.surfaces ?? [];
+  const surface = surfaces.flatMap((offsets) => [...offsets]);
   const { shape } = upsampledGrid(region);
   const { start, stop } = boundingBox(surface, shape) ?? { start: [0, 0, 0], stop: shape };
   return start.map((first, axis) => Math.floor((first + stop[axis]) / 2 / region.upsampling));
@@ -569,7 +613,7 @@ async function startNiivue(library, canvas, scene) {
   // `addVolume` redraws everything, so only the last volume is added that way.
   const { region, image, heatMaps } = scene;
   const fineGrid = upsampledGrid(region);
-  const [black, white] = Object.values(DISPLAY_WINDOWS_HU)[0];
+  const [black, white] = scene.windowHu;
   const imageOptions = { colormap: "gray", cal_min: black, cal_max: white };
   niivue.volumes.push(await loadVolume("image", upsample(image, region), fineGrid, imageOptions));
   for (const [i, { values, colormap }] of heatMaps.entries()) {
@@ -582,9 +626,12 @@ async function startNiivue(library, canvas, scene) {
 
 /**
  * @param {Niivue} niivue
+ * @param {Scene} scene
  * @param {HTMLElement} wholeCubeCheckbox
  */
-function createViewControls(niivue, wholeCubeCheckbox) {
+function createViewControls(niivue, { windowHu }, wholeCubeCheckbox) {
+  const range = windowHu.join(" to ").replaceAll("-", "−");
+  const windows = { [`as in the pictures (${range} HU)`]: windowHu, ...DISPLAY_WINDOWS_HU };
   const sliceTypes = {
     "three planes and 3D": niivue.sliceTypeMultiplanar,
     "3D": niivue.sliceTypeRender,
@@ -595,7 +642,7 @@ function createViewControls(niivue, wholeCubeCheckbox) {
   return createFieldset("view", [
     createSelect("show", sliceTypes, (sliceType) => niivue.setSliceType(sliceType)),
     wholeCubeCheckbox,
-    createSelect("window", DISPLAY_WINDOWS_HU, ([black, white]) => {
+    createSelect("window", windows, ([black, white]) => {
       const [image] = niivue.volumes;
       image.cal_min = black;
       image.cal_max = white;
@@ -659,7 +706,8 @@ function createPlaneControls(niivue, scene, caption) {
 function createContourControls(niivue, scene) {
   const contourVolume = niivue.volumes[niivue.volumes.length - 1];
   const checkboxes = scene.contours.map((contour) => {
-    const { label, className, isShown } = contour;
+    const { label, colours, isShown } = contour;
+    const className = colours.length > 1 ? "" : contour.className;
     return createCheckbox({ label, className, isChecked: isShown }, (isChecked) => {
       contour.isShown = isChecked;
       contourVolume.img = contourVoxels(scene);
@@ -756,7 +804,7 @@ class CubeDialog {
       (isChecked) => this.#show(sampleId, isChecked),
     );
     this.#controls.replaceChildren(
-      createViewControls(niivue, wholeCubeCheckbox),
+      createViewControls(niivue, scene, wholeCubeCheckbox),
       createPlaneControls(niivue, scene, caption),
       createContourControls(niivue, scene),
     );

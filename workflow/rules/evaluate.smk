@@ -68,6 +68,42 @@ use rule predict_samples as predict_baseline with:
 ruleorder: predict_baseline > predict_samples
 
 
+rule measure_fit:
+    """Measure how well a segmenter of whole images fits a few of its own training cases."""
+    input:
+        model=rules.train_model.output.model,
+        splits=rules.split_patients.output.splits,
+        shards=SHARD_FILES,
+    output:
+        fit="<results>/measure_fit/{experiment}/fold{fold}_seed{seed}.csv",
+        predictions="<results>/measure_fit/{experiment}/fold{fold}_seed{seed}.h5",
+    log:
+        "<logs>/measure_fit/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/measure_fit/{experiment}/fold{fold}_seed{seed}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    threads: RESOURCES.threads
+    resources:
+        **ON_GPU,
+        mem_mb=RESOURCES.for_prediction(3000),
+        runtime=SITE.runtime(60),
+    params:
+        script=script("measure_fit"),
+        code=step_code("measure_fit"),
+        plugins=RUNS.plugins_code,
+        python=python,
+    shell:
+        "{params.python} {params.script:q}"
+        " --model {input.model:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " --out-fit {output.fit:q}"
+        " --out-predictions {output.predictions:q}"
+        " --threads {threads}"
+        " > {log:q} 2>&1"
+
+
 rule freeze_plan:
     """Store the analysis plan and its digest before anything is predicted on the test set."""
     input:

@@ -86,6 +86,7 @@ if EXPERIMENTS:
         *RUNS.all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
         *expand("<results>/score_other_tasks/{experiment}", experiment=OTHER_TASKS),
         *expand(rules.score_ranking.output, experiment=RUNS.ranked_experiments()),
+        *RUNS.training_fits("csv"),
         *RUNS.explanations("sanity.csv"),
         *RUNS.explanations("tests.csv"),
         *RUNS.explanations("evidence.csv"),
@@ -157,6 +158,8 @@ rule write_report:
         predictions=[
             *RUNS.all_runs("<results>/predict_samples/{run}.h5"),
             *RUNS.nnunet_runs("<results>/train_nnunet/{run}.h5"),
+            # Without held-out cases, the pictures show the masks of training cases.
+            *branch(not CONFIG.run_folds, RUNS.training_fits("h5")),
         ],
         explanations=RUNS.explanations("h5"),
         documents=REPORT_DOCUMENTS,

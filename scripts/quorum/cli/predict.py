@@ -1,7 +1,8 @@
 """The command `quorum predict`."""
 
 import os
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -11,6 +12,7 @@ from quorum.core.errors import DropReason, InputError
 from quorum.core.files import check_replaceable
 from quorum.core.logs import LOG
 from quorum.core.provenance import command
+from quorum.core.tables import Row
 from quorum.core.terminal import say
 from quorum.inference.batch import count_reasons
 from quorum.inference.clinical import with_clinical_data
@@ -22,7 +24,8 @@ from quorum.results.new_images.many_images import load_for_many_images
 from quorum.screening.points import Point
 
 _NUM_CPUS = os.cpu_count() or 1
-_MAX_PRINTED_CASES = 5
+_MAX_NAMED = 3
+_MAX_COUNTED = 8
 
 
 @command
@@ -89,12 +92,31 @@ def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropRea
     for line in count_reasons(excluded):
         LOG.warning("warning: %s", line)
     num_images = len(results) + len(excluded)
-    say(f"{len(results)} of {num_images} images have a prediction. The first on the page:")
-    for result in results[:_MAX_PRINTED_CASES]:
-        warnings = (f"warning: {warning}" for warning in result.warnings)
-        lines = [*warnings, *result.remarks]
-        if result.channels:
-            lines.append(f"channels: {result.channels}")
-        say(f"  {result.name}", *(f"    {line}" for line in lines))
-    if num_more := sum(bool(result.warnings) for result in results[_MAX_PRINTED_CASES:]):
-        say(f"warning: {num_more} more images have warnings; cases.csv lists them")
+    say(f"{len(results)} of {num_images} images have a prediction.")
+    first = results[0]
+    if len(results) == 1:
+        say(*first.remarks)
+    if first.channels:
+        say(f"channels of {first.name}: {first.channels}")
+    say(*_count_results(results))
+    if warned := [result for result in results if result.warnings]:
+        example = f"{warned[0].name}: {warned[0].warnings[0]}"
+        say(f"warning: cases.csv has warnings for {len(warned)} of them, such as {example}")
+    if len(results) > 1 and first.expected_quality is not None:
+        say(f"check first: {', '.join(result.name for result in results[:_MAX_NAMED])}")
+
+
+def _count_results(results: Sequence[CaseResult]) -> Iterator[str]:
+    """Yield a line on the predicted classes, and one on the structures that weren't found."""
+
+    def rows_of(table: str) -> list[Row]:
+        return [row for result in results for row in result.rows.get(table, ())]
+
+    classes = Counter(row["class"] for row in rows_of("classified_images") if row["is_called"])
+    empty = Counter(
+        row["structure"] for row in rows_of("segmented_images") if not row["num_voxels"]
+    )
+    for label, counts in (("predicted", classes), ("not found", empty)):
+        listed = [f"{name} in {count}" for name, count in counts.most_common(_MAX_COUNTED)]
+        if listed:
+            yield f"{label}: {', '.join(listed)}{', ...' if len(counts) > len(listed) else ''}"

@@ -80,6 +80,10 @@ class LabelMap:
             return Mask(self.shape, box, (self.readers(structure, box) >> reader & 1) > 0)
         return Mask(self.shape, box, self.readers(structure, box) > 0)
 
+    def masks(self) -> list[Mask]:
+        """Return the `mask` of each structure."""
+        return [self.mask(structure) for structure in range(self.num_structures)]
+
     def box(self, structure: int, margin: int = 0) -> tuple[slice, ...]:
         """Return the box around a structure, with a margin [voxels], but inside the image.
 

@@ -21,7 +21,7 @@ from quorum.core.logs import LOG, progress
 from quorum.core.tables import Row, write_table
 from quorum.folders.cases import Case
 from quorum.inference.page import ReviewPage
-from quorum.inference.results import FILE_BY_TABLE, CasePredictions, CaseResult
+from quorum.inference.results import FILE_BY_TABLE, CasePredictions, CaseResult, StructureRow
 
 PredictCase: TypeAlias = Callable[[Path], CasePredictions]
 """Predicts an image that has been read, and writes its files into a folder."""
@@ -187,7 +187,9 @@ def _read_finished(folder: Path) -> CaseResult | None:
     try:
         record = json.loads((folder / _RECORD).read_text(encoding="utf-8"))
         is_complete = record["files"] == _file_digests(folder / _FILES)
-        return CaseResult(**record["result"]) if is_complete else None
+        result = CaseResult(**record["result"])
+        structures = [StructureRow(*row) for row in result.structures]
+        return result._replace(structures=structures) if is_complete else None
     except (OSError, ValueError, KeyError, TypeError):
         return None
 

@@ -184,7 +184,7 @@ def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name:
     if image.suffix != ".png":
         write_volume(folder / f"{name}.nii.gz", heat, image.original.geometry, "heat map")
         return
-    levels = display_levels(np.nan_to_num(image.original.values), is_hu=False)[0]
+    levels = display_levels(np.nan_to_num(image.original.values))[0]
     colours = mpl.colormaps["inferno"](heat[0], bytes=True)[..., :3]
     opacity = _MAX_OPACITY * heat[0, ..., None]
     blended = (1 - opacity) * levels + opacity * colours

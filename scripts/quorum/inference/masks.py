@@ -1,6 +1,5 @@
 """A new image's masks on its own grid: their sizes and their files."""
 
-import colorsys
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -8,7 +7,7 @@ from pathlib import Path
 from typing import IO, Literal, NamedTuple, TypeAlias
 
 import numpy as np
-from PIL import Image
+from PIL import Image, ImageColor
 
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
@@ -23,14 +22,13 @@ from quorum.images.scans import Scan
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.preparation import NewImage
-from quorum.inference.results import Prediction, lowest
+from quorum.inference.results import Prediction, StructureRow, lowest
 from quorum.inference.segmenting import Segmenter
+from quorum.pages.pictures import structure_color
 
 DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
 
 _METHOD = "Quorum prediction"
-# The golden angle, in turns, keeps the hues of successive labels far apart.
-_HUE_STEP = 0.381966
 
 
 class MaskFiles(NamedTuple):
@@ -142,20 +140,20 @@ class SegmentedImage:
             writer.write_probabilities(folder / "probabilities", [new], _METHOD)
 
     def summarize(self) -> Prediction:
-        """Return the sizes of the structures, as rows and in words."""
+        """Return the sizes of the structures, for structures.csv and for the page."""
         unit = self._size_unit
         structures = self.legend.structures
         removed_vox = {removal.structure: removal.num_voxels for removal in self.removals}
         sizes_vox = (self.masks.counts @ self.masks.table).tolist()
         rows: list[Row] = []
-        remarks = []
+        shown = []
         for structure, size_vox, agreement, confidence in zip(
             structures, sizes_vox, self._agreements, self._confidences, strict=True
         ):
-            remark = f"{structure.name}: {unit.describe(size_vox) if size_vox else 'not found'}"
-            if agreement is not None:
-                remark += f"; Dice between runs {agreement:.2f}"
-            remarks.append(remark)
+            num_removed = removed_vox.get(structure.name, 0)
+            size = unit.describe(size_vox) if size_vox else "not found"
+            removed = unit.describe(num_removed) if num_removed else ""
+            shown.append(StructureRow(structure.name, size, removed, confidence, agreement))
             rows.append(
                 {
                     "image": self.image.case.name,
@@ -165,13 +163,12 @@ class SegmentedImage:
                     "volume_ml": unit.volume_ml(size_vox),
                     "dice_between_runs": agreement,
                     "confidence": confidence,
-                    "removed_voxels": removed_vox.get(structure.name, 0),
-                    "removed_ml": unit.volume_ml(removed_vox.get(structure.name, 0)),
+                    "removed_voxels": num_removed,
+                    "removed_ml": unit.volume_ml(num_removed),
                 }
             )
-        remarks += [one.describe(unit) for one in self.removals if not one.is_large(unit)]
         contours = {one.name: partial(self.masks.mask, k) for k, one in enumerate(structures)}
-        return Prediction("segmented_images", rows, self._expected_quality, remarks, contours)
+        return Prediction("segmented_images", rows, self._expected_quality, [], contours, shown)
 
     @property
     def _expected_quality(self) -> float:
@@ -211,10 +208,10 @@ def structure_legend(model: SegmenterDescription) -> Legend:
 
 
 def _add_palette(path: Path, labels: Sequence[int]) -> None:
-    """Give a PNG's labels bright colours. Its pixels keep their values."""
+    """Give a PNG's labels their structures' colours. Its pixels keep their values."""
     palette = np.zeros((WHITE + 1, 3), np.uint8)
-    for label in labels:
-        palette[label] = colorsys.hsv_to_rgb(label * _HUE_STEP % 1, 0.7, WHITE)
+    for number, label in enumerate(labels):
+        palette[label] = ImageColor.getrgb(structure_color(number))
     with Image.open(path) as stored:
         picture = stored.copy()
     picture.putpalette(palette.tobytes())

@@ -13,8 +13,9 @@ from markupsafe import Markup
 
 from quorum.core.errors import DropReason
 from quorum.folders.cases import Case
-from quorum.folders.preview.planes import Outline, central_slices, contour_classes, draw_planes
+from quorum.folders.preview.planes import Outline, contour_colors, draw_planes
 from quorum.folders.reading import CaseImage
+from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.results import CaseResult
@@ -70,7 +71,7 @@ class ReviewPage:
             files=files,
             has_nodules=self._ensembles[0].is_for_nodules,
             excluded=excluded,
-            classes=contour_classes(self._legend),
+            colors=contour_colors(self._legend),
             is_ranked=any(case.expected_quality is not None for case in self.cases),
             has_warnings=any(case.warnings for case in self.cases),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
@@ -82,15 +83,16 @@ def draw_contours(
     image: CaseImage,
     contours: Mapping[str, Callable[[], Mask]],
     all_names: Sequence[str],
+    display: Display | None = None,
 ) -> list[Markup]:
-    """Return an image's planes with some of the page's contours."""
-    center = central_slices((get_mask() for get_mask in contours.values()), image.geometry)
-    outlines = (
-        Outline(name, f"{name}, predicted", get_mask().to_array())
-        for name, get_mask in contours.items()
-    )
+    """Return an image's planes with some of the page's contours; see `draw_planes`."""
+    outlines = [
+        Outline(name, f"{name}, predicted", get_mask()) for name, get_mask in contours.items()
+    ]
     legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
-    return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines, center)
+    return draw_planes(
+        replace(case, legend=legend), image.values, image.geometry, outlines, display
+    )
 
 
 # Cached, because compiling the template takes longer than filling it.

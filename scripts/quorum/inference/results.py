@@ -16,6 +16,17 @@ FILE_BY_TABLE = {
 }
 
 
+class StructureRow(NamedTuple):
+    """A row of an image's table of structures on the page. Its sizes are in words."""
+
+    name: str
+    size: str
+    removed: str
+    """What post-processing took, if anything."""
+    confidence: float
+    dice_between_runs: float | None
+
+
 class Prediction(NamedTuple):
     """One ensemble's result for an image, or for a finding in it."""
 
@@ -26,7 +37,8 @@ class Prediction(NamedTuple):
     remarks: list[str]
     """The result in words."""
     contours: Mapping[str, Callable[[], Mask]]
-    """Returns what the page draws on the image, by name. One mask at a time is in memory."""
+    """Returns what the page draws on the image, by name."""
+    structures: Sequence[StructureRow] = ()
 
 
 class CasePredictions(NamedTuple):
@@ -55,6 +67,7 @@ class CaseResult(NamedTuple):
     """As HTML."""
     channels: str = ""
     """See `CasePredictions`."""
+    structures: Sequence[StructureRow] = ()
 
     @staticmethod
     def of(name: str, results: CasePredictions) -> "CaseResult":
@@ -70,6 +83,7 @@ class CaseResult(NamedTuple):
             warnings=list(results.warnings),
             rows=rows,
             channels=results.channels,
+            structures=[row for prediction in predictions for row in prediction.structures],
         )
 
 

@@ -11,7 +11,7 @@ from quorum.core import advice
 from quorum.core.data_kinds import label_of
 from quorum.jobs.repeats import outdated_sample_lines
 from quorum.jobs.study import Study
-from quorum.results.report import ASSETS, RESULT_LINES
+from quorum.results.report import ASSETS, FIT_LINES, RESULT_LINES
 
 _MAX_NAMED_JOBS = 5
 
@@ -217,9 +217,10 @@ def _scored_runs(results: Path) -> list[str] | None:
 
 
 def _result_lines(results: Path) -> list[str]:
-    """Return the report's main results, after a warning for any that doesn't beat its baseline."""
-    path = results / "write_report" / ASSETS / RESULT_LINES
-    return path.read_text(encoding="utf-8").splitlines() if path.is_file() else []
+    """Return the report's fit to the training cases and its main results, with their warnings."""
+    paths = [results / "write_report" / ASSETS / name for name in (FIT_LINES, RESULT_LINES)]
+    texts = [path.read_text(encoding="utf-8") for path in paths if path.is_file()]
+    return "".join(texts).splitlines()
 
 
 def _next_study_lines(results: Path) -> list[str]:

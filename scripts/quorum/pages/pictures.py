@@ -1,6 +1,7 @@
 """Pictures of images: planes through them with the contours of masks, as SVG."""
 
 import base64
+import colorsys
 import io
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -16,17 +17,27 @@ from quorum.core.arrays import Array, BoolArray, paste
 from quorum.core.data_kinds import DATA_LABELS
 from quorum.pages.templating import read_style, render_fragment
 
-# ASSUME: pictures of CT are shown from -1000 to 400 HU (the usual lung window, 1400 HU wide)
-WINDOW_HU = (-1000.0, 400.0)
 GAP_GREY = 110
 UNCOVERED_GREY = 38
+NUM_READER_COLORS = 8
+"""contours.css has so many."""
+
+# Bright enough for any grey, and the most distinct first. The first is `tone0` of contours.css.
+_STRUCTURE_COLORS = (
+    *("#ffe83d", "#3cb4ff", "#ff4d4d", "#3ddc5a", "#f05cf0", "#ff9a2e", "#4ff5e6", "#9470ff"),
+    *("#ffb3cf", "#c4ff8a", "#b5763c", "#1fa392", "#c9c9ff", "#a3a818", "#e02d86", "#4466ff"),
+)
+# The golden angle, in turns, keeps the hues of further structures far apart.
+_HUE_STEP = 0.381966
 
 _PLANES = ("axial", "coronal", "sagittal")
-_MIN_SIDE_VOX = 36
-_RIM_VOX = 16  # around the masks, both sides together
-_GAP_VOX = 1  # between two planes
+_MIN_SIDE_PX = 36
+_RIM_PX = 16  # around the masks, both sides together
+_GAP_PX = 1  # between two planes
 _MAX_SIDE_PX = 320  # of a 2D image; a larger one is scaled down
 _LETTERS_PER_WIDTH = 36
+_LINES_PER_HEIGHT = 22
+_MIN_FONT_PX = 3
 _MOSAIC_COLUMNS = 16
 _MOSAIC_TILE_PX = 56
 _MOSAIC_FRAME_PX = 2
@@ -38,24 +49,28 @@ class View:
 
     Attributes:
         slices_zyx: The axial, coronal and sagittal slice.
-        start_zyx: The first voxel of the window. It may lie outside the sample.
-        side_vox: The side of the square window.
+        start_zyx: The first pixel of the window. It may lie outside the sample.
+        side_px: The side of the square window.
         is_2d: Whether only the slice across z is shown.
+        zoom_zyx: The pixels per voxel along each axis, which give the planes true proportions.
     """
 
     slices_zyx: Sequence[int]
     start_zyx: Sequence[int]
-    side_vox: int
+    side_px: int
     is_2d: bool = False
+    zoom_zyx: Sequence[float] = (1, 1, 1)
 
     @staticmethod
-    def around(center_zyx: Sequence[int], side_vox: int, *, is_2d: bool = False) -> "View":
+    def around(center_zyx: Sequence[int], side_px: int, spacing_mm: Sequence[float]) -> "View":
         """Return the planes through a voxel, in a window centred on it."""
-        return View(center_zyx, [center - side_vox // 2 for center in center_zyx], side_vox, is_2d)
+        zoom = np.divide(spacing_mm, min(spacing_mm))
+        start = (np.add(center_zyx, 0.5) * zoom).astype(int) - side_px // 2
+        return View(center_zyx, start.tolist(), side_px, zoom_zyx=zoom.tolist())
 
     def left_of(self, plane: int) -> int:
         """Return the pixel column at which a plane starts; 0 is axial, 1 coronal, 2 sagittal."""
-        return plane * (self.side_vox + _GAP_VOX)
+        return plane * (self.side_px + _GAP_PX)
 
 
 class Contour(NamedTuple):
@@ -64,6 +79,8 @@ class Contour(NamedTuple):
     css_class: str
     label: str
     path: str
+    color: str = ""
+    """Replaces the colour of its classes."""
 
 
 @dataclass(frozen=True)
@@ -76,6 +93,7 @@ class Picture:
         contours: In the order of drawing.
         view: What the pixels show, if they are from `join_planes`.
         is_resized: Whether the pixels are interpolated anyway, and needn't be stored exactly.
+        note: A few words in its lower right corner, such as the name of its window.
     """
 
     title: str
@@ -83,11 +101,12 @@ class Picture:
     contours: Sequence[Contour] = ()
     view: View | None = None
     is_resized: bool = False
+    note: str = ""
 
     def inline(self) -> Markup:
         """Return the SVG element for a page."""
         height, width = self.pixels.shape[:2]
-        font_size = width / _LETTERS_PER_WIDTH
+        font_size = min(width / _LETTERS_PER_WIDTH, max(height / _LINES_PER_HEIGHT, _MIN_FONT_PX))
         return render_fragment(
             "picture.svg.j2",
             title=self.title,
@@ -97,6 +116,7 @@ class Picture:
             image_url=self._data_url(),
             contours=[contour for contour in self.contours if contour.path],
             font_size=font_size,
+            note=self.note,
             labels=self._labels(font_size),
         )
 
@@ -128,28 +148,34 @@ def standalone(svg: Markup) -> str:
     return f"{opening_tag}><style>{read_style('contours.css')}</style>{rest}\n"
 
 
-def choose_view(union: BoolArray, consensus: BoolArray) -> View:
-    """Return the three planes and the square window in which to show a sample's masks.
+def structure_color(number: int) -> str:
+    """Return the colour, as #rrggbb, that a structure has on every page. It is counted from 0."""
+    if number < len(_STRUCTURE_COLORS):
+        return _STRUCTURE_COLORS[number]
+    saturation = 0.45 if number % 2 else 0.8
+    levels = colorsys.hsv_to_rgb(number * _HUE_STEP % 1, saturation, 255)
+    return f"#{bytes(map(round, levels)).hex()}"
 
-    Each plane cuts the consensus where its area is largest (or the union, if the consensus is
-    empty). The window is centred on the union of all readers' masks. Both masks are (z, y, x). If
-    both are empty, the sample's centre is shown. A 2D image (z = 1) is shown whole.
+
+def choose_view(shown: BoolArray, slices_zyx: Sequence[int], spacing_mm: Sequence[float]) -> View:
+    """Return a square window around a mask (z, y, x), for three slices in true proportions.
+
+    If the mask is empty, or the image is 2D (z = 1), all of the image is shown.
     """
-    center = [length // 2 for length in union.shape]
-    if union.shape[0] == 1:
-        return View.around(center, max(union.shape), is_2d=True)
-    mask = consensus if consensus.any() else union
-    if not mask.any():
-        return View.around(center, _MIN_SIDE_VOX)
-    # The z, the y and the x at which the mask's cross-section is largest.
-    slices = [int(mask.sum(axis=axes).argmax()) for axes in ((1, 2), (0, 2), (0, 1))]
-    shown = union if union.any() else mask
-    filled = [np.flatnonzero(shown.any(axis=axes)) for axes in ((1, 2), (0, 2), (0, 1))]
-    first, last = np.array([indices[[0, -1]] for indices in filled]).T
-    extent = (last - first).max() + 1
-    side = int(np.clip(extent + _RIM_VOX, _MIN_SIDE_VOX, max(union.shape)))
-    start = (first + last + 1 - side) // 2
-    return View(slices, start.tolist(), side)
+    is_2d = len(shown) == 1
+    zoom = np.divide(spacing_mm, min(spacing_mm[1:] if is_2d else spacing_mm))
+    if is_2d:
+        zoom[0] = 1
+    size_px = np.rint(shown.shape * zoom).astype(int)
+    side = int(size_px.max())
+    start = size_px // 2 - side // 2
+    if not is_2d and shown.any():
+        filled = [np.flatnonzero(shown.any(axis=axes)) for axes in ((1, 2), (0, 2), (0, 1))]
+        ends_vox = np.array([(indices[0], indices[-1] + 1) for indices in filled])
+        first, stop = np.rint(ends_vox.T * zoom).astype(int)
+        side = int(np.clip((stop - first).max() + _RIM_PX, _MIN_SIDE_PX, side))
+        start = (first + stop - side) // 2
+    return View(slices_zyx, start.tolist(), side, is_2d, zoom.tolist())
 
 
 def cut_planes(volume: Array, view: View) -> list[Array]:
@@ -158,27 +184,20 @@ def cut_planes(volume: Array, view: View) -> list[Array]:
     Rows run from front to back in the axial plane, and from head to foot in the others. Columns run
     from the patient's right to left, and in the sagittal plane from front to back.
     """
-    z, y, x = view.slices_zyx
-    start_z, start_y, start_x = view.start_zyx
-    axial = _cut_square(volume[z], start_y, start_x, view.side_vox)
-    if view.is_2d:
-        return [axial]
-    coronal = _cut_square(volume[:, y], start_z, start_x, view.side_vox)[::-1]
-    sagittal = _cut_square(volume[:, :, x], start_z, start_y, view.side_vox)[::-1]
-    return [axial, coronal, sagittal]
+    return _fit_to_view(_slices(volume, view), view)
 
 
-def display_levels(image: Array, *, is_hu: bool) -> Array:
+def display_levels(image: Array, window: tuple[float, float] | None = None) -> Array:
     """Return an image (channel, z, y, x) as it is displayed: uint8 (z, y, x, 1 or 3).
 
-    A uint8 image with three or more channels is shown in colour, with the first three as RGB.
-    Otherwise the first channel is shown in grey: CT in the lung window, other images from their 1st
-    to their 99th percentile.
+    The first channel is shown in grey, in a window from black to white: by default from its 1st to
+    its 99th percentile. Without a window, a uint8 image with three or more channels is shown in
+    colour instead, with the first three as RGB.
     """
-    if image.dtype == np.uint8 and len(image) >= 3:
+    if window is None and image.dtype == np.uint8 and len(image) >= 3:
         return np.moveaxis(image[:3], 0, -1)
     values = image[0].astype(np.float32)
-    low, high = WINDOW_HU if is_hu else np.percentile(values, [1, 99])
+    low, high = window or np.percentile(values, [1, 99])
     shares = np.clip((values - low) / ((high - low) or 1), 0, 1)
     levels: Array = (shares * 255).round().astype(np.uint8)
     return levels[..., None]
@@ -190,30 +209,34 @@ def join_planes(levels: Array, coverage: Array, view: View) -> Array:
     Voxels without `coverage` (z, y, x) are dark grey.
     """
     planes = cut_planes(levels, view)
-    width = view.left_of(len(planes)) - _GAP_VOX
-    pixels = np.full((view.side_vox, width, levels.shape[-1]), GAP_GREY, np.uint8)
+    width = view.left_of(len(planes)) - _GAP_PX
+    pixels = np.full((view.side_px, width, levels.shape[-1]), GAP_GREY, np.uint8)
     for number, is_covered in enumerate(cut_planes(coverage, view)):
         left = view.left_of(number)
-        shown = pixels[:, left : left + view.side_vox]
+        shown = pixels[:, left : left + view.side_px]
         shown[:] = planes[number]
-        shown[is_covered == 0] = UNCOVERED_GREY
+        shown[is_covered < 0.5] = UNCOVERED_GREY
     return pixels
 
 
 def contour_path(volume: Array, view: View, level: float = 0.5) -> str:
     """Return the contour of a volume at a level, in all planes, as the `d` of an SVG path.
 
-    Units are voxels from the picture's upper left corner. The contour is interpolated linearly
+    Units are pixels from the picture's upper left corner. The contour is interpolated linearly
     between voxel centres, so that of a mask lies halfway between inside and outside. It is empty
     if no value reaches the level.
     """
-    return planes_contour(cut_planes(volume, view), view, level)
+    return _planes_contour(cut_planes(volume, view), view, level)
 
 
-def planes_contour(planes: Sequence[Array], view: View, level: float = 0.5) -> str:
-    """Return `contour_path` for the result of `cut_planes`."""
-    paths = [plane_contour(plane, level, left=view.left_of(k)) for k, plane in enumerate(planes)]
-    return "".join(paths)
+def label_contours(labels: Array, table: Array, view: View) -> list[str]:
+    """Return each structure's `contour_path`, given the values and the table of a `LabelMap`."""
+    slices = _slices(labels, view)
+    paths = []
+    for is_inside in table.T > 0:
+        masks = [is_inside[values] for values in slices]
+        paths.append(_planes_contour(_fit_to_view(masks, view), view))
+    return paths
 
 
 def plane_contour(plane: Array, level: float = 0.5, *, left: int = 0) -> str:
@@ -265,6 +288,38 @@ def mosaic(
     starts = range(0, len(tiles), _MOSAIC_COLUMNS)
     pixels = np.block([tiles[start : start + _MOSAIC_COLUMNS] for start in starts])
     return Picture(title, pixels.astype(np.uint8)[..., None]).inline()
+
+
+def _planes_contour(planes: Sequence[Array], view: View, level: float = 0.5) -> str:
+    paths = [plane_contour(plane, level, left=view.left_of(k)) for k, plane in enumerate(planes)]
+    return "".join(paths)
+
+
+def _slices(volume: Array, view: View) -> list[Array]:
+    z, y, x = view.slices_zyx
+    return [volume[z]] if view.is_2d else [volume[z], volume[:, y], volume[:, :, x]]
+
+
+def _fit_to_view(slices: Sequence[Array], view: View) -> list[Array]:
+    """Return the slices across z, y and x as `cut_planes` does."""
+    planes = []
+    for normal, values in enumerate(slices):
+        first_row, first_column = np.delete(view.start_zyx, normal).tolist()
+        zoomed = _zoom(values, np.delete(view.zoom_zyx, normal))
+        square = _cut_square(zoomed, first_row, first_column, view.side_px)
+        planes.append(square if normal == 0 else square[::-1])
+    return planes
+
+
+def _zoom(plane: Array, factors: Array) -> Array:
+    """Return a plane (rows, columns, ...) enlarged by two factors, interpolated linearly."""
+    height, width = np.rint(plane.shape[:2] * factors).astype(int).tolist()
+    if (height, width) == plane.shape[:2]:
+        return plane
+    channels = np.moveaxis(np.atleast_3d(plane), -1, 0).astype(np.float32)
+    images = map(Image.fromarray, channels)
+    zoomed = [image.resize((width, height), Image.Resampling.BILINEAR) for image in images]
+    return np.dstack(list(map(np.asarray, zoomed))).reshape(height, width, *plane.shape[2:])
 
 
 def _cut_square(plane: Array, first_row: int, first_column: int, side: int) -> Array:

@@ -47,7 +47,7 @@ def test_a_contour_encloses_the_masks_area():
     """The SVG path goes around 20 x 10 pixels, and cuts an eighth of a pixel off each corner."""
     mask = np.zeros((40, 80, 80), bool)
     mask[20, 30:50, 35:45] = True
-    view = pictures.choose_view(mask, mask)
+    view = pictures.choose_view(mask, (20, 30, 35), (1, 1, 1))
     # The path has an outline "Mx yLx y..Z" for each plane, the axial one first.
     axial = pictures.contour_path(mask, view).split("M")[1].rstrip("Z")
     points = np.array([[float(v) for v in pair.split()] for pair in axial.split("L")])
@@ -67,24 +67,24 @@ def test_pictures_have_the_head_at_the_top_and_the_patients_left_on_the_right():
     volume[20, 40, 46] = 2
     # A view of 36 voxels through (20, 40, 40). From that point, the 1 lies towards the head,
     # and the 2 towards the patient's left.
-    view = pictures.View(slices_zyx=(20, 40, 40), start_zyx=(2, 22, 22), side_vox=36)
+    view = pictures.View(slices_zyx=(20, 40, 40), start_zyx=(2, 22, 22), side_px=36)
     axial, coronal, _ = pictures.cut_planes(volume, view)
     row_of_1, _ = np.argwhere(coronal == 1)[0]
     row_of_2, _ = np.argwhere(coronal == 2)[0]
     assert row_of_1 < row_of_2
     # x increases to the patient's left, which is on the right of the picture.
     _, column_of_2 = np.argwhere(axial == 2)[0]
-    assert column_of_2 > view.side_vox / 2
+    assert column_of_2 > view.side_px / 2
 
 
 def test_what_is_not_covered_is_dark():
     coverage = np.zeros((40, 80, 80), np.uint8)
     coverage[:, :, 40:] = 1
-    view = pictures.choose_view(np.zeros(coverage.shape, bool), np.zeros(coverage.shape, bool))
-    levels = pictures.display_levels(np.full((1, 40, 80, 80), 400, np.int16), is_hu=True)
-    axial = pictures.join_planes(levels, coverage, view)[:, : view.side_vox, 0]
+    view = pictures.choose_view(np.zeros(coverage.shape, bool), (20, 40, 40), (1, 1, 1))
+    levels = pictures.display_levels(np.full((1, 40, 80, 80), 400, np.int16), (-1000, 400))
+    axial = pictures.join_planes(levels, coverage, view)[:, : view.side_px, 0]
     # The view is centred, so the coverage begins in its middle.
-    middle = view.side_vox // 2
+    middle = view.side_px // 2
     assert set(axial[:, :middle].ravel()) == {pictures.UNCOVERED_GREY}
     assert set(axial[:, middle:].ravel()) == {255}
 

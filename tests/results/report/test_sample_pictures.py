@@ -5,7 +5,10 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
+from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend
+from quorum.images.mask import Mask
 from quorum.results.report.sample_pictures import _choose_view
 
 
@@ -19,13 +22,17 @@ def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_foun
     run = SimpleNamespace(label_map=lambda _: LabelMap.from_readers(predicted[None]))
     inputs = SimpleNamespace(
         require_samples=lambda: SimpleNamespace(
-            sample_id=["scan"], is_whole=True, spacing_zyx_mm=(1, 1, 1)
+            sample_id=["scan"],
+            is_whole=True,
+            spacing_zyx_mm=(1, 1, 1),
+            legend=Legend(),
+            geometry=lambda _: Geometry.regular(drawn.shape, (1, 1, 1)),
         ),
         predictions=[run],
         predicted_masks=lambda run, name: run.label_map(name),
         shown_experiment="unet",
         drawn_run=lambda *_: run,
     )
-    view = _choose_view(inputs, 0, drawn, drawn)
+    view = _choose_view(inputs, 0, drawn, [Mask.of(drawn)])
     assert list(view.slices_zyx) == [30, 30, 30]
-    assert min(view.start_zyx) + view.side_vox >= 34
+    assert min(view.start_zyx) + view.side_px >= 34

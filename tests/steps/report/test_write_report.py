@@ -13,7 +13,10 @@ from report_inputs import make_digits, make_inputs, save, settings_for, write_fl
 
 from quorum.core.errors import InputError
 from quorum.data.samples.sample import Sample
+from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.page import report_files
 from quorum.steps.report.write_report import write_report
 
 pytestmark = pytest.mark.integration
@@ -100,14 +103,21 @@ def test_only_published_results_on_the_studys_data_are_listed(phantom):
 
 
 def test_a_report_on_few_patients_warns_against_conclusions(phantom, scan):
-    text = read_pages(scan.folder)["index"]
+    def front_page(report):
+        samples = open_shards(report.inputs["shards"])
+        # Without masks, a study's results are proportions.
+        samples.num_readers[:] = 0
+        return dict(report_files(ReportInputs(samples=samples)))["index.html"]
+
+    assert "Too few patients" not in read_pages(scan.folder)["index"], "a Dice is no proportion"
+    text = front_page(scan)
     num_patients = int(re.search(r"of (\d+) patients", text)[1])
     assert "Too few patients for conclusions" in text
     # Half of a 95 % interval of a proportion near one half.
     half_width = 1.96 * (0.5 * 0.5 / num_patients) ** 0.5
     assert f"up to {round(100 * half_width)} points" in text
     # Phantoms allow no conclusions, however many they are.
-    assert "Too few patients" not in read_pages(phantom.folder)["index"]
+    assert "Too few patients" not in front_page(phantom)
 
 
 def test_the_models_page_opens_with_one_section_and_folds_the_others(phantom):

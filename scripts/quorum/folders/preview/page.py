@@ -12,7 +12,7 @@ from quorum.core.logs import progress
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
 from quorum.folders.preview.oddities import Drawing, Drawings
-from quorum.folders.preview.planes import contour_classes, draw_case
+from quorum.folders.preview.planes import contour_colors, draw_case
 from quorum.folders.summary import list_facts
 from quorum.pages.templating import open_templates, read_style
 
@@ -66,7 +66,7 @@ def render_page(
         structures=[_row(name, drawn, len(cases), unit) for name, drawn in drawings.items()],
         unit=unit,
         is_3d=is_3d,
-        classes=contour_classes(description.legend),
+        colors=contour_colors(description.legend),
         odd_cases=show(odd[:max_cases]),
         more_odd_cases=[(_title(cases[name]), oddities[name]) for name in odd[max_cases:]],
         ordinary_cases=show([ordinary[index] for index in evenly_spread]),

@@ -84,13 +84,12 @@ class RunInputs:
 
     def previewed_models(self) -> list[str]:
         """Return the models of the last network that segments, whose masks preview_masks shows."""
-        networks = [
-            name
-            for name in self.experiments
-            if self.settings_of(name).task.predicts_masks
-            if self.settings_of(name).method == "network"
-        ]
-        return self.all_runs("<results>/train_model/{run}/model.pt", networks[-1:])
+        return self.all_runs("<results>/train_model/{run}/model.pt", self._segmenters()[-1:])
+
+    def training_fits(self, suffix: str) -> list[str]:
+        """Return the measure_fit file with this suffix for each run that segments whole images."""
+        experiments = [] if self._is_cut_out else self._segmenters()
+        return self.all_runs(f"<results>/measure_fit/{{run}}.{suffix}", experiments)
 
     def ranked_experiments(self) -> list[str]:
         """Return the networks that score_ranking can judge: several runs predict the test set."""
@@ -277,3 +276,12 @@ class RunInputs:
         weights = self.settings_of(wildcards.experiment).start_from.weights
         is_needed = weights and self._study.is_from_needed_study(weights)
         return existing_inputs(self._study, [weights]) if is_needed else []
+
+    def _segmenters(self) -> list[str]:
+        """Return the experiments whose networks predict masks, whether they are scored or not."""
+        return [
+            name
+            for name in self.experiments
+            if self.settings_of(name).task.predicts_masks
+            if self.settings_of(name).method == "network"
+        ]

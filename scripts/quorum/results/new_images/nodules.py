@@ -17,6 +17,7 @@ from quorum.folders.cases import Case
 from quorum.folders.grids import from_canonical
 from quorum.folders.reading import CaseImage
 from quorum.folders.writing import NewMask
+from quorum.images.display import LUNG
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.mask import Mask
@@ -247,7 +248,7 @@ def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:
     if nodule := finding.segmentation:
         contours[_CONTOUR] = partial(_on_grid, nodule, image.geometry)
     case = replace(case, name=f"{case.name}, finding {finding.rank}")
-    return draw_contours(case, image, contours, [_CONTOUR])[0]
+    return draw_contours(case, image, contours, [_CONTOUR], LUNG)[0]
 
 
 def _cut_out(scan: Scan, finding: Finding, shape: Sequence[int], spacing_mm: float) -> CaseImage:

@@ -23,6 +23,8 @@ ASSETS = "assets"
 """The report's folder for everything but its pages."""
 RESULT_LINES = "results.txt"
 """The file in `ASSETS` with the main results as plain lines, with which a run ends."""
+FIT_LINES = "training_fit.txt"
+"""The file in `ASSETS` with the lines before these, on the fit to the training cases."""
 
 SECTIONS: "Registry[Section]" = Registry("section", "quorum.results", "report.sections")
 SUMMARIES: "Registry[Summary]" = Registry("summary", "quorum.results", "report.summaries")

@@ -18,6 +18,7 @@ from quorum.core.errors import InputError, reading
 from quorum.core.tables import read_tables
 from quorum.data.download.catalog import Collection
 from quorum.data.samples.shards import MM, SampleSet
+from quorum.data.splits.split import TRAINING_PART
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
@@ -235,6 +236,15 @@ class ReportInputs:
     def drawn_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""
         return self._drawn_runs.get((experiment, sample_id))
+
+    @functools.cached_property
+    def shown_fits(self) -> dict[str, float]:
+        """The mean fit of each training case whose predicted masks are shown, by sample id."""
+        fits = self.tables.get("training_fit")
+        if fits is None or not any(run.part == TRAINING_PART for run in self.predictions):
+            return {}
+        shown = fits[fits["experiment"] == self.shown_experiment]
+        return dict(shown.groupby("sample_id")["fit"].mean())
 
     def predicted_masks(self, run: Predictions, sample_id: str) -> LabelMap:
         """Return a run's masks at the centres of a sample's voxels, to show them on its image."""

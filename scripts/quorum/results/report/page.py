@@ -15,7 +15,7 @@ from quorum.results.report import ASSETS, SECTIONS
 from quorum.results.report.environment import read_asset, report_templates
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.labels import LABELS, PageLabel
-from quorum.results.report.sample_pictures import legend_layers
+from quorum.results.report.sample_pictures import has_three_planes, legend_layers
 from quorum.results.report.section import Content, File, Section
 from quorum.results.report.viewer import has_viewer
 
@@ -23,6 +23,7 @@ from quorum.results.report.viewer import has_viewer
 # points (normal approximation), too wide to tell most models apart.
 _FEW_PATIENTS = 50
 _Z_95 = 1.96
+_TABLES_OF_PROPORTIONS = ("classifier_summary", "detection_froc", "probe_summary", "rating_summary")
 _SMALL_IMAGE_VOX = 48  # images up to this size are shown small, with visible pixels
 _FRONT_PAGE = "index"
 
@@ -103,9 +104,8 @@ def _render_section(
         downloads={table: table.replace("_", " ") for table in sources if table in section.tables},
     )
     title = content.title or section.title
-    return _RenderedSection(
-        name, title, content.gist, Markup(body), section.pages, section.is_folded
-    )
+    pages = content.pages or section.pages
+    return _RenderedSection(name, title, content.gist, Markup(body), pages, section.is_folded)
 
 
 def _arrange_pages(inputs: ReportInputs, sections: list[_RenderedSection]) -> list[_Page]:
@@ -137,7 +137,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "counts": inputs.terms.count(inputs.data_kind, len(samples or ()), len(patients)),
         "num_dropped": len(inputs.tables.get("dropped_samples", ())),
         "patient_count": format_count(len(patients), inputs.terms.patient),
-        "chance_points": _chance_points(len(patients)),
+        "chance_points": None if _only_segments(inputs) else _chance_points(len(patients)),
         "planned_accesses": _test_set_accesses(inputs, is_exploratory=False),
         "exploratory_accesses": _test_set_accesses(inputs, is_exploratory=True),
         "links": inputs.links,
@@ -145,6 +145,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "has_samples": bool(samples),
         "has_viewer": has_viewer(inputs),
         "has_small_images": samples is not None and max(samples.shape_vox) <= _SMALL_IMAGE_VOX,
+        "has_whole_scans": bool(samples and samples.is_whole and has_three_planes(samples, 0)),
     }
 
 
@@ -157,6 +158,11 @@ def _subject(inputs: ReportInputs) -> dict[str, str]:
     if architecture := inputs.architecture_of(experiment):
         subject["Network"] = f"{architecture} (experiment {experiment})"
     return subject
+
+
+def _only_segments(inputs: ReportInputs) -> bool:
+    """Return whether a study has masks, and no result that is a proportion, such as an accuracy."""
+    return bool(inputs.structure_labels) and inputs.tables.keys().isdisjoint(_TABLES_OF_PROPORTIONS)
 
 
 def _chance_points(num_patients: int) -> int | None:

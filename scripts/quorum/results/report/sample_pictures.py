@@ -1,5 +1,6 @@
 """A sample's picture with the masks of readers and models, and the legend of such pictures."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -8,24 +9,27 @@ import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
 from quorum.agreement.lesions import label_lesions, largest_missed
-from quorum.core.arrays import BoolArray, ReaderBits
+from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import SampleSet
+from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.label_map import LabelMap
+from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
 from quorum.pages.pictures import (
+    NUM_READER_COLORS,
     Contour,
     Picture,
     View,
     choose_view,
     contour_path,
-    cut_planes,
-    display_levels,
     join_planes,
-    planes_contour,
+    label_contours,
+    structure_color,
 )
 from quorum.results.report.inputs import ReportInputs
 
-_NUM_READER_COLORS = 8
+# ASSUME: data sets of lesions have at most three structures; more are organs (choice).
+_MAX_LESION_STRUCTURES = 3
 TRUE_SURFACE = "simulated true surface"
 
 
@@ -37,12 +41,14 @@ class Layer(NamedTuple):
         color_class: The class that has its colour.
         label: Whose masks they are.
         is_shown: Whether they are visible at first.
+        color: Replaces the colour of `color_class`.
     """
 
     css_class: str
     color_class: str
     label: str
     is_shown: bool = True
+    color: str = ""
 
 
 def draw_sample(inputs: ReportInputs, index: int) -> Picture:
@@ -51,28 +57,54 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     sample_id = str(samples.sample_id[index])
     readers = samples.label_map(index).union()
     consensus = inputs.consensus_masks(index)
-    view = _choose_view(inputs, index, readers > 0, consensus.union() > 0)
-    view = in_own_plane(view, samples, index)
-    levels = display_levels(samples.image(index), is_hu=samples.is_hu)
+    references = consensus.masks()
+    view = _choose_view(inputs, index, readers > 0, references)
+    image = samples.image(index)
+    display = sample_display(samples, image, references)
+    # Sparse masks leave most of the image uncovered, although it has data.
+    coverage = samples.coverage(index) | samples.is_sparse[index]
     return Picture(
         title=inputs.picture_title(sample_id),
-        pixels=join_planes(levels, samples.coverage(index), view),
+        pixels=join_planes(display.levels(image), coverage, view),
         contours=_reference_contours(inputs, index, readers, consensus, view)
         + _model_contours(inputs, sample_id, view),
         view=view,
+        note=display.label if samples.is_whole else "",
     )
 
 
-def in_own_plane(view: View, samples: SampleSet, index: int) -> View:
-    """Return a view of only a sample's slice, if its axes aren't those of an axial scan."""
-    if samples.legend.planes and plane_name(samples.geometry(index).vector(0)) != "axial":
-        return replace(view, is_2d=True)
-    return view
+def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask]) -> Display:
+    """Return how to show a sample's image (channel, z, y, x), given its structures' masks."""
+    if samples.is_hu and not samples.is_whole:
+        return LUNG
+    names = [channel.name for channel in samples.legend.channels]
+    return choose_display(image, references, is_hu=samples.is_hu, channel_names=names)
+
+
+def sample_view(samples: SampleSet, index: int, shown: BoolArray, cut: Sequence[Mask]) -> View:
+    """Return a window around the mask `shown` (z, y, x), with planes through the masks `cut`."""
+    if not any(mask.num_voxels for mask in cut):
+        cut = [Mask.of(shown)]
+    view = choose_view(shown, best_slices(cut, shown.shape), samples.spacing_zyx_mm)
+    return replace(view, is_2d=not has_three_planes(samples, index))
+
+
+def has_three_planes(samples: SampleSet, index: int) -> bool:
+    """Return whether a sample is a volume with the axes of an axial scan. Others show one slice."""
+    geometry = samples.geometry(index)
+    is_axial = not samples.legend.planes or plane_name(geometry.vector(0)) == "axial"
+    return is_axial and geometry.shape[0] > 1
+
+
+def structure_colors(inputs: ReportInputs) -> list[str]:
+    """Return each structure's colour. With only one, there is none: colours tell masks apart."""
+    num_structures = len(inputs.structure_labels)
+    return list(map(structure_color, range(num_structures))) if num_structures > 1 else []
 
 
 def reader_color_class(reader: int) -> str:
     """Return the class in contours.css of a reader, counted from 0. The colours repeat."""
-    return f"reader{reader % _NUM_READER_COLORS + 1}"
+    return f"reader{reader % NUM_READER_COLORS + 1}"
 
 
 def legend_layers(inputs: ReportInputs) -> list[Layer]:
@@ -90,6 +122,7 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
         layers.append(Layer("consensus", "consensus", "reader"))
     if "latent" in inputs.samples.arrays:
         layers.append(Layer("latent", "latent", TRUE_SURFACE, is_shown=False))
+    colors = structure_colors(inputs)
     with_masks = {run.experiment for run in inputs.predictions}
     for number, name in enumerate(inputs.experiments):
         if name in with_masks:
@@ -97,7 +130,12 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
             label = f"{name} ({architecture})" if architecture else name
             color_class = f"tone{inputs.contour_colors[name]}"
             is_shown = name == inputs.shown_experiment
-            layers.append(Layer(f"model{number}", color_class, label, is_shown))
+            # The first experiment's contours have the structures' colours.
+            color = "#ffffff" if colors and is_shown else ""
+            layers.append(Layer(f"model{number}", color_class, label, is_shown, color))
+    for number, color in enumerate(colors):
+        label = inputs.structure_labels[number]
+        layers.append(Layer(f"structure{number}", "structure", label, color=color))
     return layers
 
 
@@ -116,20 +154,24 @@ def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
     return joined.reindex(scores["sample_id"].unique(), fill_value=no_class)
 
 
-def _choose_view(inputs: ReportInputs, index: int, drawn: BoolArray, consensus: BoolArray) -> View:
+def _choose_view(
+    inputs: ReportInputs, index: int, drawn: BoolArray, references: Sequence[Mask]
+) -> View:
     """Return the planes to show. In a whole scan, they cut a lesion that was missed or invented."""
     samples = inputs.require_samples()
     sample_id = str(samples.sample_id[index])
     is_whole_scan = samples.is_whole and drawn.shape[0] > 1
     run = None
-    if is_whole_scan and inputs.predictions:
+    if is_whole_scan and inputs.predictions and len(references) <= _MAX_LESION_STRUCTURES:
         run = inputs.drawn_run(inputs.shown_experiment, sample_id)
     if run is None:
-        return choose_view(drawn, consensus)
+        return sample_view(samples, index, drawn, references)
+    consensus = Mask.merge(drawn.shape, references).to_array()
     predicted = inputs.predicted_masks(run, sample_id).values > 0
     lesions = label_lesions(consensus | predicted, np.array(samples.spacing_zyx_mm))
     wrong = largest_missed(lesions, [consensus], [predicted])
-    return choose_view(drawn | predicted, consensus if wrong is None else wrong)
+    cut = references if wrong is None else [Mask.of(wrong)]
+    return sample_view(samples, index, drawn | predicted, cut)
 
 
 def _reference_contours(
@@ -149,11 +191,7 @@ def _reference_contours(
         path = contour_path(samples.array("latent", index), view)
         contours.append(Contour("latent", TRUE_SURFACE, path))
     if samples.num_readers[index]:
-        planes = cut_planes(consensus.values, view)
-        for number, structure in enumerate(samples.structures):
-            label = "consensus" if consensus.num_structures == 1 else structure
-            path = planes_contour([consensus.table[:, number][plane] for plane in planes], view)
-            contours.append(Contour(f"consensus shape{number}", label, path))
+        contours += _structure_contours(inputs, consensus, view, "consensus", "consensus")
     return contours
 
 
@@ -164,14 +202,34 @@ def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Co
         run = inputs.drawn_run(experiment, sample_id)
         if run is None:
             continue
+        css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
         if run.shows_probability:
             # Where a probability crosses the threshold, the line is smoother than around a mask.
-            threshold = float(run.thresholds[0])
-            paths = [contour_path(inputs.predicted_probability(run, sample_id), view, threshold)]
-        else:
-            masks = inputs.predicted_masks(run, sample_id)
-            structures = range(masks.num_structures)
-            paths = [contour_path(masks.mask(number).to_array(), view) for number in structures]
-        css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
-        contours.append(Contour(css_class, experiment, "".join(paths)))
+            probability = inputs.predicted_probability(run, sample_id)
+            path = contour_path(probability, view, float(run.thresholds[0]))
+            contours.append(Contour(css_class, experiment, path))
+            continue
+        masks = inputs.predicted_masks(run, sample_id)
+        by_structure = _structure_contours(inputs, masks, view, css_class, experiment)
+        if experiment != inputs.shown_experiment:
+            by_structure = [contour._replace(color="") for contour in by_structure]
+        contours += by_structure
     return contours
+
+
+def _structure_contours(
+    inputs: ReportInputs, masks: LabelMap, view: View, css_class: str, owner: str
+) -> list[Contour]:
+    """Return a contour for each structure, in its colour if there are several."""
+    paths = label_contours(masks.values, masks.table, view)
+    if len(paths) == 1:
+        return [Contour(css_class, owner, paths[0])]
+    return [
+        Contour(
+            f"{css_class} structure structure{number}",
+            f"{label}, {owner}",
+            paths[number],
+            structure_color(number),
+        )
+        for number, label in enumerate(inputs.structure_labels)
+    ]

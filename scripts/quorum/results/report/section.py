@@ -48,6 +48,7 @@ class Content:
         values: The variables of the section's template.
         files: Further files for the report's assets. A generator keeps them out of memory.
         title: Replaces the section's title.
+        pages: Replaces the section's pages.
     """
 
     gist: str = ""
@@ -56,6 +57,7 @@ class Content:
     values: Mapping[str, object] = field(default_factory=dict)
     files: Iterable[File] = ()
     title: str = ""
+    pages: Mapping[str, int] | None = None
 
 
 class Section(ABC):

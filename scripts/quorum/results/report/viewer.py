@@ -19,10 +19,16 @@ from quorum.core.arrays import Array
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
+from quorum.images.label_map import LabelMap, label_dtype
 from quorum.results.report import NIIVUE_SHA256, NIIVUE_VERSION
 from quorum.results.report.environment import read_asset
 from quorum.results.report.inputs import ReportInputs
-from quorum.results.report.sample_pictures import TRUE_SURFACE, reader_color_class
+from quorum.results.report.sample_pictures import (
+    TRUE_SURFACE,
+    reader_color_class,
+    sample_display,
+    structure_colors,
+)
 from quorum.results.report.section import File
 
 LEVELS = 250
@@ -40,6 +46,9 @@ class _Layer(TypedDict):
     """Voxels (z, y, x): little-endian, bytes shuffled as in HDF5, deflated (zlib), in base64."""
     tone: NotRequired[str]
     is_shown: NotRequired[bool]
+    colors: NotRequired[list[str]]
+    """With these, a mask's voxels hold the number of their structure, from 1."""
+    window_hu: NotRequired[tuple[float, float] | None]
 
 
 def has_viewer(inputs: ReportInputs) -> bool:
@@ -101,16 +110,26 @@ def _cube_json(inputs: ReportInputs, sample_id: str) -> str:
 
 
 def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
-    """Yield the viewer's volumes (z, y, x) of a sample, with the masks of all structures joined."""
+    """Yield the viewer's volumes (z, y, x) of a sample. A reader's structures are joined."""
     samples = inputs.require_samples()
-    yield _layer("image", "image", samples.image(index)[0])
+    image = samples.image(index)
+    consensus = inputs.consensus_masks(index)
+    grey = _layer("image", "image", image[0])
+    grey["window_hu"] = sample_display(samples, image, consensus.masks()).window
+    yield grey
+    colors = structure_colors(inputs)
     readers = samples.label_map(index).union()
     yield _layer("union", "any reader", readers > 0)
     for reader in reader_indices(samples.reader_bits[index]):
         mask = _layer("reader", samples.legend.reader_name(reader), (readers >> reader & 1) > 0)
         mask["tone"] = reader_color_class(reader)
+        mask["is_shown"] = not colors
         yield mask
-    yield _layer("consensus", "consensus", inputs.consensus_masks(index).union() > 0)
+    reference = _structures_layer("consensus", "consensus", consensus, colors)
+    # In the same colours, a model's contours and these couldn't be told apart.
+    run = inputs.drawn_run(inputs.shown_experiment, str(samples.sample_id[index]))
+    reference["is_shown"] = not (colors and run)
+    yield reference
     # Only simulated samples have `latent`: their true mask.
     if "latent" in samples.arrays:
         yield _layer("latent", TRUE_SURFACE, samples.array("latent", index))
@@ -122,7 +141,8 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
         run = inputs.drawn_run(experiment, sample_id)
         if run is None:
             continue
-        mask = _layer("model", experiment, inputs.predicted_masks(run, sample_id).union() > 0)
+        predicted = inputs.predicted_masks(run, sample_id)
+        mask = _structures_layer("model", experiment, predicted, structure_colors(inputs))
         mask["tone"] = f"tone{color}"
         mask["is_shown"] = experiment == inputs.shown_experiment
         yield mask
@@ -135,6 +155,18 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
     for explanations in inputs.explanations:
         for label, heat_map in explanations.of_nodule(sample_id, size_vox):
             yield _layer("map", label, _quantize(heat_map))
+
+
+def _structures_layer(kind: str, label: str, masks: LabelMap, colors: list[str]) -> _Layer:
+    """Return masks with a number for each structure. Where they overlap, the smallest counts."""
+    is_inside = masks.table > 0
+    numbers = np.zeros(len(is_inside), label_dtype(masks.num_structures + 1))
+    for structure in np.argsort(-masks.counts @ is_inside, kind="stable"):
+        numbers[is_inside[:, structure]] = structure + 1
+    layer = _layer(kind, label, numbers[masks.values])
+    if colors:
+        layer["colors"] = colors
+    return layer
 
 
 def _quantize(shares: Array) -> Array:

@@ -30,14 +30,15 @@ class Examples(Section):
     is_folded = False
 
     def build(self) -> Content | None:
-        """Return samples at fixed quantiles of the Dice, or else evenly spaced ones."""
+        """Return samples at fixed quantiles of the Dice or the fit, or else evenly spaced ones."""
         samples = self.inputs.samples
         if not samples:
             return None
         captions_by_dice = self._by_dice()
         # Without a Dice, as many evenly spaced samples are shown, with empty captions.
         evenly_spaced = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
-        captions = captions_by_dice or dict.fromkeys(map(str, samples.sample_id[evenly_spaced]), "")
+        uncaptioned = dict.fromkeys(map(str, samples.sample_id[evenly_spaced]), "")
+        captions = captions_by_dice or self._by_fit() or uncaptioned
         examples = [
             Example(sample_id, draw_sample(self.inputs, samples.index_of[sample_id]).inline(), text)
             for sample_id, text in captions.items()
@@ -46,6 +47,14 @@ class Examples(Section):
         return Content(
             title=title, values={"examples": examples, "is_scored": bool(captions_by_dice)}
         )
+
+    def _by_fit(self) -> dict[str, str]:
+        """Return a caption by sample id, for training cases with the model's masks, if any."""
+        fits = sorted(self.inputs.shown_fits.items(), key=lambda item: item[1])
+        if not fits:
+            return {}
+        shown = [fits[round(quantile * (len(fits) - 1))] for quantile in _QUANTILES.values()]
+        return {name: f"a training case, fit {fit:.2f} (not a score)" for name, fit in shown}
 
     def _by_dice(self) -> dict[str, str]:
         """Return a caption by sample id, for the samples at the `_QUANTILES` of the Dice.

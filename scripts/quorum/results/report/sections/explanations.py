@@ -14,7 +14,7 @@ from quorum.pages.formatting import Record, python_value
 from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER
-from quorum.results.report.sample_pictures import in_own_plane
+from quorum.results.report.sample_pictures import sample_display, sample_view
 from quorum.results.report.section import Content, File, Section
 
 # From transparent to bright: share of the maximum, red, green, blue, opacity.
@@ -90,11 +90,12 @@ class HeatMaps(Section):
         """Return a picture of each of a sample's heat maps, over its image and its consensus."""
         samples = self.inputs.require_samples()
         index = samples.index_of[sample_id]
-        consensus = self.inputs.consensus_masks(index).mask(0).to_array()
-        view = pictures.choose_view(samples.label_map(index).mask(0).to_array(), consensus)
-        view = in_own_plane(view, samples, index)
+        reference = self.inputs.consensus_masks(index).mask(0)
+        consensus = reference.to_array()
+        view = sample_view(samples, index, samples.label_map(index).mask(0).to_array(), [reference])
         contour = pictures.Contour("consensus", "consensus", pictures.contour_path(consensus, view))
-        levels = pictures.display_levels(samples.image(index), is_hu=samples.is_hu)
+        image = samples.image(index)
+        levels = sample_display(samples, image, [reference]).levels(image)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
         heat_maps = []
         for number, (label, shares) in enumerate(run.of_nodule(sample_id, consensus.shape)):

@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 from markupsafe import Markup
 
+from quorum.images.display import LUNG, Display
 from quorum.learning.tasks.detection.measures import COORDINATES_MM, of_first_run
 from quorum.pages import pictures
 from quorum.pages.formatting import Record, format_number, python_rows
@@ -150,8 +151,9 @@ class Failures(Section):
         last_voxel = np.subtract(geometry.shape, 1)
         nearest_voxel = np.clip(np.rint(point_zyx), 0, last_voxel).astype(int)
 
-        view = pictures.View.around(nearest_voxel.tolist(), _SURROUNDINGS_VOX)
-        grey_values = pictures.display_levels(samples.image(index), is_hu=samples.is_hu)
+        view = pictures.View.around(nearest_voxel.tolist(), _SURROUNDINGS_VOX, geometry.spacing_mm)
+        display = LUNG if samples.is_hu else Display()
+        grey_values = display.levels(samples.image(index))
         pixels = pictures.join_planes(grey_values, samples.coverage(index), view)
         return pictures.Picture(self.inputs.picture_title(title), pixels, view=view).inline()
 

@@ -84,13 +84,15 @@ class Gallery(Section):
                 "num_samples": len(table.rows),
                 "num_viewable": len(viewable),
                 "order_column": self._dice_column,
-                "is_volume": samples.shape_vox[0] > 1,
+                "is_ct_volume": samples.is_hu and samples.shape_vox[0] > 1,
             },
             files=itertools.chain(card_files, viewer_files(self.inputs, viewable)),
         )
 
     @property
     def _dice_column(self) -> str:
+        if self.inputs.shown_fits:
+            return "fit"
         return f"dice_{self.inputs.shown_experiment}"
 
     def _sample_table(self) -> Table:
@@ -133,6 +135,8 @@ class Gallery(Section):
         if samples.num_readers.any():
             headings.append(Heading("num_readers", "readers"))
         hidden = {"shard", *(field.name for field in COMMON_FIELDS)}
+        if not samples.is_sparse.any():
+            hidden.add("is_sparse")
         if "classifier_scores" in self.tables:
             hidden.add("class")  # it is shown as the true class
         for column in frame:
@@ -148,7 +152,10 @@ class Gallery(Section):
             yield _Columns(medians, [Heading(rating, rating, digits=1) for rating in _RATINGS])
 
     def _dice(self) -> Iterator[_Columns]:
-        """Yield a column of the Dice with the consensus for each experiment that segments."""
+        """Yield a column of the Dice with the consensus for each segmenter, or of the fit."""
+        if fits := self.inputs.shown_fits:
+            heading = Heading("fit", "fit in training (not a score)", digits=2)
+            yield _Columns(pd.Series(fits).to_frame("fit"), [heading])
         if "sample_results" not in self.tables:
             return
         for name, rows in self.inputs.ordered("sample_results").groupby("experiment", sort=False):

@@ -27,7 +27,9 @@ class Structures(Section):
         groups = masks.groupby("structure", sort=False)
         rows = [_describe(self.inputs.structure_label(name), group) for name, group in groups]
         gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
-        return Content(gist, [self.table("structures", rows)])
+        # A study with one reader has no page on readers.
+        pages = self.pages if masks["num_readers"].max() > 1 else {"data": 12}
+        return Content(gist, [self.table("structures", rows)], pages=pages)
 
 
 def _describe(structure: str, masks: pd.DataFrame) -> Record:

@@ -1,0 +1,99 @@
+"""How well segmenters of whole images fit their own training cases, and what they didn't learn."""
+
+import pandas as pd
+
+from quorum.core import advice
+from quorum.pages.formatting import format_count
+from quorum.results.report import FIT_LINES, SECTIONS
+from quorum.results.report.section import Content, File, Section
+
+# ASSUME: a structure wasn't learned if its Dice on the training cases is below one half (choice).
+_MIN_FIT = 0.5
+# ASSUME: it takes several times the work to change that (choice).
+_BUDGET_FACTOR = 3
+_MIN_LARGER_BUDGET = 6
+_MAX_NAMED_STRUCTURES = 15
+
+
+@SECTIONS.register
+class TrainingFit(Section):
+    """The results of the rule measure_fit."""
+
+    title = "Fit to the training cases"
+    pages = {"index": 11, "training": 15}
+    required_tables = ("training_fit",)
+    is_folded = False
+
+    def build(self) -> Content | None:
+        """Return each structure's fit and the warnings, which are also printed after the run."""
+        cases = self.inputs.ordered("training_fit")
+        if cases.empty:
+            return None
+        lines = []
+        warnings = []
+        tables = []
+        for experiment, rows in cases.groupby("experiment", sort=False):
+            fits = self._by_structure(rows)
+            tables.append(fits.reset_index().assign(experiment=experiment))
+            name = self.inputs.display_name(experiment)
+            count = format_count(rows["sample_id"].nunique(), f"training {self.terms.sample}")
+            lines.append(f"fit of {name} to {count} (not a score): {_list_fits(fits['fit'])}")
+            warnings += self._warnings(name, fits["lowest"])
+
+        table = pd.concat(tables)
+        if table["lowest"].equals(table["fit"]):
+            table = table.drop(columns="lowest")
+        lines += [f"warning: {warning}" for warning in warnings]
+        return Content(
+            gist="not a score",
+            tables=[self.table("training-fit", table)],
+            files=[File(FIT_LINES, "".join(f"{line}\n" for line in lines))],
+            values={
+                "warnings": warnings,
+                "min_fit": _MIN_FIT,
+                "has_sparse_masks": self.inputs.require_samples().is_sparse.any(),
+            },
+        )
+
+    def _by_structure(self, rows: pd.DataFrame) -> pd.DataFrame:
+        """Return an experiment's mean fit, and that of its poorest run; nan without any case."""
+        by_run = rows.groupby(["structure", "fold", "seed"])["fit"].mean()
+        fits = by_run.groupby("structure").agg(fit="mean", lowest="min")
+        fits = fits.reindex(self.inputs.require_samples().structures)
+        counts = rows.groupby("structure")["sample_id"].nunique()
+        fits["num_samples"] = counts.reindex(fits.index, fill_value=0)
+        return fits.rename(index=self.inputs.structure_label)
+
+    def _warnings(self, name: str, fits: pd.Series) -> list[str]:
+        warnings = []
+        if absent := fits.index[fits.isna()].tolist():
+            warnings.append(
+                f"{name} can't have learned {_join(absent)}, which no training "
+                f"{self.terms.sample} has."
+            )
+        if poor := fits.index[fits.round(2) < _MIN_FIT].tolist():
+            warnings.append(
+                f"{name} hasn't learned {_join(poor)}: a run's fit to its own training "
+                f"{self.terms.samples} is below {_MIN_FIT}. {self._remedy()}"
+            )
+        return warnings
+
+    def _remedy(self) -> str:
+        settings = self.inputs.study.train_model
+        # A budget doesn't change a number of steps that the user has set.
+        change = f"max_steps: {_BUDGET_FACTOR * settings.max_steps}"
+        if settings.budget and "max_steps" in settings.auto:
+            change = f"budget: {max(_BUDGET_FACTOR * settings.budget, _MIN_LARGER_BUDGET):g}"
+        flags = advice.flags(f"--config 'train_model={{{change}}}'")
+        return f"To train longer, add this to the same command: {flags}"
+
+
+def _list_fits(fits: pd.Series) -> str:
+    lowest_first = fits.dropna().sort_values(kind="stable")
+    return _join([f"{structure} {fit:.2f}" for structure, fit in lowest_first.items()])
+
+
+def _join(names: list[str]) -> str:
+    listed = ", ".join(names[:_MAX_NAMED_STRUCTURES])
+    num_more = len(names) - _MAX_NAMED_STRUCTURES
+    return f"{listed} and {num_more} more" if num_more > 0 else listed
