@@ -84,11 +84,11 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
 
     rules = project / "workflow" / "rules"
     edit(rules / "train.smk", '" --out-splits ', '" --edited --out-splits ')
-    edit(rules / "download.smk", '" --out-manifest ', '" --edited --out-manifest ')
-    edit(rules / "samples.smk", '" --out-pairs ', '" --edited --out-pairs ')
-    printed = succeed(snakemake(project, *flags), project)
+    # The commands of these rules are frozen; see test_frozen_rules.py.
+    for script in ("download/download_images", "download/check_images", "samples/make_samples"):
+        edit(project / f"scripts/{script}.py", "0.03", "0.02")
+    succeed(snakemake(project, *flags), project)
     assert rules_run(project) == ["split_patients"]
-    assert printed.count("--forcerun make_samples") == 1
 
     edit(project / "scripts/train/split_patients.py", "0.03", "0.02")
     succeed(snakemake(project, *flags), project)
