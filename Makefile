@@ -33,14 +33,14 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS TORCH PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-side-topics test-data test-full release-check coverage check-gpu rehearsal lint lint-style lint-types lint-workflow lint-js viewer docs pictures clean help test-env env-export system-packages FORCE
+.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-side-topics test-data test-full release-check coverage check-gpu rehearsal lint lint-style lint-types lint-workflow lint-js viewer docs pictures clean help test-env env-export env-extensions system-packages FORCE
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
 include $(wildcard workflow/extensions/*/targets.mk)
 
 help:  ## list all commands
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-15s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-18s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 env: $(VENV)/.installed  ## create .venv and install the pinned packages; TORCH="..." for another build of torch
 
@@ -163,12 +163,17 @@ $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-export.txt -c $(PINS)
 	@touch $@
 
+$(VENV)/.installed-extensions: envs/requirements-extensions.txt $(VENV)/.installed
+	@echo 'installing packages for the extensions'
+	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-extensions.txt -c $(PINS)
+	@touch $@
+
 $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed
 	@echo 'installing what radiomics needs (1.5 GB)'
 	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-radiomics.txt -c $(PINS)
 	@touch $@
 
-test-env: $(VENV)/.installed-test $(VENV)/.installed-export
+test-env: $(VENV)/.installed-test $(VENV)/.installed-export $(VENV)/.installed-extensions
 
 env-nnunet: $(NNUNET)/.installed  ## install nnU-Net, for train_nnunet
 
@@ -182,6 +187,8 @@ $(NNUNET)/.installed: envs/requirements-nnunet.txt $(PINS)
 	@touch $@
 
 env-export: $(VENV)/.installed-export  ## install packages for exports
+
+env-extensions: $(VENV)/.installed-extensions  ## install the packages that only extensions need
 
 env-radiomics: $(VENV)/.installed-radiomics  ## install MIRP, for score_radiomics
 

@@ -29,14 +29,13 @@ DISTRIBUTIONS = {
     "pywt": "pywavelets",
     "snakemake_interface_executor_plugins": "snakemake",
 }
-# Loaded by pydicom, tifffile, Snakemake, MONAI and pylidc, never by name here.
+# Loaded by pydicom, tifffile, Snakemake and pylidc, never by name here.
 PLUGINS = {
     "snakemake-executor-plugin-slurm-jobstep",
     "imagecodecs",
     "pylibjpeg",
     "pygments",
     "pylibjpeg-openjpeg",
-    "einops",
     "setuptools",
 }
 # Each build of torch chooses its own.
@@ -78,6 +77,7 @@ def required(*names: str) -> set[str]:
 # _typeshed exists only for type checkers.
 STANDARD_MODULES = sys.stdlib_module_names | {"_typeshed"}
 WORKFLOW_LISTS = ("requirements-read", "requirements")
+EXTENSIONS_LIST = "requirements-extensions"
 CONSTRAINTS = read_pins((ROOT / "envs" / "constraints.txt").read_text().splitlines())
 FLOWER_LIST = ROOT / "workflow" / "extensions" / "federated" / "envs" / "requirements.txt"
 FLOWER_PACKAGES = set(read_pins(FLOWER_LIST.read_text().splitlines()))
@@ -111,7 +111,7 @@ def with_dependencies(names) -> set[str]:
 
 def test_every_required_package_is_pinned():
     assert with_dependencies(required(*WORKFLOW_LISTS)) <= set(CONSTRAINTS)
-    assert with_dependencies(required("requirements-export")) <= set(CONSTRAINTS)
+    assert with_dependencies(required("requirements-export", EXTENSIONS_LIST)) <= set(CONSTRAINTS)
     # The packages for tests are checked without their dependencies.
     lines = (ROOT / "envs" / "requirements-test.txt").read_text().splitlines()
     for line in lines:
@@ -139,11 +139,12 @@ def test_conda_environments_carry_the_same_versions(path):
     assert pins == {name: CONSTRAINTS[name] for name in pins}
 
 
-def test_the_main_conda_environment_has_exactly_the_workflows_packages():
+def test_the_main_conda_environment_has_exactly_the_packages_of_workflow_and_extensions():
     pins = pip_pins(yaml.safe_load((ROOT / "envs/quorum.yaml").read_text()))
     # The file is for Python 3.11, which needs one backport more.
     backports = {"importlib-resources"} if sys.version_info >= (3, 12) else set()
-    assert set(pins) - LEFT_OUT - backports == with_dependencies(required(*WORKFLOW_LISTS))
+    expected = with_dependencies(required(*WORKFLOW_LISTS, EXTENSIONS_LIST))
+    assert set(pins) - LEFT_OUT - backports == expected
 
 
 def packages_available_to(path) -> set[str]:
@@ -155,6 +156,8 @@ def packages_available_to(path) -> set[str]:
         packages |= required("requirements-export")
     if path.name == "radiomics.py":
         packages |= required("requirements-radiomics")
+    if not path.is_relative_to(PACKAGE):
+        packages |= required(EXTENSIONS_LIST)
     if "quorum_federated" in path.parts:
         packages |= FLOWER_PACKAGES
     return packages
@@ -182,7 +185,7 @@ def test_every_package_that_the_code_imports_is_required():
 
 def test_what_is_required_is_used():
     # A package of pretrained weights isn't imported, but named in an experiment's file.
-    paths = (*SOURCE_FILES, *(ROOT / "config" / "experiments").rglob("*.yaml"))
+    paths = (*PACKAGE.rglob("*.py"), *(ROOT / "config" / "experiments").rglob("*.yaml"))
     source = "".join(path.read_text() for path in paths)
     modules = {normalized(name): module for module, name in DISTRIBUTIONS.items()}
     modules["pydantic"] = "pydantic"  # not pydantic_core, which is in the same package
@@ -301,6 +304,7 @@ def test_the_pins_resolve_to_wheels(platform, python):
         ROOT,
         *(sys.executable, "-m", "uv", "pip", "compile"),
         *("envs/requirements-read.txt", "envs/requirements.txt", "envs/requirements-export.txt"),
+        f"envs/{EXTENSIONS_LIST}.txt",
         "--constraints=envs/constraints.txt",
         f"--python-platform={platform}",
         f"--python-version={python}",

@@ -50,6 +50,7 @@ class NetworkConfig(Settings):
         context_vox: The margin around a part of an image that gives a detector all it sees of
             the rest, if that is known. A multiple of `total_stride`.
         unused_parameters: Glob patterns of a library's parameters that never get a gradient.
+        extension_packages: The packages of envs/requirements-extensions.txt that it needs.
         segmentation_recipe: The settings of `train_model` that it was tuned with, if any. They are
             its defaults for segmentation.
     """
@@ -63,6 +64,7 @@ class NetworkConfig(Settings):
     output_stride: ClassVar[int] = 1
     context_vox: ClassVar[int | None] = None
     unused_parameters: ClassVar[tuple[str, ...]] = ()
+    extension_packages: ClassVar[tuple[str, ...]] = ()
     segmentation_recipe: ClassVar[Block] = {}
 
     name: str

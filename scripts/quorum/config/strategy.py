@@ -1,5 +1,7 @@
 """The block `train_model.strategy`. Each strategy is a plugin of an extension."""
 
+from typing import ClassVar
+
 from quorum.config.samples import SamplesConfig
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
@@ -7,6 +9,9 @@ from quorum.core.settings import Settings
 
 class StrategyConfig(Settings):
     """Another way to train. Plugins subclass `quorum.learning.training.strategy.Strategy`."""
+
+    extension_packages: ClassVar[tuple[str, ...]] = ()
+    """The packages of envs/requirements-extensions.txt that it needs."""
 
     name: str
     """The strategy: a module in the package `strategies` of an extension."""

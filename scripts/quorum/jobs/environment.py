@@ -10,7 +10,7 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 
-from quorum.core.advice import STARTED_BY
+from quorum.core.advice import STARTED_BY, install_extra
 from quorum.core.errors import InputError
 from quorum.core.extensions import find_extensions
 from quorum.core.paths import PACKAGE, PROJECT
@@ -68,6 +68,20 @@ def check_job_packages() -> None:
             f"{', '.join(missing[:_MAX_NAMED])}",
             "an environment that has them",
             f'add --sdm conda, or install them with: pip install "{PROJECT}[train]"',
+        )
+
+
+def check_extension_packages(packages: Sequence[str]) -> None:
+    """Check that this Python has the packages that a study needs for its extensions.
+
+    Raises:
+        InputError: If it lacks any.
+    """
+    if missing := [name for name in packages if not _is_installed(name)]:
+        raise InputError(
+            f"this study needs {' and '.join(missing)}, which the default installation leaves out",
+            "the packages of the extensions",
+            f"run in a clone of Quorum: {install_extra('extensions')}",
         )
 
 

@@ -21,6 +21,7 @@ from quorum.core.yaml_files import Block
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.environment import (
     CONDA_SHELL_PREFIX,
+    check_extension_packages,
     check_job_packages,
     explaining_missing_packages,
     set_job_environment,
@@ -65,6 +66,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         check_test_set_is_logged(workflow, study)
         if executor in ("local", "slurm") and not _deployment_methods(workflow):
             check_job_packages()
+            check_extension_packages(study.extension_packages())
         if executor == "slurm":
             keep_slurm_conf()
             check_slurm()

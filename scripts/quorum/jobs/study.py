@@ -143,6 +143,16 @@ class Study:
         has_few_steps = is_on_cubes and experiment.settings.max_steps <= _FEW_STEPS
         return 1 if is_light or has_few_steps or experiment.is_sweep_point else 2
 
+    def extension_packages(self) -> list[str]:
+        """Return the optional packages that its data set, networks and strategies need."""
+        packages = set(self.config.source.extension_packages)
+        for name in [*self.config.experiment_names(), *self.config.final_models]:
+            settings = self.experiment(name).settings
+            packages.update(settings.network.extension_packages)
+            if settings.strategy:
+                packages.update(settings.strategy.extension_packages)
+        return sorted(packages)
+
     def final_models(self) -> list[str]:
         """Return the paths of the final models, which are trained on all folds.
 

@@ -56,6 +56,8 @@ class SourceConfig(Settings):
 
     By name, the tables' paths below the results folder.
     """
+    extension_packages: ClassVar[tuple[str, ...]] = ()
+    """The packages of envs/requirements-extensions.txt that it needs."""
     is_tiny: ClassVar[bool] = False
     """Whether the images are so small that a second thread has nothing to do."""
     is_lidc_nodules: ClassVar[bool] = False

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 class PrivacyConfig(Strategy):
     """Differential privacy by DP-SGD (Abadi 2016, arXiv 1607.00133)."""
 
+    extension_packages = ("opacus",)
+
     epsilon: PositiveFloat | None
     """The privacy budget; lower is more private. Empty for an ordinary run to compare with."""
     delta: float = Field(default=0.0001, gt=0, le=0.01)

@@ -20,6 +20,7 @@ class SwinUNETRConfig(NetworkConfig):
     """U-Net whose encoder is a transformer with shifted windows."""
 
     title = "Swin UNETR"
+    extension_packages = ("einops",)
     source = "Hatamizadeh 2022, Swin UNETR (arXiv 2201.01266)"
 
     channels: int = Field(default=24, gt=0, multiple_of=12)

@@ -20,6 +20,7 @@ class UNETRConfig(NetworkConfig):
     """A vision transformer as the encoder, and a convolutional decoder."""
 
     title = "UNETR"
+    extension_packages = ("einops",)
     source = "Hatamizadeh 2022, UNETR (arXiv 2103.10504)"
     # MONAI's normalisation for cross-attention, which is disabled.
     unused_parameters = ("vit.blocks.*.norm_cross_attn.*",)

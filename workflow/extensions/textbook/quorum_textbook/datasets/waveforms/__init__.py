@@ -22,6 +22,7 @@ class WaveformsSource(SourceConfig):
 
     title = "ECG recordings"
     citation = "pydicom's and PyWavelets' examples, MIT; Addison 2005 (10.1088/0967-3334/26/5/R01)"
+    extension_packages = ("PyWavelets",)
     sample_noun = "recording"
     owner_noun = "recording"
 
