@@ -29,9 +29,8 @@ def test_the_first_process_requeues_after_a_new_step(
     ("name", "left_s"), [("0a1b2c3d-0000-4000-8000-0123456789ab", 90_061), ("my_run.sh", None)]
 )
 def test_only_a_job_that_snakemake_submitted_is_timed(tmp_path, monkeypatch, name, left_s):
-    (tmp_path / "squeue").write_text("#!/bin/sh\necho 1-01:01:01\n")
+    (tmp_path / "squeue").write_text(f"#!/bin/sh\necho '1-01:01:01|{name}'\n")
     (tmp_path / "squeue").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setenv("SLURM_JOB_NAME", name)
     monkeypatch.setattr(slurm, "OWN_JOB_ID", "12")
     assert slurm.time_left_s() == left_s

@@ -5,7 +5,6 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
-from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
 from quorum.core.paths import portable_path
@@ -79,19 +78,14 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     owner = _owner_of(source)
     owner.number = earlier_number or secrets.token_hex(8)
     owner.root = owner.source()["root"]
-    owner.contents = _contents_of(source)
+    owner.contents = source.root_digest()
     write_text(marker, owner.model_dump_json(indent=1) + "\n")
     _history_file(owner.number, marker).touch()
 
 
 def _has_only_moved(owner: _Owner, source: SourceConfig) -> bool:
     is_same_kind = (owner.kind, owner.volumes) == (source.kind, source.volumes)
-    return is_same_kind and bool(owner.contents) and owner.contents == _contents_of(source)
-
-
-def _contents_of(source: SourceConfig) -> str | None:
-    root = source.root_folder
-    return content_digest([root]) if root and root in source.watched_folders() else None
+    return is_same_kind and bool(owner.contents) and owner.contents == source.root_digest()
 
 
 def _owner_of(source: SourceConfig) -> _Owner:

@@ -196,11 +196,13 @@ def has_job_ended(job_id: str) -> bool:
 
 def time_left_s() -> float | None:
     """Return the time until this job's limit; None without one, or if it isn't Snakemake's job."""
-    is_submitted = _SNAKEMAKE_JOB_NAME.search(os.environ.get("SLURM_JOB_NAME", ""))
-    if not (OWN_JOB_ID and is_submitted):
+    if not OWN_JOB_ID:
         return None
-    left_s = _seconds(_run(["squeue", "-h", "-j", OWN_JOB_ID, "-o", "%L"]).stdout.strip())
-    return left_s if math.isfinite(left_s) else None
+    # Inside Snakemake's job step, SLURM_JOB_NAME no longer holds the job's name.
+    listing = _run(["squeue", "-h", "-j", OWN_JOB_ID, "-o", "%L|%j"])
+    time_left, _, name = listing.stdout.strip().partition("|")
+    left_s = _seconds(time_left)
+    return left_s if _SNAKEMAKE_JOB_NAME.search(name) and math.isfinite(left_s) else None
 
 
 def requeue() -> None:

@@ -72,6 +72,14 @@ def test_newer_files_of_the_same_content_and_stray_ones_change_nothing(root):
     assert changed(before, digests(root)) == []
 
 
+def test_without_editable_files_any_change_in_the_root_changes_all_samples(root, monkeypatch):
+    monkeypatch.setattr("quorum.data.datasets.folder.FolderSource.editable_files", lambda *_: [])
+    write_two_cases(root)
+    before = digests(root)
+    write(root / "masks/b.nii.gz", box_mask(4))
+    assert changed(before, digests(root)) == ["a", "b"]
+
+
 def test_a_corrected_dicom_segmentation_changes_only_its_own_sample(root, monkeypatch):
     monkeypatch.chdir(root.parent)
     for number in (1, 2):

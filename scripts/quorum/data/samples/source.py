@@ -14,6 +14,7 @@ from pydantic import Field, JsonValue, PositiveFloat, PositiveInt
 from quorum.config.downloads import Download
 from quorum.config.samples import SamplesConfig
 from quorum.config.types import expand_path
+from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
@@ -180,6 +181,11 @@ class SourceConfig(Settings):
         if root is None or self.series_rule not in (None, "find_images"):
             return []
         return [root, root / self.volumes] if self.volumes else [root]
+
+    def root_digest(self) -> str | None:
+        """Return a digest of the contents of `root`, if it is among the `watched_folders`."""
+        root = self.root_folder
+        return content_digest([root]) if root and root in self.watched_folders() else None
 
     def study_defaults(self) -> Block:
         """Return study settings that suit the user's files, nested as in a configuration file.

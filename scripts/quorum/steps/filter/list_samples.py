@@ -11,7 +11,7 @@ import pandas as pd
 
 from quorum.config.samples import SamplesConfig
 from quorum.core.command_line import json_flag
-from quorum.core.content_digests import DigestCache, content_digest
+from quorum.core.content_digests import DigestCache
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import log_counts, progress
@@ -133,11 +133,8 @@ def _with_files_digests(
     listed: Sequence[ListedSample], source: SourceConfig, threads: int
 ) -> list[ListedSample]:
     """Return the samples, each with its `files_digest` and `image_digest`, if it has files."""
-    root = source.root_folder
-    if root is None:
-        return list(listed)
-    folder_digest = content_digest([root]) if root in source.watched_folders() else None
-    cache = DigestCache(root)
+    folder_digest = source.root_digest()
+    cache = DigestCache(source.root_folder or source.kind)
 
     def joint_digest(paths: Sequence[Path]) -> str | None:
         return sha256_text(" ".join(map(cache.digest, paths))) if paths else None
