@@ -74,7 +74,7 @@ class ComparedFolder:
             LOG.warning("warning: %s", warning)
         for name, folder in models.items():
             description = add_reader(description, name, folder)
-        facts = list_facts(description)
+        facts = list_facts(description, checks_labels=False)
         repeats = description.cases[0].legend.repeats
         people = (repeats[name][0] if name in repeats else name for name in description.readers)
         readers = [name for name in dict.fromkeys(people) if name not in models]

@@ -1,5 +1,7 @@
 """A case: one image of a folder, with its masks and all that is needed to read them."""
 
+import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
@@ -9,6 +11,7 @@ from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped, DropReason
 from quorum.folders.cuts import Cut
 from quorum.folders.declarations import instances_file
+from quorum.folders.findings import split_findings
 from quorum.folders.outlines import file_of
 from quorum.images.legend import Legend
 from quorum.images.tiff_files import side_files
@@ -83,6 +86,8 @@ class Case:
     """One file with all channels, or one per channel. If `is_series`, one series' UID each."""
     series_files: tuple[tuple[str, ...], ...] = ()
     """If the images are DICOM series: the files of each, relative to the root."""
+    instance_uid: str = ""
+    """If its image is a single DICOM file, such as an X-ray: that file's SOPInstanceUID."""
     masks: tuple[MaskSource, ...] = ()
     """A reader who has none for a structure didn't draw it. That differs from an empty mask."""
     field_of_view: str | None = None
@@ -113,6 +118,13 @@ class Case:
     def mask_files(self) -> list[str]:
         """The files of its masks, each once."""
         return list(dict.fromkeys(mask.path for mask in self.masks))
+
+    def target(self, names: Sequence[str]) -> list[float]:
+        """Return for each class or finding 1 if the case has it, 0 if not, and nan if unknown."""
+        if self.category:
+            return [float(name in split_findings(self.category)) for name in names]
+        answers = (self.labels.get(name) for name in names)
+        return [answer if isinstance(answer, float) else math.nan for answer in answers]
 
     def without_file(self, path: str, fault: Dropped) -> "Case":
         """Return the case with a mask file moved from `masks` to `unusable`."""

@@ -35,6 +35,8 @@ from quorum.folders.settings import (
     pattern_lines,
     read_settings,
 )
+from quorum.folders.shortcut_baseline import ShortcutBaseline
+from quorum.folders.shortcuts import find_shortcuts
 from quorum.folders.survey import CaseSurvey, ImageSurveyor, MaskSurveyor, MaskValues, survey_cases
 from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import Channel, Legend, Structure
@@ -124,6 +126,11 @@ class FolderDescription:
             if case_of.keys() >= set(group)
         }
         return {group: texts for group, texts in labels.items() if texts}
+
+    @functools.cached_property
+    def shortcuts(self) -> ShortcutBaseline | None:
+        """How well its labels can be predicted without anatomy, if that can be measured."""
+        return find_shortcuts(self.cases, self.surveys, self.copies)
 
     def scaled_like(self, earlier: Sequence[Channel]) -> "FolderDescription":
         """Return it with the scaling of an earlier study's channels, unless the user gave units."""

@@ -38,8 +38,11 @@ _GIVEN_KEYS = {
 _CHECK_OUTSIDE = "`quorum inspect` lists them; check that they are meant to be read"
 
 
-def list_facts(description: FolderDescription) -> list[Fact]:
-    """Return what is known of a folder. Cases and patients of DICOM files aren't named."""
+def list_facts(description: FolderDescription, *, checks_labels: bool = True) -> list[Fact]:
+    """Return what is known of a folder. Cases and patients of DICOM files aren't named.
+
+    Without `checks_labels`, it lacks the checks that only matter to a classifier.
+    """
     cases = description.cases
     origins = description.origins
     facts = [
@@ -71,12 +74,13 @@ def list_facts(description: FolderDescription) -> list[Fact]:
     facts += _unused_facts(description.files.with_role("unused"))
     facts += [Fact("warning", text, "check the roles") for text in description.warnings]
     facts += [Fact("warning", text, _CHECK_OUTSIDE) for text in description.outside_warnings]
-    facts += label_warnings(description)
+    if checks_labels:
+        facts += [*_shortcut_facts(description), *label_warnings(description)]
     return facts + [fact for model in description.models.values() for fact in model]
 
 
 def label_warnings(description: FolderDescription) -> list[Fact]:
-    """Return the reasons to distrust what a classifier learns from a folder."""
+    """Return a warning if duplicates of an image have conflicting labels."""
     warnings = []
     if contradictions := description.contradictions:
         text = f"{len(contradictions)} groups of duplicates have conflicting labels"
@@ -163,6 +167,15 @@ def _label_facts(description: FolderDescription) -> Iterator[Fact]:
         text = f"{num_positive} positive, {num_negative} negative, {num_unknown} unknown"
         yield Fact(f"finding {name}", text, origin)
     yield from table.label_facts
+
+
+def _shortcut_facts(description: FolderDescription) -> Iterator[Fact]:
+    if baseline := description.shortcuts:
+        text = f"an AUROC of {baseline.auroc:.2f} from {baseline.name}"
+        yield Fact("shortcut baseline", text, "cross-validated by patient; chance is 0.50")
+        if baseline.warning:
+            advice = "a model may learn this; test it on other data with `quorum evaluate`"
+            yield Fact("warning", baseline.warning, advice)
 
 
 def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:

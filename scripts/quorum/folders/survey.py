@@ -1,5 +1,6 @@
 """Read each file of a case once, and keep the few numbers that say what it holds."""
 
+import contextlib
 import json
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
@@ -10,6 +11,7 @@ from pathlib import Path
 from typing import Self, TypeVar
 
 import numpy as np
+from pydicom.dataset import Dataset
 
 from quorum.core.arrays import Array, FloatArray, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
@@ -17,6 +19,7 @@ from quorum.core.logs import progress
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
 from quorum.folders.copies import Fingerprint, central_slices, fingerprint
 from quorum.folders.cuts import WHITE, Cut, Scale, Shades, choose_cut
+from quorum.folders.file_table import may_be_dicom
 from quorum.folders.grids import (
     CaseGrid,
     Placement,
@@ -27,8 +30,10 @@ from quorum.folders.label_files import LabelFile, NeedsCut, channel_segment, rea
 from quorum.folders.outlines import NamedLabel
 from quorum.folders.reading import Headers, open_scans, read_grid, read_mask_headers, split_labels
 from quorum.folders.settings import open_question
+from quorum.images.dicom.files import read_identity
 from quorum.images.geometry import Geometry
 from quorum.images.legend import FIRST_COLOUR, Plane
+from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.orientation import find_orientation, upright_orientation
 from quorum.images.scans import Scan
@@ -146,6 +151,8 @@ class CaseSurvey:
     fingerprint: Fingerprint | None
     masks: dict[str, MaskValues] = field(default_factory=dict)
     """By path, for all usable files but DICOM's."""
+    scanner: str = ""
+    """The manufacturer and the model, if the image is DICOM."""
 
     @property
     def geometry(self) -> Geometry:
@@ -170,6 +177,8 @@ class SurveyedImage:
     """Those of its files, unless it is in DICOM series."""
     channels: tuple[ChannelValues, ...]
     fingerprint: Fingerprint | None
+    scanner: str
+    instance_uid: str
 
 
 class ImageSurveyor:
@@ -343,6 +352,7 @@ def _open_case(
     """Return a case with its grid and the survey of its image, or else as `dropped`."""
     try:
         image = images.survey(case)
+        case = replace(case, instance_uid=image.instance_uid)
         headers = image.headers
         if not case.images:
             headers = dict(read_mask_headers(case))
@@ -384,7 +394,22 @@ def _survey_image(case: Case, root: Path) -> SurveyedImage:
                 upright = upright_orientation(geometry).apply(values)
                 slab = upright[:, central_slices(upright.shape[1])]
                 image_print = fingerprint(slab, whole=upright[0])
-    return SurveyedImage(scans, headers, tuple(channels), image_print)
+    identity = _dicom_identity(case, root)
+    scanner = f"{identity.get('Manufacturer', '')} {identity.get('ManufacturerModelName', '')}"
+    instance_uid = "" if scans else str(identity.get("SOPInstanceUID") or "")
+    return SurveyedImage(
+        scans, headers, tuple(channels), image_print, scanner.strip(), instance_uid
+    )
+
+
+def _dicom_identity(case: Case, root: Path) -> Dataset:
+    """Return the header of a case's first image file; an empty one unless that is DICOM."""
+    with contextlib.suppress(BadFile):
+        if case.is_series:
+            return read_identity(root / case.series_files[0][0])
+        if case.images and may_be_dicom(case.images[0]):
+            return read_identity(case.images[0])
+    return Dataset()
 
 
 def _case_survey(case: Case, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
@@ -396,6 +421,7 @@ def _case_survey(case: Case, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey
         has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
         channels=image.channels,
         fingerprint=image.fingerprint,
+        scanner=image.scanner,
     )
 
 

@@ -2,6 +2,7 @@
 
 from quorum.core.data_kinds import DataKind
 from quorum.core.settings import Settings
+from quorum.folders.shortcut_baseline import ShortcutBaseline
 
 
 class HeldOutScore(Settings):
@@ -36,6 +37,8 @@ class ModelCard(Settings):
     """The fold and the seed of each network."""
     held_out: tuple[HeldOutScore, ...]
     """The study's scores of exactly these runs, if its results were at hand."""
+    shortcuts: ShortcutBaseline | None = None
+    """For a classifier: how well its study's labels can be predicted without anatomy."""
     ranking: str
     """How well the agreement of its runs has ranked a test set, in words."""
     versions: dict[str, str]

@@ -14,6 +14,7 @@ from quorum.core.logs import LOG
 from quorum.data.samples.sample import listed_id
 from quorum.data.samples.shards import SampleSet
 from quorum.folders.copies import Fingerprint, central_slices, find_copies, fingerprint
+from quorum.folders.shortcut_baseline import ShortcutBaseline
 
 NoduleSize: TypeAlias = Literal["large", "small"]
 
@@ -23,6 +24,8 @@ SMALL_DIAMETER_MM = 8.0
 MAX_SIGNED_BIAS: dict[NoduleSize, float] = {"large": 0.01, "small": 0.02}
 MAX_ABSOLUTE_BIAS: dict[NoduleSize, float] = {"large": 0.03}
 
+SHORTCUT_AUROC = "shortcut baseline, AUROC"
+SHORTCUT_ACCURACY = "shortcut baseline, accuracy"
 ALL_SHARDS = "all"
 """The scope of a check that isn't of a single shard."""
 
@@ -125,6 +128,16 @@ def check_patients(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
 def role_warning(text: str) -> Check:
     """Report a sign that files have the wrong role. The user gave the roles, so the run goes on."""
     return Check("roles of the files", ALL_SHARDS, True, None, None, f"warning: {text}")
+
+
+def shortcut_checks(baseline: ShortcutBaseline) -> list[Check]:
+    """Report how well the labels can be predicted without anatomy. There is no limit."""
+    values = {SHORTCUT_AUROC: baseline.auroc, SHORTCUT_ACCURACY: baseline.accuracy}
+    return [
+        Check(name, baseline.name, True, value, None, baseline.warning)
+        for name, value in values.items()
+        if value is not None
+    ]
 
 
 def check_copies(fingerprints: Mapping[str, Fingerprint], part_of: Mapping[str, str]) -> Check:

@@ -19,6 +19,7 @@ from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 from quorum.core.yaml_files import Block
+from quorum.folders.shortcut_baseline import ShortcutBaseline
 from quorum.images.legend import Legend
 
 if TYPE_CHECKING:
@@ -264,6 +265,10 @@ class SourceConfig(Settings):
     def role_warnings(self) -> tuple[str, ...]:
         """Return the signs that some of the user's files have the wrong role, without paths."""
         return ()
+
+    def shortcuts(self) -> ShortcutBaseline | None:
+        """Return how well the user's labels can be predicted without anatomy, if that is known."""
+        return None
 
     def legend(self) -> Legend:
         """Return the channels' units, the structures' labels and the readers' names, if known."""

@@ -74,6 +74,8 @@ _IDENTITY_KEYWORDS = (
     *INFO_KEYWORDS,
     "SOPClassUID",
     "SOPInstanceUID",
+    "Manufacturer",
+    "ManufacturerModelName",
     "QualityControlImage",
     "Rows",
     # What a SEG or RTSTRUCT segments, and in which series.

@@ -7,7 +7,10 @@ import pandas as pd
 
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table
+from quorum.data.samples.description import read_description
+from quorum.folders.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
+from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.ranking import describe_ranking
@@ -29,6 +32,7 @@ def make_card(ensemble: Ensemble) -> ModelCard:
         num_training_patients=_num_training_patients(files),
         runs=tuple(_describe_run(model.run) for model in ensemble.models),
         held_out=tuple(_held_out_scores(run.experiment.name, files)),
+        shortcuts=_shortcuts(ensemble),
         ranking=_ranking_verdict(ensemble),
         versions={name: version for name, version in installed_versions().items() if version},
     )
@@ -82,6 +86,14 @@ def _scores(rows: pd.DataFrame, subject_column: str) -> list[HeldOutScore]:
         )
         for row in rows.to_dict("records")
     ]
+
+
+def _shortcuts(ensemble: Ensemble) -> ShortcutBaseline | None:
+    task = ensemble.run.settings.task
+    results = ensemble.results_folder
+    if results and isinstance(task, ClassificationConfig) and task.label == "class":
+        return read_description(results / "list_samples" / "description.json").shortcuts
+    return None
 
 
 def _ranking_verdict(ensemble: Ensemble) -> str:

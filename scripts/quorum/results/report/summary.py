@@ -59,6 +59,7 @@ class MainResult:
         is_share: Whether the values are shares, to be shown in percent.
         baseline: What is reached without learning from the images; higher values are better.
         other_intervals: Those of the numbers in `answer` that are no row's value, as phrases.
+        caution: Why a good score may mislead, as a phrase.
     """
 
     experiment: str
@@ -74,6 +75,7 @@ class MainResult:
     is_share: bool = False
     baseline: ResultRow | None = None
     other_intervals: Sequence[str] = ()
+    caution: str = ""
 
     @property
     def shortfall(self) -> str:

@@ -99,6 +99,8 @@ def check_samples(
             results.append(checks.check_copies(shard_checks.fingerprints, parts.to_dict()))
     described = read_description(description)
     results += map(checks.role_warning, described.role_warnings)
+    if described.shortcuts:
+        results += checks.shortcut_checks(described.shortcuts)
     are_nodules = bool(shard_checks.volume_rows)
     if are_nodules:
         results += checks.check_volumes(volumes)

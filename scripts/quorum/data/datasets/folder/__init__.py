@@ -15,6 +15,7 @@ from quorum.data.samples.fields import SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.folders.settings import FolderSettings, read_settings
+from quorum.folders.shortcut_baseline import ShortcutBaseline
 from quorum.images.legend import Channel, Legend
 
 if TYPE_CHECKING:
@@ -156,6 +157,10 @@ class FolderSource(FolderSettings, CaseSource):
         warnings = [*description.warnings, *description.outside_warnings]
         warnings += [fact.value for fact in label_warnings(description)]
         return tuple(map(without_example, warnings))
+
+    def shortcuts(self) -> ShortcutBaseline | None:
+        """Return how well the labels can be predicted from the files' size, site and the like."""
+        return self._description.shortcuts
 
     def legend(self) -> Legend:
         """Return the folder's channels, structures and readers."""

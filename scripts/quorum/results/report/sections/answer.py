@@ -78,6 +78,7 @@ class MainResults(Section):
             return None
         tag = label_of(self.inputs.data_kind).tag
         lines = [f"warning: {answer.warning}" for answer in answers if answer.warning]
+        lines += [f"warning: {each.result.caution}" for each in answers if each.result.caution]
         lines += [answer.console_line(tag) for answer in answers]
         return Content(
             files=[File(RESULT_LINES, "".join(f"{line}\n" for line in lines))],
@@ -131,6 +132,8 @@ class MainResults(Section):
         figure = result.figure or _draw_intervals(name, title, rows)
         num_omitted = len(result.rows) - len(rows)
         note = result.note
+        if result.caution:
+            note = f"Warning: {result.caution}. {note}"
         if math.isnan(rows[0].estimate.low) and 0 < (result.num_patients or 0) < MIN_PATIENTS:
             note += f" An interval needs at least {MIN_PATIENTS} scored {self.terms.patients}."
         return Answer(

@@ -1,9 +1,13 @@
 """Classes: the accuracy or the AUROC, beside what is reached without the images."""
 
+from dataclasses import replace
+
 import pandas as pd
 
 from quorum.core.bootstrap import Estimate
+from quorum.data.samples.checks import SHORTCUT_ACCURACY, SHORTCUT_AUROC
 from quorum.inference.diagnostic_measures import ALL_CLASSES
+from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_percent
@@ -39,8 +43,27 @@ class ClassificationSummary(Summary):
         experiment = self.inputs.main_experiment(pooled["experiment"])
         rows = pooled[pooled["experiment"] == experiment]
         if "accuracy" in _estimates(rows, ALL_CLASSES):
-            return self._accuracy(pooled, rows, experiment)
-        return self._auroc(pooled, rows, experiment)
+            return self._with_shortcuts(self._accuracy(pooled, rows, experiment), SHORTCUT_ACCURACY)
+        return self._with_shortcuts(self._auroc(pooled, rows, experiment), SHORTCUT_AUROC)
+
+    def _with_shortcuts(self, result: MainResult, check_name: str) -> MainResult:
+        """Add the shortcut baseline, if it was measured for the labels that the model predicts."""
+        checks = self.inputs.tables.get("checks")
+        if checks is None or check_name not in set(checks["check"]):
+            return result
+        task = self.inputs.study.experiment(result.experiment).settings.task
+        if not (isinstance(task, ClassificationConfig) and task.label == "class"):
+            return result
+        check = checks[checks["check"] == check_name].fillna({"detail": ""}).iloc[0]
+        baseline = ResultRow(check["scope"], without_interval(check["value"]))
+        value = format_percent(baseline.value) if result.is_share else f"{baseline.value:.2f}"
+        comparison, separator, details = result.answer.partition("; ")
+        return replace(
+            result,
+            answer=f"{comparison}, {baseline.name} **{value}**{separator}{details}",
+            rows=[result.rows[0], baseline, *result.rows[1:]],
+            caution=check["detail"],
+        )
 
     def _accuracy(self, pooled: pd.DataFrame, rows: pd.DataFrame, experiment: str) -> MainResult:
         """Return an experiment's accuracy, beside that of always answering the commonest class.
