@@ -66,6 +66,7 @@ nav:
           - guides/public-data.md
           - guides/compare-settings.md
           - guides/classifier.md
+          - guides/classifier-options.md
           - guides/write-up.md
           - guides/notebook.md
           - guides/reproduce-papers.md

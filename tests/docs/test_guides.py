@@ -16,6 +16,7 @@ import yaml
 from cohort_factory import write_chest_series
 from dicom_factory import write_series
 from guides import DOCS, is_runnable, run_page
+from labelled_folders import save
 from learning import assert_segmenter_learned
 from plain_dice import dice
 from workflow_copy import (
@@ -42,6 +43,7 @@ WITHOUT_RESULTS = [
     "guides/snakemake.md",
 ]
 WITH_OWN_TEST = [
+    "guides/classifier-options.md",
     "guides/classifier.md",
     "guides/extension.md",
     "guides/manage-runs.md",
@@ -148,14 +150,38 @@ def test_the_guide_to_runs_works(finished_clone):
     run_page(DOCS / "guides/manage-runs.md", finished_clone)
 
 
+@pytest.mark.slow
+def test_the_guides_classifier_learns_and_passes_its_external_test(tmp_path):
+    clone = copy_project(tmp_path / "quorum")
+    write_lesions(clone / "my_lesions", range(50))
+    # The first two patients are also in the training.
+    write_lesions(clone / "other_hospital", range(48, 62))
+    run_page(DOCS / "guides/classifier.md", clone, train="steps with report")
+
+    for name, num_scored in (("external", 12), ("external_onnx", 14)):
+        summary = pd.read_csv(clone / name / "summary.csv")
+        auroc = summary[summary["site"].isna()].set_index("measure").loc["auroc"]
+        assert (auroc["of"], auroc["num_samples"]) == ("malignant", num_scored)
+        assert auroc["value"] > 0.9
+        assert auroc["internal"] > 0.9
+    results = clone / "results/studies/my_lesions"
+    cards = "".join(
+        path.read_text(encoding="utf-8") for path in results.glob("write_cards/**/*.md")
+    )
+    for text in (report_text(results), cards):
+        assert "site alone" in text
+        assert "possible shortcut" in text
+    assert "training data" in (clone / "external_onnx/index.html").read_text(encoding="utf-8")
+
+
 @pytest.mark.release
-def test_the_guide_to_classifiers_works(clone):
+def test_the_guide_to_other_classifiers_works(clone):
     change(clone / "config/config.yaml", yaml.safe_load(TINY))
     # Each of these has a suspicious nodule and an unsuspicious one; the default four don't.
     patients = ["LIDC-IDRI-0052", "LIDC-IDRI-0031", "LIDC-IDRI-0067", "LIDC-IDRI-0188"]
     change(clone / "config/config.yaml", {"select_nodules": {"patients": patients}})
     change(clone / "config/experiments/classification/suspicion.yaml", FEW_STEPS)
-    run_page(DOCS / "guides/classifier.md", clone)
+    run_page(DOCS / "guides/classifier-options.md", clone)
 
 
 @pytest.mark.slow
@@ -234,6 +260,19 @@ def scan_with_lesion(seed: int) -> tuple[np.ndarray, np.ndarray]:
 def highest_rate(project: Path, experiment: str) -> float:
     history = pd.read_csv(project / f"results/train_model/{experiment}/fold0_seed0/history.csv")
     return history["learning_rate"].max()
+
+
+def write_lesions(folder: Path, patients: range):
+    """Write an image per patient. Malignant ones have a bright square, and most are from Bern."""
+    rows = ["patient,diagnosis,site"]
+    for number in patients:
+        is_malignant = number % 2
+        image = np.random.default_rng(number).integers(40, 120, (32, 32), np.uint8)
+        image[10:22, 10:22] += 120 * is_malignant
+        save(folder / f"P{number:03d}/left.png", image)
+        site = "Bern" if is_malignant or number % 10 == 0 else "Graz"
+        rows.append(f"P{number:03d},{('benign', 'malignant')[is_malignant]},{site}")
+    (folder / "labels.csv").write_text("\n".join(rows))
 
 
 def write_volume(path: Path, values):

@@ -17,7 +17,9 @@ def one_hot(classes):
 def test_the_property_that_gives_the_class_away_is_named(tmp_path, suspect):
     values = dict.fromkeys(["size", "site", "scanner"], "0011" * 6) | {suspect: "01" * 12}
     columns = {"class": "ab" * 12, "Hospital": values["site"], "Manufacturer": values["scanner"]}
-    save_labelled(tmp_path, columns, lambda number: photo(number)[: 30 + int(values["size"][number])])
+    save_labelled(
+        tmp_path, columns, lambda number: photo(number)[: 30 + int(values["size"][number])]
+    )
     description = describe(tmp_path)
     assert description.shortcuts.suspects == {suspect: 1.0}
     assert description.shortcuts.auroc == description.shortcuts.accuracy == 1

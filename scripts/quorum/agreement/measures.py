@@ -292,6 +292,12 @@ class Measure:
         return next(column for column in load_schema("scores").columns if column.name == self.name)
 
 
+def diagonal_mm(shape: ArrayLike, spacing_mm: ArrayLike) -> float:
+    """Return the length of a grid's diagonal. An axis of one voxel, as z in 2D, doesn't count."""
+    sides_mm = np.multiply(shape, spacing_mm, dtype=float)
+    return float(np.linalg.norm(sides_mm[np.array(shape) > 1]))
+
+
 def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
     """Return the fraction of both surfaces' area that is within a distance of the other surface.
 

@@ -89,6 +89,12 @@ SUBCOMMANDS = {
         "predict",
         first_flag="--images",
     ),
+    "evaluate": Subcommand(
+        "score your trained models on labelled images from elsewhere",
+        "quorum.cli.evaluate",
+        "evaluate",
+        first_flag="--folder",
+    ),
     "page": Subcommand(
         "write a page that reads chest CTs in any browser",
         "quorum.cli.write_page",

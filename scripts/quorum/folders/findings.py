@@ -6,6 +6,8 @@ from collections.abc import Collection
 
 SEPARATOR = "|"
 """What is between the findings of one image, in all of Quorum's tables."""
+NO_FINDING = re.compile(r"normal|healthy|negative|none|no[_ -]?findings?", re.IGNORECASE)
+"""The words for an image that has none of the findings."""
 
 # These are also part of names, as in `Gleason 3+4` and `carcinoma, NOS`.
 _DOUBTFUL_SEPARATORS = ";,+"

@@ -82,7 +82,8 @@ def find_findings(columns: Columns) -> list[str]:
 
 def rename_line(new_names: Mapping[str, str | None], settings: FolderSettings) -> str:
     """Return the line of a quorum.yaml that renames some classes, besides those that it does."""
-    renamed = {**(settings.rename_classes or {}), **new_names}
+    earlier = (settings.rename_classes or {}).items()
+    renamed = {old: new and new_names.get(new, new) for old, new in earlier} | dict(new_names)
     return f"rename_classes: {json.dumps(renamed, ensure_ascii=False)}"
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from quorum.core.errors import Dropped, DropReason, InputError
-from quorum.core.files import atomic_folder, remove, sha256_file, sha256_text, write_text
+from quorum.core.files import atomic_folder, remove, sha256_file, sha256_text
 from quorum.core.logs import LOG, progress
 from quorum.core.tables import Row, write_table
 from quorum.folders.cases import Case
@@ -58,7 +58,7 @@ class Batch:
         """
         unfinished = out_folder.resolve().with_name(f".{out_folder.resolve().name}.unfinished")
         folders = {case.name: unfinished / self._digest(case) for case in self.cases}
-        with atomic_folder(out_folder, kind="predict") as folder:
+        with atomic_folder(out_folder, kind=page.kind) as folder:
             excluded = self._predict_all(folders, page)
             if not page.cases:
                 remove(unfinished)
@@ -72,7 +72,7 @@ class Batch:
                 files = folders[result.name] / _FILES
                 shutil.copytree(files, folder, copy_function=_link_or_copy, dirs_exist_ok=True)
             tables = self._write_tables(page.cases, excluded, folder)
-            write_text(folder / "index.html", page.render(excluded, tables))
+            page.write(folder, excluded, tables)
         remove(unfinished)
         return excluded
 

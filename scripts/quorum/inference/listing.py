@@ -13,6 +13,7 @@ from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
 from quorum.folders.declarations import read_declaration
+from quorum.folders.description import FolderDescription
 from quorum.folders.file_table import (
     FileRow,
     FileTable,
@@ -101,6 +102,28 @@ def list_images(
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
     return cases
+
+
+def fit_to_model(folder: FolderDescription, model: ModelDescription) -> list[Case]:
+    """Return all cases of a labelled folder, with their images as `list_images` would give them."""
+    names = {case.name for case in folder.cases}
+    rows = [replace(row) for row in folder.files.with_role("image") if row.case in names]
+    query = FolderQuery(folder.root, folder.settings)
+    listed = _image_cases(FileTable(rows, folder.files.origin), query, model)
+    image_of = {image.name: image for image in listed}
+    cases = []
+    for case in folder.cases:
+        image = image_of[case.name]
+        fitted = replace(
+            case,
+            images=image.images,
+            series_files=image.series_files,
+            channel_names=image.channel_names,
+            assumptions=image.assumptions,
+            dropped=image.dropped,
+        )
+        cases.append(fitted)
+    return [*cases, *folder.excluded]
 
 
 def channel_sources(case: Case, root: Path, model: ModelDescription) -> str:
@@ -279,6 +302,11 @@ def _with_cases(table: FileTable, query: FolderQuery) -> FileTable:
 
 def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> list[Case]:
     """Return the cases of a table's images, and an excluded one for each other image file."""
+    cases = _image_cases(table, query, model)
+    return [*cases, *_skipped_files(table, query), *_unmatched_dicom(table, query)]
+
+
+def _image_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> list[Case]:
     names = _channel_names(model)
     declared = list(query.settings.channels or read_declaration(query.root).channel_names)
     rows_by_case = defaultdict(list)
@@ -295,7 +323,7 @@ def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> 
 
     in_order = query.settings.replace(channels=dict.fromkeys(names, ""))
     modality_of = {row.series: row.modality for row in table.rows if row.series}
-    cases = [
+    return [
         replace(
             case,
             patient=case.name,
@@ -306,7 +334,6 @@ def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> 
         )
         for case in to_cases(table, replace(query, settings=in_order))
     ]
-    return [*cases, *_skipped_files(table, query), *_unmatched_dicom(table, query)]
 
 
 def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Sequence[str]) -> bool:

@@ -12,6 +12,7 @@ import jinja2
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
+from quorum.core.files import write_text
 from quorum.folders.cases import Case
 from quorum.folders.preview.planes import Outline, contour_colors, draw_planes
 from quorum.folders.reading import CaseImage
@@ -39,6 +40,9 @@ class ShownEnsemble(NamedTuple):
 class ReviewPage:
     """Keeps the cases in the order in which to check them, with pictures of the first ones."""
 
+    kind = "predict"
+    """The command that writes it, which replaces no other command's folder."""
+
     def __init__(
         self, ensembles: Sequence[ShownEnsemble], contour_names: Sequence[str], max_pictured: int
     ) -> None:
@@ -47,24 +51,27 @@ class ReviewPage:
         self._legend = Legend(structures=tuple(map(Structure, contour_names)))
         self._max_pictured = max_pictured
 
+    def order(self, case: CaseResult) -> tuple[bool, float, str]:
+        """Return an image's sort key: those with warnings first, then the most doubtful."""
+        quality = math.inf if case.expected_quality is None else case.expected_quality
+        return not case.warnings, quality, case.name
+
     def shows_pictures_of(self, case: CaseResult) -> bool:
         """Return whether an image would be among the first ones, if it were added now."""
-        return (
-            bisect.bisect(self.cases, _review_order(case), key=_review_order) < self._max_pictured
-        )
+        return bisect.bisect(self.cases, self.order(case), key=self.order) < self._max_pictured
 
     def add(self, case: CaseResult) -> None:
         """Add an image."""
         if not self.shows_pictures_of(case):
             case = case._replace(pictures=())
-        bisect.insort(self.cases, case, key=_review_order)
+        bisect.insort(self.cases, case, key=self.order)
         if len(self.cases) > self._max_pictured:
             self.cases[self._max_pictured] = self.cases[self._max_pictured]._replace(pictures=())
 
-    def render(self, excluded: Mapping[str, DropReason], files: Sequence[str]) -> str:
-        """Return the page as HTML, with links to some files."""
+    def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
+        """Write index.html into a folder, with links to some files."""
         template = _templates().get_template("index.html.j2")
-        return template.render(
+        page = template.render(
             style=read_style() + read_style("gallery.css"),
             ensembles=self._ensembles,
             cases=self.cases,
@@ -76,6 +83,7 @@ class ReviewPage:
             has_warnings=any(case.warnings for case in self.cases),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
         )
+        write_text(folder / "index.html", page)
 
 
 def draw_contours(
@@ -99,8 +107,3 @@ def draw_contours(
 @functools.cache
 def _templates() -> jinja2.Environment:
     return open_templates(_TEMPLATES, is_html=True)
-
-
-def _review_order(case: CaseResult) -> tuple[bool, float, str]:
-    quality = math.inf if case.expected_quality is None else case.expected_quality
-    return not case.warnings, quality, case.name

@@ -13,6 +13,8 @@ FILE_BY_TABLE = {
     "classified_images": "classes.csv",
     "predicted_boxes": "boxes.csv",
     "predicted_ratings": "ratings.csv",
+    "evaluated_classes": "class_scores.csv",
+    "evaluated_structures": "structure_scores.csv",
 }
 
 

@@ -96,8 +96,13 @@ def summarize_content(samples: SampleSet, index: int) -> ContentSummary:
         num_uncovered_vox=int(num_structures[masks.values[~is_covered]].sum()),
         min_intensity=float(intensities.min()) if intensities.size else 0,
         max_intensity=float(intensities.max()) if intensities.size else 0,
-        fingerprint=_fingerprint(image) if is_real_image else None,
+        fingerprint=image_fingerprint(image) if is_real_image else None,
     )
+
+
+def image_fingerprint(image: Array) -> Fingerprint | None:
+    """Return what finds the duplicates of a sample's image (channel, z, y, x)."""
+    return fingerprint(image[:, central_slices(image.shape[1])])
 
 
 def measure_masks(cubes: SampleSet, index: int) -> MaskSizes:
@@ -340,10 +345,6 @@ def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]
         limit = MAX_ABSOLUTE_BIAS[size]
         checks.append(check_mean("volume, absolute", np.abs(errors), limit, f"|{formula}|"))
     return checks
-
-
-def _fingerprint(image: Array) -> Fingerprint | None:
-    return fingerprint(image[:, central_slices(image.shape[1])])
 
 
 def _expect_none(check: str, scope: str, offenders: Sequence[str], meaning: str) -> Check:

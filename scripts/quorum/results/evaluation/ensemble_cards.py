@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pandas as pd
 
+from quorum.agreement.measures import STORED_MEASURES
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table
 from quorum.data.samples.description import read_description
@@ -70,7 +71,8 @@ def _held_out_scores(experiment: str, files: Sequence[Path]) -> list[HeldOutScor
     if is_current(path := results / "compare_experiments" / "summary.csv"):
         rows = read_table(path, "summary").replace({"subset": {"whole": _ALL}})
         rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]
-        return _scores(rows[rows["measure"] == "dice"], "subset")
+        measures = [measure.name for measure in STORED_MEASURES]
+        return _scores(rows[rows["measure"].isin(measures)], "subset")
     return []
 
 

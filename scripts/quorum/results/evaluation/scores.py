@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.agreement.consensus import consensus_mask, majorities_of_others
-from quorum.agreement.measures import MEASURES, GridMask, MaskPair
+from quorum.agreement.measures import MEASURES, GridMask, MaskPair, diagonal_mm
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
 from quorum.core.tables import Row
@@ -81,12 +81,6 @@ def reader_comparisons(references: Iterable[str]) -> list[tuple[str, str]]:
         *((reader, CONSENSUS) for reader in readers),
         *itertools.combinations(readers, 2),
     ]
-
-
-def diagonal_mm(shape: ArrayLike, spacing_mm: ArrayLike) -> float:
-    """Return the length of a grid's diagonal. An axis of one voxel, as z in 2D, doesn't count."""
-    sides_mm = np.multiply(shape, spacing_mm, dtype=float)
-    return float(np.linalg.norm(sides_mm[np.array(shape) > 1]))
 
 
 def score_structure(

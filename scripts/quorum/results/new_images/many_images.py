@@ -47,11 +47,15 @@ class LoadedModels(NamedTuple):
         Raises:
             InputError: If no case suits the models, or the folder can't be written.
         """
+        page = ReviewPage(self.shown, self.contour_names, max_pictured)
+        excluded = self.batch(cases, root).predict(page, out_folder)
+        return page.cases, excluded
+
+    def batch(self, cases: Sequence[Case], root: Path) -> Batch:
+        """Return what predicts some cases, and resumes only with the same models and options."""
         states = [(path.stat().st_size, path.stat().st_mtime_ns) for path in self.files]
         recipe = sha256_text(repr((current_provenance(), states)))
-        page = ReviewPage(self.shown, self.contour_names, max_pictured)
-        excluded = Batch(cases, root, self.read, recipe).predict(page, out_folder)
-        return page.cases, excluded
+        return Batch(cases, root, self.read, recipe)
 
 
 def load_for_many_images(
@@ -70,13 +74,16 @@ def load_for_many_images(
     """
     ignore_pydicom_warnings()
     if files := exported_files(locations):
-        return _for_whole_images(load_onnx_predictor(files, threads), files, outputs)
+        return for_whole_images(load_onnx_predictor(files, threads), files, outputs)
     return _load_with_torch(locations, outputs, points_lps_mm, threads)
 
 
-def _for_whole_images(
-    predictor: Predictor, files: Sequence[Path], outputs: Outputs
-) -> LoadedModels:
+def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outputs) -> LoadedModels:
+    """Return a predictor, which was read from some files, ready for a `Batch`.
+
+    Raises:
+        InputError: If it doesn't give one of the outputs.
+    """
     _require_models_for(outputs, bool(predictor.segmenter), bool(predictor.classifier))
     classifier = predictor.classifier
     if outputs.heat_maps and classifier and not classifier.networks.has_heat_maps:
@@ -113,7 +120,7 @@ def _load_with_torch(
     ensembles = load_ensembles(locations)
     files = [path for ensemble in ensembles for path in ensemble.files]
     if not is_for_nodules(ensembles[0].models[0]):
-        return _for_whole_images(to_predictor(ensembles), files, outputs)
+        return for_whole_images(to_predictor(ensembles), files, outputs)
 
     from quorum.results.new_images.nodules import NodulePredictor
 

@@ -44,6 +44,12 @@ class Ensemble:
         return self.run.experiment.name
 
     @property
+    def results_folder(self) -> Path | None:
+        """The results of its study, unless its files were taken out of these."""
+        folder = self.files[0].resolve().parent.parent.parent.parent
+        return folder if (folder / "list_samples" / "description.json").is_file() else None
+
+    @property
     def kind(self) -> Kind:
         """What it predicts."""
         kind = kind_of(self.models[0])

@@ -1,6 +1,5 @@
 """Read a classifier's targets from the samples' columns."""
 
-import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -11,10 +10,9 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.findings import split_findings
+from quorum.folders.findings import NO_FINDING, split_findings
 
 _FIX = "correct task.label"
-_NO_FINDING = re.compile(r"normal|healthy|negative|none|no[_ -]?findings?", re.IGNORECASE)
 
 
 class Labels(NamedTuple):
@@ -95,7 +93,7 @@ def read_findings(samples: SampleSet, label: str | Sequence[str]) -> Labels | No
     combined = {name for own in findings if len(own) > 1 for name in own}
     if not combined:
         return None
-    alone = {name for own in findings for name in own if not _NO_FINDING.fullmatch(name)}
+    alone = {name for own in findings for name in own if not NO_FINDING.fullmatch(name)}
     classes = sorted(combined | alone, key=_numeric_order)
     target = np.array([[name in own for name in classes] for own in findings], np.float32)
     target[[not own for own in findings]] = np.nan

@@ -1,0 +1,80 @@
+"""The command `quorum evaluate`."""
+
+import os
+from pathlib import Path
+
+import tyro
+
+from quorum.core.files import check_replaceable
+from quorum.core.logs import LOG
+from quorum.core.provenance import command
+from quorum.core.terminal import say
+from quorum.folders.description import describe_folder
+from quorum.folders.settings import settings_from_flags
+from quorum.folders.summary import summarize
+from quorum.inference.batch import count_reasons
+from quorum.inference.external_test.page import ExternalTestPage
+from quorum.results.new_images.external_test import load_models, prepare_test
+
+_NUM_CPUS = os.cpu_count() or 1
+# Of single classes and structures, the console gives only these.
+_MAIN_MEASURES = ("AUROC", "sensitivity", "specificity", "Dice")
+
+
+@command
+def evaluate(
+    *,
+    folder: Path,
+    models: list[Path],
+    out_folder: Path = Path("external"),
+    images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    description: Path | None = None,
+    max_cases: int = 24,
+    threads: int = _NUM_CPUS,
+) -> None:
+    """Score a classifier or a segmenter on labelled images from elsewhere: an external test.
+
+    The folder is read as in training, and predicted as by `quorum predict`. The measures are the
+    study's, at the model's own thresholds, over all cases and by site. If the command is
+    interrupted, run it again: it goes on where it was.
+
+    Args:
+        folder: Images with classes or masks, in any layout that training takes.
+        models: Files of quorum export onnx, which need no PyTorch. Or a study's results: then
+            images that the model learned from are recognised, and excluded.
+        out_folder: It gets index.html, summary.csv, each case's scores, and the predictions.
+        images: A pattern of the images' paths, such as `{site}/{class}/{case}.png`. Repeat the flag
+            for more patterns.
+        masks: A pattern of the masks' paths, such as `masks/{case}.png`; likewise.
+        description: A file like the folder's quorum.yaml, which overrides that.
+        max_cases: Most images to show pictures of.
+        threads: Number of threads.
+
+    Raises:
+        InputError: If the folder's labels aren't the model's, or no case can be scored.
+    """
+    check_replaceable(out_folder)
+    threads = max(threads, 1)
+    loaded = load_models(models, threads)
+    settings = settings_from_flags(description, images, masks)
+    described = describe_folder(folder, settings, threads=threads)
+    described.require_cases()
+    say(*summarize(described))
+    test = prepare_test(loaded, described)
+    page = ExternalTestPage(test.predictor, described, test.warnings, max(max_cases, 0))
+    excluded = test.batch.predict(page, out_folder)
+    for line in [*test.warnings, *count_reasons(excluded)]:
+        LOG.warning("warning: %s", line)
+    _print_results(page, num_excluded=len(excluded))
+    say("", f"Open {out_folder / 'index.html'}")
+
+
+def _print_results(page: ExternalTestPage, num_excluded: int) -> None:
+    if num_warned := sum(bool(case.warnings) for case in page.cases):
+        LOG.warning("warning: %d predictions have warnings; cases.csv lists them", num_warned)
+    say("", f"{len(page.cases)} of {len(page.cases) + num_excluded} cases are scored")
+    for experiment, table in page.tables().items():
+        is_printed = (table["of"] == table["of"].iloc[0]) | table["measure"].isin(_MAIN_MEASURES)
+        say("", f"{experiment}, with 95 % intervals:", is_bold=True)
+        say(*table[is_printed].to_string(index=False).splitlines())

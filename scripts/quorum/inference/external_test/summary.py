@@ -1,0 +1,77 @@
+"""The measures of an external test, over all cases and by site, beside the internal ones."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+import pandas as pd
+
+from quorum.agreement.measures import STORED_MEASURES
+from quorum.agreement.tables import BOOTSTRAP, mean_over_cases
+from quorum.core.tables import Row, make_table
+from quorum.inference import diagnostic_measures
+from quorum.inference.card import ModelCard
+from quorum.inference.description import ClassifierDescription
+from quorum.inference.diagnostic_measures import ALL_CLASSES
+from quorum.inference.external_test.scoring import CLASS_SCORES, STRUCTURE_SCORES
+from quorum.inference.predictor import Predictor
+from quorum.inference.results import CaseResult
+
+SUMMARY = "external_summary"
+
+
+def summarize(results: Sequence[CaseResult], predictor: Predictor) -> pd.DataFrame:
+    """Return the table `SUMMARY`, from the results of a `Scorer`."""
+    in_order = sorted(results, key=lambda result: result.name)
+    rows = []
+    for model, card in zip(predictor.models, predictor.cards, strict=True):
+        table = STRUCTURE_SCORES
+        measure: Callable[[pd.DataFrame], list[Row]] = _measure_structures
+        if isinstance(model, ClassifierDescription):
+            table = CLASS_SCORES
+            measure = partial(_measure_classes, is_exclusive=model.is_exclusive)
+        scores = pd.DataFrame([row for result in in_order for row in result.rows.get(table, ())])
+        if scores.empty:
+            continue
+        model_rows = [row | _internal(row, card) for row in measure(scores)]
+        sites = scores["site"].fillna("unknown")
+        if sites.nunique() > 1:
+            for site, site_scores in scores.groupby(sites):
+                model_rows += [row | {"site": site} for row in measure(site_scores)]
+        rows += [row | {"experiment": model.name} for row in model_rows]
+    return make_table(rows, SUMMARY).round(4)
+
+
+def _measure_classes(scores: pd.DataFrame, *, is_exclusive: bool) -> list[Row]:
+    summary = diagnostic_measures.summarize(
+        scores.assign(sample_id=scores["image"], fold=0, seed=0),
+        resamples=BOOTSTRAP.resamples,
+        seed=BOOTSTRAP.seed,
+        is_exclusive=is_exclusive,
+    )
+    pooled = summary[summary["fold"].isna()].rename(columns={"class": "of"})
+    columns = ["of", "measure", "value", "low", "high", "num_samples", "num_patients"]
+    rows: list[Row] = pooled[columns].to_dict("records")
+    return rows
+
+
+def _measure_structures(scores: pd.DataFrame) -> list[Row]:
+    scores = scores.rename(columns={"image": "case"})
+    subsets = dict(list(scores.groupby("structure", sort=False)))
+    if len(subsets) > 1:
+        subsets = {ALL_CLASSES: scores, **subsets}
+    return [
+        {"of": name, "measure": measure.name, **mean_over_cases(rows, measure.name).as_row()}
+        for name, rows in subsets.items()
+        for measure in STORED_MEASURES
+    ]
+
+
+def _internal(row: Row, card: ModelCard) -> Row:
+    """Return the card's figure for a row's measure, if it has one."""
+    scores = {score.of: score for score in card.held_out if score.measure == row["measure"]}
+    # A card doesn't name the only structure of its model.
+    score = scores[ALL_CLASSES] if list(scores) == [ALL_CLASSES] else scores.get(str(row["of"]))
+    if score is None:
+        return {}
+    low, high = score.interval or (None, None)
+    return {"internal": score.value, "internal_low": low, "internal_high": high}

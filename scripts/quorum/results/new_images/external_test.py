@@ -1,0 +1,154 @@
+"""Set up `quorum evaluate`: the models, the matching of labels, and the cases to score."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from quorum.core.errors import InputError
+from quorum.folders.cases import Case
+from quorum.folders.description import FolderDescription
+from quorum.folders.facts import joined
+from quorum.folders.settings import SETTINGS_FILE
+from quorum.inference.batch import Batch
+from quorum.inference.external_test.matching import match_classes, match_structures
+from quorum.inference.external_test.scoring import Scorer
+from quorum.inference.listing import fit_to_model
+from quorum.inference.onnx_file import load_onnx_predictor
+from quorum.inference.predictor import Outputs, Predictor
+from quorum.results.new_images.many_images import for_whole_images
+from quorum.results.new_images.predictors import exported_files, ignore_pydicom_warnings
+
+if TYPE_CHECKING:
+    from quorum.results.prediction.ensembles import Ensemble
+
+_OUTPUTS = Outputs(dicom="none", probabilities=False, heat_maps=False)
+_UNCHECKED = (
+    "an exported file doesn't list its training images, so Quorum can't check that these are new; "
+    "to check it, pass the study's results folder as --models"
+)
+
+
+class Models(NamedTuple):
+    """A predictor with its files and, unless these are exported, its runs."""
+
+    predictor: Predictor
+    files: Sequence[Path]
+    ensembles: "Sequence[Ensemble]" = ()
+
+
+class ExternalTest(NamedTuple):
+    """The models that a folder can score, the batch that scores them, and what to keep in mind."""
+
+    predictor: Predictor
+    batch: Batch
+    warnings: Sequence[str]
+
+
+def load_models(locations: Sequence[Path], threads: int) -> Models:
+    """Open exported files or a study's results. torch is imported only for the latter.
+
+    Raises:
+        InputError: If they hold no model for whole images, or the choice is open.
+    """
+    ignore_pydicom_warnings()
+    if files := exported_files(locations):
+        return Models(load_onnx_predictor(files, threads), files)
+    import torch
+
+    from quorum.results.new_images.trained_predictor import to_predictor
+    from quorum.results.prediction.ensembles import load_ensembles
+
+    torch.set_num_threads(threads)
+    ensembles = load_ensembles(locations)
+    files = [path for ensemble in ensembles for path in ensemble.files]
+    return Models(to_predictor(ensembles), files, ensembles)
+
+
+def prepare_test(models: Models, folder: FolderDescription) -> ExternalTest:
+    """Return the test of some models on a folder. Call it within a command.
+
+    Raises:
+        InputError: If the folder lacks the models' labels, or their clinical data.
+    """
+    predictor = _with_references(models.predictor, folder)
+    _require_clinical_data(predictor, folder)
+    classifier = predictor.classifier.model if predictor.classifier else None
+    segmenter = predictor.segmenter.model if predictor.segmenter else None
+    loaded = for_whole_images(predictor, models.files, _OUTPUTS)
+    scorer = Scorer(
+        read_image=loaded.read,
+        classifier=classifier,
+        classes=match_classes(folder, classifier) if classifier else {},
+        structures=match_structures(folder, segmenter) if segmenter else {},
+    )
+    cases = fit_to_model(folder, predictor.models[0])
+    cases, warnings = _without_learned(cases, folder.root, predictor, models.ensembles)
+    warnings += _caveats(models.predictor, scorer, folder)
+    batch = replace(loaded.batch(cases, folder.root), read=scorer.read_case)
+    return ExternalTest(predictor, batch, warnings)
+
+
+def _with_references(predictor: Predictor, folder: FolderDescription) -> Predictor:
+    """Return a predictor with only the models that a folder has references for."""
+    has_classes = folder.legend.findings or any(case.category for case in folder.cases)
+    segmenter = predictor.segmenter if folder.structures else None
+    classifier = predictor.classifier if has_classes else None
+    names = [ensemble.model.name for ensemble in (segmenter, classifier) if ensemble]
+    if not names:
+        lacking, fix = "masks", "give the pattern of their paths with --masks"
+        if predictor.classifier:
+            lacking, fix = "classes", f"set `class_column` or `findings` in its {SETTINGS_FILE}"
+        raise InputError(f"{folder.root} has no {lacking}", "a reference to score against", fix)
+    pairs = zip(predictor.models, predictor.cards, strict=True)
+    cards = tuple(card for model, card in pairs if model.name in names)
+    return Predictor(segmenter, classifier, cards)
+
+
+def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> None:
+    needed = {name for model in predictor.models for name in model.clinical}
+    if missing := sorted(needed - folder.cases[0].labels.keys()):
+        raise InputError(
+            f"the model needs clinical data, but no table in {folder.root} has {joined(missing)}",
+            "these columns beside the labels",
+            "add them; leave a cell empty if its value is unknown",
+        )
+
+
+def _without_learned(
+    cases: list[Case], root: Path, predictor: Predictor, ensembles: "Sequence[Ensemble]"
+) -> tuple[list[Case], list[str]]:
+    """Return the cases, of which the training's are `dropped`, and what remains in doubt."""
+    if not ensembles:
+        return cases, [_UNCHECKED]
+    # Only an installation that can train reads a study's samples.
+    from quorum.results.new_images.learned_images import find_overlap
+
+    ensemble_of = {ensemble.name: ensemble for ensemble in ensembles}
+    warnings = []
+    for model in predictor.models:
+        overlap = find_overlap(ensemble_of[model.name], model, cases, root)
+        cases = [
+            replace(case, dropped=overlap.learned.get(case.name, case.dropped)) for case in cases
+        ]
+        warnings += overlap.warnings
+        if all(case.dropped for case in cases) and overlap.learned:
+            raise InputError(
+                f"{model.name} has learned from all {len(overlap.learned)} usable images in {root}",
+                "images that are new to it",
+                "choose another folder",
+            )
+    return cases, list(dict.fromkeys(warnings))
+
+
+def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) -> Iterator[str]:
+    classes = predictor.classifier.model.classes if predictor.classifier else ()
+    lacking = [name for name in classes if name not in scorer.classes]
+    lacking += [name for name in predictor.contour_names if name not in scorer.structures]
+    if lacking:
+        yield f"the folder lacks some of the model's labels: {joined(lacking)}"
+    for card in predictor.cards:
+        if card.shortcuts and card.shortcuts.warning:
+            yield f"the training data of {card.experiment} had a {card.shortcuts.warning}"
+    if scorer.classifier and folder.shortcuts and folder.shortcuts.warning:
+        yield f"this folder has a {folder.shortcuts.warning}"

@@ -1,0 +1,171 @@
+"""`quorum evaluate`, with networks whose answers are known: whatever is bright is a lesion."""
+
+import re
+import shutil
+
+import numpy as np
+import pytest
+import torch
+from dicom_factory import write_series
+from labelled_folders import ORGAN, ct, made, save, save_labelled, save_pairs
+from model_factory import tiny_run_spec
+from PIL import Image
+from sample_steps import make_single_shard
+
+from quorum.cli.evaluate import evaluate
+from quorum.core.errors import InputError
+from quorum.core.pseudonyms import patient_digest
+from quorum.core.tables import read_table
+from quorum.folders.description import describe_folder
+from quorum.images.legend import Channel, Legend, Structure
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.task import create_task
+from quorum.results.prediction.networks import TorchNetworks
+
+DARK, GREY, BRIGHT = 40, 150, 220
+# Grey images have a probability above 0.5, but below this.
+THRESHOLD = 0.7
+
+
+@pytest.fixture(autouse=True)
+def answer_with_brightness(monkeypatch, tmp_path):
+    def predict(networks, crops):
+        crops = torch.as_tensor(crops).float()
+        yield (
+            (crops > 50).float() if crops.shape[2] > 1 else crops.mean((2, 3, 4)).clip(0, 255) / 255
+        )
+
+    monkeypatch.setattr(TorchNetworks, "predict", predict)
+    monkeypatch.chdir(tmp_path)
+
+
+def picture(seed, level=GREY, side_px=32):
+    texture = np.random.default_rng(seed).normal(level, 10, (24, 24)).astype(np.uint8)
+    return np.asarray(Image.fromarray(texture).resize((side_px, side_px)))
+
+
+def save_model(path, run, calibration, patients=()):
+    weights = create_task(run).build_network(seed=0).state_dict()
+    TrainedModel(run, weights, calibration, patients=tuple(map(patient_digest, patients))).save(
+        path
+    )
+    return path
+
+
+def save_classifier(path, patients=(), **fields):
+    run = tiny_run_spec(
+        task={"name": "classification", "label": "class"},
+        network={"name": "class_map", "dimensions": 2},
+        crop_vox=(1, 32, 32),
+        max_shift_vox=(0, 0, 0),
+    )
+    legend = Legend((Channel("image", "8-bit"),), has_spacing=False)
+    run = run.replace(classes=["malignant"], data_kind="scan", image_unit="", legend=legend)
+    calibration = ClassificationCalibration(
+        class_weights=[1], thresholds=[THRESHOLD], negative_class="benign"
+    )
+    return save_model(path, run.replace(**fields), calibration, patients)
+
+
+def save_study(data, results):
+    """Write the results of a classifier that has learned from all but the folder's last sample."""
+    listed = results / "list_samples"
+    samples = make_single_shard(listed, kind="folder", root=data)
+    shutil.copy(listed / "listed.parquet", listed / "samples.parquet")
+    shutil.copy(listed / "shard00.h5", made(results / "make_samples/shard00.h5"))
+    path = results / "train_model/tiny/fold0_seed0/model.pt"
+    save_classifier(
+        path, samples.patient_id[:-1], legend=samples.legend, spacing_zyx_mm=samples.spacing_zyx_mm
+    )
+    return results
+
+
+def score(folder, model):
+    """Return the measures by site and name, and why cases weren't scored."""
+    out = folder.parent / "out"
+    evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1)
+    summary = read_table(out / "summary.csv", "external_summary").fillna({"site": "all"})
+    reasons = read_table(out / "cases.csv", "predicted_cases").set_index("image")["reason"]
+    return summary.set_index(["site", "measure"])["value"].to_dict(), reasons.dropna().to_dict()
+
+
+def paste_offered_line(folder, model):
+    with pytest.raises(InputError, match="those of the model") as error:
+        score(folder, model)
+    (folder / "quorum.yaml").write_text(error.value.fix.split("`")[1])
+
+
+def shown_cases(tmp_path):
+    return re.findall("<figcaption><b>(.*?)</b>", (tmp_path / "out/index.html").read_text())
+
+
+@pytest.mark.parametrize("names", [("Benign", "MALIGNANT"), ("healthy", "cancer"), ("0", "1")])
+def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names, caplog):
+    folder, model = tmp_path / "other", save_classifier(tmp_path / "model.pt")
+    levels = [BRIGHT, BRIGHT, DARK, GREY, DARK, DARK]
+    columns = {"class": [names[k] for k in (1, 1, 0, 1, 0, 0)], "site": "aaabbb"}
+    save_labelled(folder, columns, lambda number: picture(number, levels[number]))
+    (folder / "images/c5.png").write_bytes(b"damaged")
+    if names[0] != "Benign":
+        paste_offered_line(folder, model)
+    values, reasons = score(folder, model)
+    assert values["all", "auroc"] == values["all", "specificity"] == 1
+    assert [values[site, "sensitivity"] for site in ("all", "a", "b")] == [0.6667, 1, 0]
+    assert list(reasons) == ["c5"]
+    assert shown_cases(tmp_path) == ["c3"]
+    assert "can't check" in caplog.text
+
+
+def test_unknown_findings_are_not_scored(tmp_path):
+    columns = {"malignant": ["1", "0", "-1"], "cyst": "011"}
+    save_labelled(tmp_path / "other", columns, lambda k: picture(k, (BRIGHT, DARK, BRIGHT)[k]))
+    values, reasons = score(tmp_path / "other", save_classifier(tmp_path / "model.pt"))
+    assert values["all", "accuracy"] == 1
+    assert reasons == {"c2": "no reference"}
+
+
+def test_a_segmenters_structures_are_matched_by_name_and_not_by_label(tmp_path):
+    legend = Legend((Channel("CT", "HU"),), (Structure("liver", (1,), 1),), has_spacing=True)
+    run = tiny_run_spec(crop_vox=(8, 32, 32), target="majority")
+    run = run.replace(structures=["liver"], data_kind="scan", legend=legend)
+    model = save_model(tmp_path / "model.pt", run, WholeImageCalibration(thresholds=[0.5]))
+    folder = tmp_path / "other"
+    save_pairs(folder, [np.uint8(5) * ORGAN, np.uint8(5) * np.roll(ORGAN, 7, axis=2)])
+    (folder / "quorum.yaml").write_text("structures: {hepar: 5}")
+    paste_offered_line(folder, model)
+    values, _ = score(folder, model)
+    # The second mask is shifted by half of the organ's width.
+    assert values["all", "dice"] == (1 + 0.5) / 2
+    assert values["all", "hd95_mm"] == (0 + 7) / 2
+    assert shown_cases(tmp_path) == ["c1"]
+
+
+@pytest.mark.parametrize(("side_px", "suffix"), [(32, "bmp"), (64, "jpg")])
+def test_learned_images_are_excluded_and_namesakes_only_warn(tmp_path, caplog, side_px, suffix):
+    classes = {"class": ["benign", "malignant", "benign"]}
+    save_labelled(tmp_path / "data", classes, lambda number: picture(number, side_px=side_px))
+    results = save_study(tmp_path / "data", tmp_path / "results")
+    for name, seed in {"benign/renamed": 0, "benign/held_out": 2, "malignant/c1": 9}.items():
+        save(tmp_path / f"other/{name}.{suffix}", picture(seed, side_px=side_px))
+    assert score(tmp_path / "other", results)[1] == {"renamed": "learned in training"}
+    assert "a name from the training, such as c1" in caplog.text
+    assert "can't check" not in caplog.text
+
+
+def test_a_learned_series_is_known_by_its_uid(tmp_path):
+    for folder, numbers, first_seed in (("data", (1, 2, 3), 0), ("other", (1, 7, 8), 10)):
+        rows = ["patient,name,diagnosis"]
+        for seed, number in enumerate(numbers, first_seed):
+            tags = {"SeriesInstanceUID": f"1.2.{number}", "PatientID": f"P{seed}"}
+            write_series(
+                tmp_path / folder / f"s{seed}", range(8), ct(seed), **tags, Manufacturer="X"
+            )
+            rows.append(f"P{seed},Mrs Secret,{('benign', 'malignant')[seed % 2]}")
+        (tmp_path / folder / "patients.csv").write_text("\n".join(rows))
+    described = describe_folder(tmp_path / "data")
+    assert "Secret" not in repr(described.cases)
+    assert {survey.scanner for survey in described.surveys.values()} == {"X"}
+    results = save_study(tmp_path / "data", tmp_path / "results")
+    assert score(tmp_path / "other", results)[1] == {"1.2.1": "learned in training"}
