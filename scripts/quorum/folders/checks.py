@@ -15,8 +15,8 @@ from typing import TypeAlias
 from quorum.core.errors import Dropped
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.file_table import FileTable
+from quorum.folders.file_tree import are_masks
 from quorum.folders.formats.annotations import find_foreign_format
-from quorum.folders.layouts import are_masks
 from quorum.folders.listing import NO_ROLE
 from quorum.folders.names import group_like_paths, image_stem
 from quorum.folders.patients import ASSUMED, patients_in_names

@@ -19,8 +19,9 @@ from pathlib import Path
 from quorum.core.errors import Dropped
 from quorum.folders.cases import MaskSource
 from quorum.folders.file_table import FolderQuery
+from quorum.folders.file_tree import are_masks
 from quorum.folders.label_files import read_labels
-from quorum.folders.layouts import are_masks, split_affixes
+from quorum.folders.name_patterns import split_affixes
 from quorum.folders.names import (
     NUMBER,
     PART_NAME,

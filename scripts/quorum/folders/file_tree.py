@@ -1,0 +1,94 @@
+"""A folder's image files in the simple form that `layouts` works on: a folder and a stem each."""
+
+import os
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple, Self
+
+from quorum.folders.label_files import looks_like_mask
+from quorum.folders.name_patterns import literal
+from quorum.folders.names import PART_NAME
+
+_PART = "{part}"
+_VARYING = "{folder}"
+_NUM_COMPARED_SIZES = 8
+
+
+class TreeFile(NamedTuple):
+    """A file such as data/train/benign/x.png, whose folder is `benign`, and whose stem is `x`."""
+
+    path: str
+    folder: str
+    """The only folder that tells it from others, apart from a part of the split; or empty."""
+    stem: str
+    extension: str
+
+
+@dataclass(frozen=True)
+class FileTree:
+    """The image files at a folder's commonest depth."""
+
+    root: Path
+    levels: list[str]
+    """The folders on each file's path, such as `data`, `{part}` and `{folder}`."""
+    by_folder: dict[str, list[TreeFile]]
+
+    @classmethod
+    def of(cls, root: Path, paths: Sequence[str]) -> Self | None:
+        """Return the tree of some relative paths; None if several levels of folders vary."""
+        depths = Counter(path.count("/") for path in paths)
+        usual_depth = max(depths, key=lambda depth: (depths[depth], depth))
+        names_of = {path: path.split("/") for path in paths if path.count("/") == usual_depth}
+        levels = [
+            _level({names[depth] for names in names_of.values()}) for depth in range(usual_depth)
+        ]
+        if levels.count(_VARYING) > 1 or levels.count(_PART) > 1:
+            return None
+        by_folder = defaultdict(list)
+        for path, names in names_of.items():
+            folder = names[levels.index(_VARYING)] if _VARYING in levels else ""
+            by_folder[folder].append(TreeFile(path, folder, *_split_extension(names[-1])))
+        return cls(root, levels, dict(by_folder))
+
+    @property
+    def files(self) -> list[TreeFile]:
+        """All files, folder by folder."""
+        return [file for files in self.by_folder.values() for file in files]
+
+    @property
+    def has_folders(self) -> bool:
+        """Whether folders tell its files apart."""
+        return _VARYING in self.levels
+
+    def pattern(self, folder: str, stem: str, files: Iterable[TreeFile]) -> str:
+        """Return the pattern of some files' paths, given those of their folder and their stem."""
+        extensions = {file.extension for file in files}
+        extension = extensions.pop() if len(extensions) == 1 else ".*"
+        folders = [folder if level == _VARYING else level for level in self.levels]
+        return "/".join([*folders, stem + extension])
+
+    def are_masks(self, files: Sequence[TreeFile]) -> bool:
+        """Return `are_masks` of some of its files."""
+        return are_masks(self.root, [file.path for file in files])
+
+
+def are_masks(root: Path, paths: Sequence[str]) -> bool:
+    """Return whether like files are masks, judged by the largest of a few: it has most to show."""
+    some = paths[:: max(1, len(paths) // _NUM_COMPARED_SIZES)]
+    return looks_like_mask(max((root / path for path in some), key=os.path.getsize))
+
+
+def _level(names: set[str]) -> str:
+    if len(names) == 1:
+        return literal(names.pop())
+    return _PART if all(map(PART_NAME.fullmatch, names)) else _VARYING
+
+
+def _split_extension(name: str) -> tuple[str, str]:
+    for extension in (".nii.gz", ".seg.nrrd"):
+        if name.endswith(extension):
+            return name.removesuffix(extension), extension
+    stem, dot, extension = name.rpartition(".")
+    return stem, dot + extension

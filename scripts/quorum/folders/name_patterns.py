@@ -1,0 +1,124 @@
+"""Find the pattern that some names share. A *stem* is a file's name without its extension."""
+
+import os
+import re
+from collections import Counter
+from collections.abc import Collection
+from typing import NamedTuple
+
+from quorum.folders.names import SEPARATORS, is_mask_name
+
+LAST_WORD = re.compile(rf"(?P<start>.+)(?P<ending>[{SEPARATORS}][^{SEPARATORS}]+)")
+"""Splits `case_1_mask` into `case_1` and `_mask`."""
+
+
+class StemPatterns(NamedTuple):
+    """The pattern of the images' stems, and the `mask_stem_patterns` that go with it."""
+
+    image: str
+    masks: list[str]
+
+
+def literal(name: str) -> str:
+    """Return a pattern for a name that may have braces."""
+    return re.sub(r"[{}]", "*", name)
+
+
+def with_wildcard(wildcard: str, names: Collection[str], *, lists_values: bool = False) -> str:
+    """Return a pattern such as `masks_{reader}` for `masks_ann` and `masks_bob`.
+
+    With `lists_values`, it is `masks_{reader,ann|bob}`. A single name is its own pattern.
+    """
+    if len(names) == 1:
+        return next(iter(names))
+    start, end = split_affixes(names)
+    if lists_values:
+        values = sorted(name.removeprefix(start).removesuffix(end) for name in names)
+        wildcard += "," + "|".join(map(re.escape, values))
+    return start + "{" + wildcard + "}" + end
+
+
+def split_affixes(names: Collection[str]) -> tuple[str, str]:
+    """Return the whole words that several names all start with, and all end with."""
+    return _common_affixes(names, unbroken=r"[^\W_]*")
+
+
+def added_ending(stem: str, stems: Collection[str]) -> str:
+    """Return what a stem adds to one of some others, if anything.
+
+    That is the shortest ending, unless a longer one starts with a word for masks. So `x_mask_1`
+    adds `_mask_1` to `x`, even if there is an `x_mask`.
+    """
+    ending = ""
+    start = stem
+    while words := LAST_WORD.fullmatch(start):
+        start = words["start"]
+        if start in stems and (not ending or is_mask_name(words["ending"])):
+            ending = stem.removeprefix(start)
+    return ending
+
+
+def mask_stem_patterns(endings: Collection[str]) -> list[str]:
+    """Return the pattern of the masks' stems, given their `added_ending`; none if it is unclear.
+
+    A second pattern is that of further files of the same mask, such as `x_mask_1`.
+    """
+    shortest = min(endings, key=len, default="")
+    if len(endings) == 1:
+        return ["{case}" + literal(shortest)]
+    if not shortest:
+        return []
+    others = [ending for ending in endings if ending != shortest]
+    if all(re.fullmatch(rf"{re.escape(shortest)}_\d+", ending) for ending in others):
+        return ["{case}" + shortest, "{case}" + shortest + "_*"]
+    # _mask_old is no other reader than _mask, but _reader10 is another than _reader1.
+    if any(ending.startswith(shortest) for ending in others) and not shortest[-1].isdigit():
+        return []
+    return ["{case}" + with_wildcard("reader", endings, lists_values=True)]
+
+
+def pair_stems(image_stems: set[str], mask_stems: set[str]) -> StemPatterns | None:
+    """Return patterns that give at least half of the masks an image, if there are any."""
+    if len(image_stems) == len(mask_stems) == 1 and image_stems != mask_stems:
+        return StemPatterns(literal(min(image_stems)), [literal(min(mask_stems))])
+
+    endings: Counter[str] = Counter()
+    for stem in sorted(mask_stems):
+        if stem in image_stems:
+            endings[""] += 1
+        elif ending := added_ending(stem, image_stems):
+            endings[ending] += 1
+    if endings.total() < len(mask_stems) / 2:
+        return _pair_by_middles(image_stems, mask_stems)
+    # Next to equal stems, a rare ending is that of a mask whose image is missing.
+    are_mostly_equal = endings[""] > endings.total() / 2
+    masks = ["{case}"] if are_mostly_equal else mask_stem_patterns(endings)
+    return StemPatterns("{case}", masks) if masks else None
+
+
+def _pair_by_middles(image_stems: set[str], mask_stems: set[str]) -> StemPatterns | None:
+    """Pair `img_01` with `mask_01`."""
+    image_pattern, image_cases = _split_off_cases(image_stems)
+    mask_pattern, mask_cases = _split_off_cases(mask_stems)
+    if len(image_cases & mask_cases) < len(mask_cases) / 2:
+        return None
+    return StemPatterns(image_pattern, [mask_pattern])
+
+
+def _split_off_cases(stems: Collection[str]) -> tuple[str, set[str]]:
+    """Return `img_{case}` and the cases `01` and `02`, given `img_01` and `img_02`."""
+    start, end = _common_affixes(stems, unbroken=r"\d*")
+    cases = {stem.removeprefix(start).removesuffix(end) for stem in stems}
+    return literal(start) + "{case}" + literal(end), cases
+
+
+def _common_affixes(names: Collection[str], unbroken: str) -> tuple[str, str]:
+    """Return what all names start and end with, without cutting into a match of `unbroken`."""
+
+    def common_start(texts: list[str]) -> str:
+        shared = os.path.commonprefix(texts)  # noqa: RUF071 (they are no paths)
+        return re.sub(f"{unbroken}$", "", shared)
+
+    start = common_start(list(names))
+    reversed_rests = [name.removeprefix(start)[::-1] for name in names]
+    return start, common_start(reversed_rests)[::-1]
