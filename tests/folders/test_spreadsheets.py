@@ -117,6 +117,7 @@ def test_grades_and_numbered_classes_are_no_quantities():
     ("path", "patients"),
     [
         ("{patient}/{view}.png", ["1", "2", "3"]),
+        ("Pat_00{patient}/{view}.png", ["1", "2", "3"]),
         ("scans/{patient}/visit{view}/front.png", ["P01", "P02", "P03"]),
         ("{patient}/{patient}{view}.png", ["ann", "bob", "eve"]),
         ("images/{patient}_view{view}.png", ["A-1", "A-11", "A-2"]),

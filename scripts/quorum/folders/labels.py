@@ -106,6 +106,8 @@ def _choose_targets(
     if len(columns) == 1:
         return next(iter(columns)), []
     doubt = f"it is unclear which column has the classes: {joined(columns)}"
+    if quantities := [name for name, cells in columns.items() if are_measurements(cells)]:
+        doubt += f"; predicting {joined(quantities)} is regression, which Quorum doesn't do"
     table.label_facts.append(Fact("warning", doubt, "name it with `class_column`"))
     return None, []
 

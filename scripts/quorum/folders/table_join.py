@@ -18,6 +18,7 @@ from quorum.folders.spreadsheets import CLASS_COLUMNS, ID_COLUMNS, find_column
 # The folders of the classes 0 and 1 are named like two patients only by chance.
 _MIN_SHARE_OF_ROWS = 0.2
 _MAX_WORDS_OF_ID = 6
+_PATIENT_WORD = re.compile(r"^(p|pat|patient|sub|subject|case) ")
 
 
 class Join(NamedTuple):
@@ -77,7 +78,10 @@ def _possible_joins(cases: Mapping[str, FileRow], columns: Sequence[str]) -> Ite
     for column in id_columns:
         yield Join(column, [_key(row.patient) for row in rows], is_by_group=False)
         for folders in zip_longest(*(row.path.split("/")[:-1] for row in rows), fillvalue=""):
-            yield Join(column, [_key(folder) for folder in folders], is_by_group=True)
+            keys = [_key(folder) for folder in folders]
+            yield Join(column, keys, is_by_group=True)
+            # The table may have 7 for the folder patient_007.
+            yield Join(column, [_PATIENT_WORD.sub("", key) for key in keys], is_by_group=True)
     for column in id_columns + others:
         yield Join(column, names, is_by_group=False)
         yield Join(column, unique_files, is_by_group=False)
