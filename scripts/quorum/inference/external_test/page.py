@@ -13,10 +13,8 @@ from quorum.core.errors import DropReason
 from quorum.core.files import write_text
 from quorum.core.tables import write_table
 from quorum.folders.description import FolderDescription
-from quorum.folders.preview.planes import contour_classes
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
-    CONTOURS,
     STRUCTURE_SCORES,
     worst_structure,
 )
@@ -51,7 +49,7 @@ class ExternalTestPage(ReviewPage):
         notes: Sequence[str],
         max_pictured: int,
     ) -> None:
-        super().__init__((), CONTOURS, max_pictured)
+        super().__init__((), (), max_pictured)
         self._predictor = predictor
         self._folder = folder
         self._notes = notes
@@ -103,7 +101,7 @@ class ExternalTestPage(ReviewPage):
             notes=self._notes,
             tables={name: table.to_dict("split") for name, table in self.tables().items()},
             shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
-            contours=contour_classes(self._legend) if self._predictor.segmenter else {},
+            has_masks=bool(self._predictor.segmenter),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
             excluded=excluded,
             files=[_SUMMARY_FILE, *files],

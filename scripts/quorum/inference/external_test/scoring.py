@@ -13,7 +13,7 @@ from quorum.agreement.structure import DrawnStructure
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
-from quorum.folders.preview.planes import Outline, central_slices, draw_planes
+from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.folders.reading import CaseMasks, read_channels, read_masks
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
@@ -24,7 +24,7 @@ from quorum.pages.formatting import Record
 
 CLASS_SCORES = "evaluated_classes"
 STRUCTURE_SCORES = "evaluated_structures"
-CONTOURS = ("reference", "prediction")
+
 
 _MODEL = "model"
 
@@ -94,9 +94,9 @@ class Scorer:
                 if masks.drawn.get(drawn_name)
             }
             rows[STRUCTURE_SCORES] = [{"structure": name, **row} for name, row in measures.items()]
-            worst = str(worst_structure(rows[STRUCTURE_SCORES])["structure"])
-            draw = partial(_draw, case, root, masks.drawn[self.structures[worst]], predicted[worst])
-            results = results._replace(draw=draw)
+            worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
+            drawn = masks.drawn[self.structures[worst]]
+            results = results._replace(draw=partial(_draw, case, root, worst, drawn, predicted))
 
         site = case.labels.get("site") or None
         key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
@@ -143,15 +143,16 @@ def _measure(case: Case, masks: CaseMasks, drawn: Mapping[str, Mask], predicted:
 
 
 def _draw(
-    case: Case, root: Path, drawn: Mapping[str, Mask], get_predicted: Callable[[], Mask]
+    case: Case,
+    root: Path,
+    structure: str,
+    drawn: Mapping[str, Mask],
+    predicted: Mapping[str, Callable[[], Mask]],
 ) -> list[Markup]:
     """Return an image's planes with the readers' masks of one structure, and the model's."""
-    reference, prediction = CONTOURS
+    outlines = [Outline(structure, name, mask, is_reference=True) for name, mask in drawn.items()]
+    outlines.append(Outline(structure, f"{structure}, predicted", predicted[structure]()))
     image = read_channels(case, root)
-    predicted = get_predicted()
-    outlines = [Outline(reference, reference, mask.to_array()) for mask in drawn.values()]
-    outlines.append(Outline(prediction, prediction, predicted.to_array()))
-    filled = [mask for mask in drawn.values() if mask.num_voxels] or [predicted]
-    center = central_slices(filled, image.geometry)
-    legend = Legend(case.legend.channels, tuple(map(Structure, CONTOURS)))
-    return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines, center)
+    # With all of the model's structures, each has the same colour as on other pages.
+    legend = Legend(case.legend.channels, tuple(map(Structure, predicted)))
+    return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines)
