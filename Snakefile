@@ -20,7 +20,7 @@
 #   5. evaluate   predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
 #   6. report     write_report
 #
-# A stage has its rules in workflow/rules/STAGE.smk, and their scripts in scripts/STAGE. The settings
+# Each stage has its rules and scripts, as in workflow/rules/train.smk and scripts/train. The settings
 # are in config/studies/lidc.yaml. Other images, such as your own, take the same way from
 # make_samples on. This file has the targets.
 import copy

@@ -4,6 +4,7 @@ Example:
     python scripts/report/describe_splits.py \
         --nodules results/select_nodules/nodules.csv \
         --splits results/split_patients/splits.csv \
+        --issues results/check_images/*.csv \
         --scores results/score_segmentations/unet/fold0_seed0.csv \
         --out-table1 out/table1.csv \
         --out-performance out/performance.csv

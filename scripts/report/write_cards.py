@@ -7,7 +7,8 @@ Example:
         --shards results/make_samples/*.h5 \
         --records results/train_model/*/*/record.json \
         --datasets config/datasets.yaml \
-        --out-files out/model_card.md
+        --out-files out/{model_card,data_card,methods,checklist_{claim,dome,tripod_ai}}.{md,html} \
+            out/checklists.csv out/references.bib
 """
 
 from quorum.core.command_line import run_step
