@@ -17,6 +17,13 @@ has Valvano's scribbles (doi 10.1109/TMI.2021.3069634) on all of them, and needs
     acdc_scribbles  patient001_frame01.h5, .. of data/ACDC/ACDC_training_volumes in
                     https://github.com/HiLab-git/WSL4MIS
 
+The whole scans `btcv` and `lgg` are in nnU-Net's format, without folds. Their held-out cases are
+in `btcv_held` and `lgg_held`, as `images` and `masks`:
+
+    btcv  13 organs; TransUNet's 12 CTs are held out, https://www.synapse.org/Synapse:syn3193805
+    lgg   gliomas; the hospitals CS and FG are held out,
+          https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
+
 With `--drawn`, Quorum gets only so many of any set's training images, and no split.
 
 Quorum gets no setting but the layout, the split and the budget. The held-out images then go through
@@ -69,6 +76,7 @@ SAGITTAL = np.array([[0, 0, 1], [-1, 0, 0], [0, -1, 0]])
 SHORT_AXIS = Rotation.from_euler("yz", [-25, -45], degrees=True).as_matrix() @ SAGITTAL
 MAX_TILT_DEG = 25
 ACDC_LABELS = {"background": 0, "right_ventricle": 1, "myocardium": 2, "left_ventricle": 3}
+WHOLE_SCANS = ("btcv", "lgg")
 SCRIBBLES = "acdc_scribbles"
 FEW_LABELS = {"acdc_3": 3, "acdc_7": 7, SCRIBBLES: ACDC_PATIENTS}
 """How many training patients are drawn in each set with few labels."""
@@ -81,6 +89,7 @@ class Case:
     image: Path
     masks: Sequence[Path]
     category: str | None = None
+    further_channels: Sequence[Path] = ()
 
     @property
     def name(self) -> str:
@@ -100,6 +109,16 @@ class PublicSet:
 def decathlon_cases(root: Path) -> list[Case]:
     masks = sorted(root.glob("labelsTr/[!.]*"))
     return [Case(root / "imagesTr" / mask.name, [mask]) for mask in masks]
+
+
+def held_out_scans(root: Path) -> list[Case]:
+    cases = []
+    for mask in sorted(root.glob("masks/*.nii.gz")):
+        image, *others = sorted(root.glob(f"images/{mask.name.partition('.')[0]}[._]*"))
+        cases.append(Case(image, [mask], further_channels=others))
+    if not cases:
+        sys.exit(f"{root} has no cases; --help says what it should hold")
+    return cases
 
 
 def acdc_cases(root: Path) -> list[Case]:
@@ -290,9 +309,12 @@ def predict(cases: Sequence[Case], results: Path, folder: Path) -> Path:
     shutil.rmtree(images, ignore_errors=True)
     images.mkdir()
     for number, case in enumerate(cases):
-        shutil.copy(case.image, images / f"case{number}{''.join(case.image.suffixes)}")
+        for channel, path in enumerate([case.image, *case.further_channels]):
+            ending = f"_{channel:04}" if case.further_channels else ""
+            shutil.copy(path, images / f"case{number}{ending}{''.join(path.suffixes)}")
     out = folder / "predictions"
-    quorum(folder, "predict", images, "--models", results, "--out-folder", out, "--max-cases", 0)
+    cpu_s = quorum(folder, "predict", images, "--models", results, "--out-folder", out)
+    print(f"predicting {len(cases)} cases took {cpu_s:.0f} CPU s")
     return out
 
 
@@ -330,7 +352,7 @@ def score(cases: Sequence[Case], predictions: Path) -> dict[str, object]:
     table = pd.DataFrame(rows)
     scores = {"cases": len(table), "Dice": f"{table.mean(axis=1).mean():.3f}"}
     if table.shape[1] > 1:
-        scores["by structure"] = ", ".join(f"{value:.3f}" for value in table.mean())
+        scores["by structure"] = ", ".join(f"{value:.3f}" for value in table.mean().sort_index())
     if is_left_empty:
         scores["rightly empty"] = f"{sum(is_left_empty)} of {len(is_left_empty)}"
     if cases[0].category:
@@ -358,6 +380,9 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     if name in FEW_LABELS:
         root = folder / name
         held_out = write_few_labels(name, sets_folder, options.fold, root)
+        settings = []
+    elif name in WHOLE_SCANS:
+        held_out = held_out_scans(sets_folder / f"{name}_held")
         settings = []
     elif options.drawn:
         cases = SETS[name].list_cases(root)
@@ -392,7 +417,12 @@ def parse_options() -> argparse.Namespace:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("sets_folder", type=Path)
-    parser.add_argument("--sets", nargs="+", choices=[*SETS, *FEW_LABELS], default=list(SETS))
+    parser.add_argument(
+        "--sets",
+        nargs="+",
+        choices=[*SETS, *WHOLE_SCANS, *FEW_LABELS],
+        default=[*SETS, *WHOLE_SCANS],
+    )
     parser.add_argument("--fold", type=int, choices=range(NUM_FOLDS), default=REPORTED_FOLD)
     parser.add_argument("--budget", type=float, default=1)
     parser.add_argument(

@@ -39,6 +39,8 @@ luna16/luna16_detection:
     probability: 0.0
     resolution: [0.5, 1.0]
   bias_field: {probability: 0.0, log_std: 0.2}
+  channel_contrast: {probability: 0.0, max_gain: 1.5, max_offset: 0.05}
+  channel_dropout: {probability: 0.0, missing_share: 0.75}
   gamma:
     probability: 0.0
     exponent: [0.7, 1.5]
@@ -106,6 +108,8 @@ recipe2021/recipe2021:
     probability: 0.0
     resolution: [0.5, 1.0]
   bias_field: {probability: 0.0, log_std: 0.2}
+  channel_contrast: {probability: 0.0, max_gain: 1.5, max_offset: 0.05}
+  channel_dropout: {probability: 0.0, missing_share: 0.75}
   gamma:
     probability: 0.0
     exponent: [0.7, 1.5]

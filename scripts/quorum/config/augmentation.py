@@ -172,6 +172,33 @@ class BiasFieldConfig(OccasionalConfig):
     """Standard deviation of the field's logarithm, at four points along each axis of the crop."""
 
 
+class ChannelContrastConfig(OccasionalConfig):
+    """Another scanner's contrasts: each channel gets a gain and an offset of its own."""
+
+    kind = "degradation"
+    phrase = "a contrast for each channel in"
+    stream = 14
+
+    max_gain: float = Field(default=1.5, ge=1)
+    """Largest factor by which a channel gets brighter or darker."""
+    max_offset: NonNegativeFloat = 0.05
+    """Largest shift, as a share of the intensity window."""
+
+
+class ChannelDropoutConfig(OccasionalConfig):
+    """Missing sequences: one channel takes the place of others, as hospitals fill such gaps.
+
+    Source: after Neverova 2016, ModDrop (arXiv 1501.00102), which fills them with zeros.
+    """
+
+    kind = "degradation"
+    phrase = "missing channels in"
+    stream = 15
+
+    missing_share: _Share = 0.75
+    """The probability that each of the other channels is replaced."""
+
+
 class AugmentationSettings(Settings):
     """The part of the block `train_model` that says how crops are augmented, in this order."""
 
@@ -199,6 +226,10 @@ class AugmentationSettings(Settings):
     """Augmentation by gamma correction."""
     bias_field: BiasFieldConfig = BiasFieldConfig()
     """Augmentation by a bias field."""
+    channel_dropout: ChannelDropoutConfig = ChannelDropoutConfig()
+    """Augmentation by missing channels."""
+    channel_contrast: ChannelContrastConfig = ChannelContrastConfig()
+    """Augmentation by another contrast in each channel."""
 
     def occasional_augmentations(self) -> list[OccasionalConfig]:
         """Return the augmentations that have a probability above 0."""

@@ -86,6 +86,14 @@ def test_slices_are_coarsened_until_a_crop_holds_an_organ_with_its_surroundings(
     assert choose_resolution([scan], [organ], budget=1).spacing_mm == (8, 1.5, 1.5)
 
 
+def test_one_thin_structure_among_many_only_has_to_survive():
+    organs = [cube_of(40)[0].replace(name=f"organ{number}") for number in range(12)]
+    alone = choose_resolution([CHEST], cube_of(4), budget=1)
+    among_many = choose_resolution([CHEST], [*organs, *cube_of(4)], budget=1)
+    assert among_many.spacing_mm == (2, 2, 2)
+    assert max(alone.spacing_mm) < 1.6
+
+
 def test_thick_slices_stay_as_they_are():
     scan = ImageSize((30, 512, 512), (6, 0.5, 0.5))
     z_mm, y_mm, x_mm = choose_resolution([scan], cube_of(100), budget=1).spacing_mm

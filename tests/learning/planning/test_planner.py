@@ -198,10 +198,43 @@ def test_only_exclusive_structures_compete(is_exclusive, activation):
     assert plan(fingerprint).settings.activation == activation
 
 
+def test_many_organs_get_most_of_the_steps_of_one_and_are_predicted_in_one_window():
+    organs = [structure(f"organ{number}") for number in range(13)]
+    settings = plan(data((128, 128, 128), (2, 2, 2), organs)).settings
+    assert settings.max_steps > 0.75 * plan(VOLUMES).settings.max_steps
+    assert settings.crop_vox == (128, 128, 128)
+
+
+def test_the_window_of_a_large_scan_shrinks_with_the_number_of_structures():
+    organs = [structure(f"organ{number}") for number in range(100)]
+    window_vox = plan(data((600, 512, 512), structures=organs)).settings.crop_vox
+    assert 100 * math.prod(window_vox) < 1e8
+
+
+def test_an_organ_may_be_at_any_level_of_a_scan():
+    kidney = structure().replace(num_cases=18, offset_spread=(0.13, 0.07, 0.04))
+    assert plan(VOLUMES.replace(structures=[kidney])).settings.largest_component == ("roi",)
+
+
+def test_a_lesion_that_can_be_anywhere_in_a_volume_keeps_all_components():
+    settings = plan(VOLUMES).settings
+    assert settings.largest_component == settings.try_largest_component == ()
+
+
+@pytest.mark.parametrize(
+    ("num_channels", "is_mr", "is_changed"), [(3, True, True), (1, True, False), (3, False, False)]
+)
+def test_only_several_sequences_are_changed_one_by_one(num_channels, is_mr, is_changed):
+    fingerprint = THICK_SLICES.replace(num_channels=num_channels, is_scaled_per_image=is_mr)
+    settings = plan(fingerprint).settings
+    assert bool(settings.channel_dropout.probability) == is_changed
+    assert bool(settings.channel_contrast.probability) == is_changed
+
+
 def plan_for_three_structures(num_cases, **changes):
     structures = [
         structure("liver", spread=0.03),
-        structure("lesion"),
+        structure("lesion").replace(offset_spread=(0, 0.15, 0.15)),
         structure("vessels", thickness=2, spread=0.03).replace(share_in_one_piece=0.2),
     ]
     structures = [one.replace(num_cases=num_cases) for one in structures]

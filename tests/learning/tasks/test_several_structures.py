@@ -1,5 +1,7 @@
 """Whole images with several structures or readers: softmax, mirrored pairs, heads, validation."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -15,7 +17,6 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
 from quorum.learning.planning.fingerprint import extract_fingerprint
-from quorum.learning.tasks.segmentation.softmax import softmax_log_odds, softmax_probabilities
 from quorum.learning.tasks.segmentation.whole_images import validation_starts
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import open_stores, train
@@ -66,14 +67,14 @@ def planned_run(samples, **changes):
     return prepare_run(planned, samples, splits, fold=0, num_folds=5, seed=0)
 
 
-def test_the_sigmoid_of_the_log_odds_is_a_softmax_with_the_background():
-    logits = 4 * torch.randn(2, 3, 1, 4, 4)
-    with_background = torch.cat([torch.zeros(2, 1, 1, 4, 4), logits], dim=1)
-    expected = with_background.softmax(1)[:, 1:]
-    torch.testing.assert_close(softmax_log_odds(logits, 3).sigmoid(), expected, atol=1e-5, rtol=0)
-    assert softmax_log_odds(100 * logits, 3).isfinite().all()
-    mean_of_heads = expected.unflatten(1, (3, -1)).mean(2)
-    torch.testing.assert_close(softmax_probabilities(logits.clone(), 3), mean_of_heads)
+def test_the_log_shows_each_structures_dice_while_it_is_learned(tmp_path, caplog):
+    network = {"name": "compact_unet", "channels": [8, 16]}
+    samples = discs(tmp_path, (11.5, 35.5))
+    task, data = planned_run(samples, max_steps=20, batch_size=2, network=network)
+    with caplog.at_level("INFO", "quorum"):
+        train(task, data)
+    line = r"step (\d+): Dice on the training batches: disc0 0\.\d\d, disc1 0\.\d\d"
+    assert re.findall(line, caplog.text) == ["10", "20"]
 
 
 @pytest.mark.integration

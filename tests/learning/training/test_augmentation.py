@@ -11,6 +11,8 @@ from simulated_gpu import simulated_gpu
 
 from quorum.config.augmentation import (
     AugmentationSettings,
+    ChannelContrastConfig,
+    ChannelDropoutConfig,
     GammaConfig,
     OccasionalConfig,
     RotationConfig,
@@ -22,6 +24,7 @@ from quorum.learning.training.augmentation import (
     apply_bias_field,
     blur,
     correct_gamma,
+    draw_changes,
     draw_matrices,
     draw_occasional,
     lower_resolution,
@@ -29,7 +32,7 @@ from quorum.learning.training.augmentation import (
 from quorum.learning.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.step_sequence import Steps
-from quorum.learning.training.store import Store, StreamedStore, load_store
+from quorum.learning.training.store import MemoryStore, Store, StreamedStore, load_store
 from quorum.results.report.recipe import describe_regularization
 from quorum.study_config import StudyConfig
 
@@ -91,7 +94,8 @@ def test_soft_targets_stay_shares_of_the_readers_and_follow_the_image():
     distance_vox = np.linalg.norm(np.indices((20, 40, 40)).T - center_vox, axis=-1).T[None]
     readers = np.select([distance_vox < 5, distance_vox < 7], [0b1111, 0b0101])
     store = made_store(readers, distance_vox < 6, num_readers=4)
-    task = tiny_task(target="soft", batch_size=8, **ALWAYS)
+    same_brightness = ALWAYS | {"channel_contrast": {"probability": 0.0}}
+    task = tiny_task(target="soft", batch_size=8, **same_brightness)
     batch = task.make_batch(store, task.sample_batch(store, BatchKey(seed=0, number=0)))
     assert batch.target.unique().tolist() == [0, 0.5, 1]
     assert batch.inputs.abs().max() <= 1
@@ -249,3 +253,32 @@ def test_a_report_lists_only_the_augmentations_that_the_task_uses():
 def test_a_range_must_ascend():
     with pytest.raises(InputError, match="lower bound must come first"):
         tiny_settings(scaling={"field_of_view": [1.4, 0.7]})
+
+
+def test_image_and_mask_stay_aligned_when_a_whole_image_is_translated_and_zoomed_out():
+    mask = torch.zeros(1, 1, 21, 21, dtype=torch.uint8)
+    mask[..., :3] = 1
+    arrays = {"image": mask[:, None], "label_map": mask, "coverage": torch.ones_like(mask)}
+    store = MemoryStore(["a"], arrays, {"coverage_box": torch.tensor([[0, 0, 0, 1, 21, 21]])})
+    draw = plain_draw([0], [[0, 0, 4]])
+    draw.affine = torch.diag(torch.tensor([1.0, 2.0, 2.0]))[None]
+    crops = crop_batch(store, draw, (1, 21, 21), tiny_settings(intensity_window=[0, 1]))
+    is_labelled = crops.labels.values[crops.is_valid] > 0
+    assert is_labelled.any()
+    assert torch.equal(crops.inputs[:, 0][crops.is_valid] > 0, is_labelled)
+
+
+def test_each_channel_gets_a_gain_of_its_own_within_the_limit():
+    config = ChannelContrastConfig(max_gain=2, max_offset=0)
+    (change,) = draw_changes(config, BatchGrid(1, (1, 1, 1), (1, 1, 1)), np.random.default_rng(0))
+    gains = (change(torch.full((200, 1, 1, 1), -0.5)) + 1) / 0.5
+    assert 0.5 <= gains.min() < 0.55
+    assert 1.8 < gains.max() <= 2
+
+
+def test_any_channel_may_take_the_place_of_the_missing_ones():
+    grid = BatchGrid(30, (1, 1, 1), CUBIC_MM)
+    changes = draw_changes(ChannelDropoutConfig(missing_share=1), grid, np.random.default_rng(0))
+    image = torch.arange(3.0).view(3, 1, 1, 1)
+    results = {tuple(change(image).flatten().tolist()) for change in changes}
+    assert results == {(0, 0, 0), (1, 1, 1), (2, 2, 2)}

@@ -60,8 +60,11 @@ _CHANNELS_2D = (24, 32, 48, 64, 96, 128)
 _CHANNELS_FOR_THIN = (16, 32, 48, 64)
 _CHANNEL_MULTIPLE = 8
 _CROP_SHARE_FOR_THIN = 9 / 16
-# ASSUME: a network of convolutions predicts 2D images of up to this size in one piece.
+# ASSUME: a network of convolutions predicts images of up to these sizes in one window, as long as
+# its logits take at most 256 MB.
 _MAX_PREDICTED_PIXELS = 768 * 768
+_MAX_PREDICTED_VOXELS = 160**3
+_MAX_PREDICTED_VALUES = 1 << 26
 
 # ASSUME: nnU-Net's constants (Isensee 2021, doi 10.1038/s41592-020-01008-z).
 _NNUNET_CHANNELS = 32
@@ -320,13 +323,26 @@ def _plan_unet(draft: Draft) -> None:
     divisors = _divisors(draft, np.rint(wanted_vox))
     crop_vox = _within_cubes(draft, wanted_vox, divisors)
     reason = "as much of an image as the budget affords, with equal sides in mm"
-    whole_vox = next_multiples((1, *data.large_vox[1:]) if is_2d else data.large_vox, divisors)
-    max_voxels = _MAX_PREDICTED_PIXELS if is_2d else _SIZE_TOLERANCE * crop_voxels
-    if is_compact and draft.is_open("training_crop_vox") and math.prod(whole_vox) <= max_voxels:
+    if is_compact and draft.is_open("training_crop_vox") and not data.are_cubes:
+        window_vox = _prediction_window(data, divisors, is_2d=is_2d)
         draft.choose({"training_crop_vox": crop_vox}, reason)
-        draft.choose({"crop_vox": whole_vox}, "it predicts most images, or slices, in one piece")
+        draft.choose(
+            {"crop_vox": np.maximum(window_vox, crop_vox)},
+            "it predicts most images, or slices, in as few windows as the memory allows",
+        )
     else:
         draft.choose({"crop_vox": crop_vox}, reason)
+
+
+def _prediction_window(data: Fingerprint, divisors: Shape, *, is_2d: bool) -> Shape:
+    """Return the window in which the compact U-Net predicts whole images.
+
+    Its batch normalisation doesn't depend on the window, and fewer windows overlap less.
+    """
+    whole_vox = (1, *data.large_vox[1:]) if is_2d else data.large_vox
+    max_voxels = _MAX_PREDICTED_PIXELS if is_2d else _MAX_PREDICTED_VOXELS
+    max_voxels = min(max_voxels, _MAX_PREDICTED_VALUES // data.num_structures)
+    return next_multiples(np.rint(widest_crop(whole_vox, data.spacing_mm, max_voxels)), divisors)
 
 
 def _suits_slices(data: Fingerprint) -> bool:

@@ -43,6 +43,8 @@ _MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
 # and wider scaling gained nothing. docs/explanations/planner.md has their results.
 _STRONG_ANGLE_DEG = 30.0
 _STRONG_CONTRAST_CHANGE = 0.6
+# ASSUME: tuned on gliomas, trained at one hospital and scored at another.
+_OTHER_PROTOCOLS = {"channel_dropout.probability": 0.3, "channel_contrast.probability": 0.5}
 
 
 def choose_intensities(draft: Draft) -> None:
@@ -84,6 +86,10 @@ def choose_spatial_augmentation(draft: Draft) -> None:
         draft.choose(
             {"bias_field.probability": 1.0},
             f"{why_scarce}, and the brightness of images without a unit, as in MR, is uneven",
+        )
+    if draft.settings.task.predicts_masks and _has_several_sequences(draft.data):
+        draft.choose(
+            _OTHER_PROTOCOLS, "at another hospital, a sequence may look different or be missing"
         )
     is_isotropic = {"y", "x"} <= set(draft.settings.flip_axes)
     if draft.settings.train_crop_vox[0] == 1 and is_isotropic:
@@ -130,6 +136,10 @@ def why_labels_are_scarce(draft: Draft) -> str | None:
     if num_patients < _MIN_PATIENTS_FOR_MILD_AUGMENTATION:
         return f"fewer than {_MIN_PATIENTS_FOR_MILD_AUGMENTATION} patients are fully drawn"
     return None
+
+
+def _has_several_sequences(data: Fingerprint) -> bool:
+    return data.is_scaled_per_image and data.num_channels > 1 and not data.is_2d
 
 
 def _choose_flips(draft: Draft) -> None:

@@ -16,7 +16,7 @@ FLOAT32_MEMORY_FACTOR = 2
 """A step in float32 takes up to this many times the planned memory, which assumes 16 bits."""
 
 # ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
-_CROP_VOXELS = 1 << 17
+_CROP_VOXELS = 32 * 48 * 48
 _CROP_PIXELS = 128 * 128
 _VOLUME_VOXELS = 128**3
 _CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
@@ -29,6 +29,8 @@ _MAX_PICTURE_SIDE_PX = 518
 _WORK_PER_ACTIVATION = 200
 _WORK_PER_CROP_VALUE = 3000
 _WORK_PER_WEIGHT = 400
+# ASSUME: a softmax has one label per voxel, so each of its further outputs costs only this.
+_WORK_PER_CLASS_VALUE = 400
 _WORK_PER_STEP = 1e9
 # ASSUME: in mixed precision an activation takes 2 bytes, and as many again for its gradient and
 # cuDNN's workspace. With these, nnU-Net's two crops of 128^3 voxels just fit into its 8 GB.
@@ -79,13 +81,17 @@ class NetworkCost(NamedTuple):
     """The numbers that are stored for the backward pass."""
     num_input_values: int
     num_output_values: int
+    outputs_per_label: int = 1
+    """The number of structures, if they share a softmax."""
 
     def work(self, batch_size: int) -> float:
         """Return the work of one step [operations], including what moves through memory."""
+        num_labels = self.num_output_values / self.outputs_per_label
         per_crop = (
             self.num_operations
             + _WORK_PER_ACTIVATION * self.num_activations
-            + _WORK_PER_CROP_VALUE * (self.num_input_values + self.num_output_values)
+            + _WORK_PER_CROP_VALUE * (self.num_input_values + num_labels)
+            + _WORK_PER_CLASS_VALUE * (self.num_output_values - num_labels)
         )
         return batch_size * per_crop + _WORK_PER_WEIGHT * self.num_trained_weights + _WORK_PER_STEP
 

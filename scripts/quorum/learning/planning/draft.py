@@ -76,7 +76,10 @@ class Draft:
         """Return what a network takes for one crop (z, y, x) of this data."""
         num_inputs = count_inputs(self.settings.inputs, self.data.num_channels)
         num_outputs = self.data.num_structures if self.settings.task.predicts_masks else 1
-        return count_cost(network, self.settings.task.input_vox(crop_vox), num_inputs, num_outputs)
+        cost = count_cost(network, self.settings.task.input_vox(crop_vox), num_inputs, num_outputs)
+        if self.settings.activation == "softmax":
+            return cost._replace(outputs_per_label=num_outputs)
+        return cost
 
 
 def _plain(value: object) -> JsonValue:

@@ -33,11 +33,14 @@ _MIN_FULLY_DRAWN_CASES = 3
 # A structure is in one piece if its largest component has this share of its voxels.
 _MIN_SHARE_OF_LARGEST = 0.95
 # ASSUME: an organ is in one piece in nearly all of at least 10 cases, is at least a tenth as
-# thick as it is long, and moves by at most a tenth of the image from case to case.
+# thick as it is long, and moves by at most a tenth of a slice from case to case. Across the
+# slices it may move more, since scans begin and end at different levels.
 _MIN_ORGAN_CASES = 10
 _MIN_SHARE_IN_ONE_PIECE = 0.95
 _MIN_ORGAN_COMPACTNESS = 0.1
 _MAX_ORGAN_SPREAD = 0.1
+# ASSUME: along at least one axis, an organ moves by less than this share of the image (choice).
+_MIN_LESION_SPREAD = 0.08
 # ASSUME: the halves of a pair differ by less than this in width, and are further apart than they
 # are wide (choice).
 _MAX_PAIR_WIDTH_RATIO = 1.5
@@ -82,8 +85,13 @@ class StructureFingerprint(Settings):
         return bool(
             self.is_one_piece
             and compactness >= _MIN_ORGAN_COMPACTNESS
-            and max(self.offset_spread) <= _MAX_ORGAN_SPREAD
+            and max(self.offset_spread[1:]) <= _MAX_ORGAN_SPREAD
         )
+
+    @property
+    def looks_like_lesion(self) -> bool:
+        """Whether its position in a volume varies widely along all three axes."""
+        return min(self.offset_spread) >= _MIN_LESION_SPREAD
 
     @property
     def is_single_organ(self) -> bool:

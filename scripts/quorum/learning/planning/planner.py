@@ -50,6 +50,9 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
         InputError: If the settings that the user gave contradict each other.
     """
     draft = Draft(settings, data)
+    segments_whole_images = settings.task.predicts_masks and not data.are_cubes
+    if segments_whole_images:
+        _choose_outputs(draft)
     choose_architecture(draft)
     choose_intensities(draft)
 
@@ -61,8 +64,8 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
     if cost:
         _choose_steps(draft, cost)
         _choose_optimizer(draft)
-    if settings.task.predicts_masks and not data.are_cubes:
-        _choose_outputs(draft)
+    if segments_whole_images:
+        _choose_losses(draft)
         _choose_postprocessing(draft)
 
     # Whatever is still open has no rule for this task, and keeps its default.
@@ -189,7 +192,7 @@ def _choose_optimizer(draft: Draft) -> None:
 
 
 def _choose_outputs(draft: Draft) -> None:
-    """Choose how the outputs become probabilities, and how they are learned."""
+    """Choose how the outputs become probabilities, and what they learn."""
     data = draft.data
     settings = draft.settings
     if data.num_structures == 1:
@@ -200,6 +203,9 @@ def _choose_outputs(draft: Draft) -> None:
         draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
     draft.choose({"target": "soft"}, "it learns the share of the readers who drew each voxel")
 
+
+def _choose_losses(draft: Draft) -> None:
+    data = draft.data
     sees_whole_images = _crops_per_epoch(draft) <= data.num_cases
     if sees_whole_images and not data.has_sparse_masks:
         draft.choose({"losses": {"dice": 1.0}}, "Dice per image, as it is scored")
@@ -225,8 +231,13 @@ def _choose_postprocessing(draft: Draft) -> None:
         return
     num_cases = max((structure.num_cases for structure in structures), default=0)
     if num_cases >= _MIN_CASES_TO_TRY_POSTPROCESSING:
-        candidates = [structure.name for structure in structures if structure.is_one_piece]
-        reason = "every structure is sometimes drawn in pieces, so all predicted pieces are kept"
+        # On another scanner, a false positive may be larger than a lesion, which would be removed.
+        candidates = [
+            structure.name
+            for structure in structures
+            if structure.is_one_piece and not structure.looks_like_lesion
+        ]
+        reason = "every structure has several components or can be anywhere, so all are kept"
         if candidates:
             reason = (
                 "these are drawn in one piece; each run keeps only their largest predicted piece "

@@ -1,6 +1,7 @@
 """Choose the voxel size of the samples: as coarse as the budget needs, and the structures allow."""
 
 import math
+import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -27,10 +28,12 @@ from quorum.learning.planning.fingerprint import (
 
 # ASSUME: across thick slices, the spacing is this percentile of the images' (nnU-Net).
 _THICK_SLICES_PERCENTILE = 10
-# ASSUME: a structure must stay this many voxels thick to be outlined well.
-_MIN_THICKNESS_VOX = 5
+# ASSUME: the typical structure must stay this many voxels thick to be outlined well, and the
+# thinnest this many to be learned at all.
+_MIN_TYPICAL_THICKNESS_VOX = 5
+_MIN_THICKNESS_VOX = 2
 # ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
-# leaves any structure thinner than this.
+# leaves the typical structure thinner than this.
 _CONTEXT_IN_SLICES = 2
 _MIN_THICKNESS_FOR_CONTEXT_VOX = 8
 # ASSUME: for thin structures, images may have this many times the voxels that the budget affords.
@@ -92,8 +95,7 @@ def choose_resolution(
     """Choose one voxel size for all images of a data set.
 
     It starts from nnU-Net's choice, the median. Large images are then coarsened until the budget
-    affords them and a crop holds an organ, but only while the thinnest structure stays a few voxels
-    thick.
+    affords them and a crop holds an organ, but only while the structures stay a few voxels thick.
 
     Args:
         sizes: The size and spacing of each training image. Pictures have a spacing of 1.
@@ -125,7 +127,7 @@ def choose_resolution(
 
     is_coarsened = affordable_mm > finest_mm
     thinnest_mm = {one.name: np.array(one.thickness_mm)[is_coarsened].min() for one in structures}
-    limit_mm = min(thinnest_mm.values(), default=math.inf) / _MIN_THICKNESS_VOX
+    limit_mm = _coarsest_spacing(list(thinnest_mm.values()))
     if limit_mm < affordable_mm[is_coarsened].max():
         excess = _MAX_PICTURE_EXCESS if is_2d else _MAX_VOLUME_EXCESS
         spacing_mm = np.maximum(
@@ -143,6 +145,16 @@ def choose_resolution(
     return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
 
 
+def _coarsest_spacing(thicknesses_mm: Sequence[float]) -> float:
+    """Return the largest spacing [mm] that structures of these thicknesses allow."""
+    if not thicknesses_mm:
+        return math.inf
+    # A structure loses Dice in proportion to spacing / thickness, so their mean Dice depends on the
+    # harmonic mean. One thin structure among many thus doesn't take the others' context and steps.
+    typical_mm = statistics.harmonic_mean(thicknesses_mm)
+    return min(typical_mm / _MIN_TYPICAL_THICKNESS_VOX, min(thicknesses_mm) / _MIN_THICKNESS_VOX)
+
+
 def _spacing_for_context(
     structures: Sequence[StructureFingerprint], spacing_mm: FloatArray, budget: float
 ) -> float:
@@ -156,8 +168,9 @@ def _spacing_for_context(
     else:
         side_vox = math.cbrt(affordable_crop_voxels(budget, is_2d=False))
         side_mm = max(max(organ.extent_mm) for organ in organs)
-    thinnest_mm = min(min(structure.thickness_mm[1:]) for structure in structures)
-    return min(side_mm / side_vox, thinnest_mm / _MIN_THICKNESS_FOR_CONTEXT_VOX)
+    thicknesses_mm = [min(structure.thickness_mm[1:]) for structure in structures]
+    typical_mm = statistics.harmonic_mean(thicknesses_mm)
+    return min(side_mm / side_vox, typical_mm / _MIN_THICKNESS_FOR_CONTEXT_VOX)
 
 
 def _read_masks(

@@ -20,6 +20,8 @@ from torch.nn import functional
 from quorum.config.augmentation import (
     BiasFieldConfig,
     BlurConfig,
+    ChannelContrastConfig,
+    ChannelDropoutConfig,
     ElasticConfig,
     GammaConfig,
     LowResolutionConfig,
@@ -159,6 +161,20 @@ def _draw_bias_fields(
     return [partial(apply_bias_field, log_field=log_field) for log_field in log_fields]
 
 
+@draw_changes.register
+def _draw_channel_contrasts(
+    config: ChannelContrastConfig, grid: BatchGrid, rng: Generator
+) -> list[ImageChange]:
+    return [partial(_change_contrasts, config=config, seed=seed) for seed in _seeds(grid, rng)]
+
+
+@draw_changes.register
+def _draw_channel_dropouts(
+    config: ChannelDropoutConfig, grid: BatchGrid, rng: Generator
+) -> list[ImageChange]:
+    return [partial(_drop_channels, config=config, seed=seed) for seed in _seeds(grid, rng)]
+
+
 def draw_displacement(elastic: ElasticConfig, grid: BatchGrid, rng: Generator) -> Tensor:
     """Return the argument of `deform`, or an empty tensor if the settings ask for no deformation.
 
@@ -264,6 +280,26 @@ def apply_bias_field(image: Tensor, log_field: FloatArray) -> Tensor:
     field = functional.interpolate(coarse, image.shape[1:], mode="trilinear", align_corners=True)
     biased: Tensor = (image + 1) * field[0].exp() - 1
     return biased.clamp(max=1)
+
+
+def _seeds(grid: BatchGrid, rng: Generator) -> list[int]:
+    """Return a seed for each crop, for choices that depend on the number of its channels."""
+    return [int(seed) for seed in rng.integers(1 << 62, size=grid.batch_size)]
+
+
+def _drop_channels(image: Tensor, config: ChannelDropoutConfig, seed: int) -> Tensor:
+    rng = np.random.default_rng(seed)
+    substitute = rng.integers(len(image))
+    is_missing = rng.random(len(image)) < config.missing_share
+    return image[np.where(is_missing, substitute, range(len(image))).tolist()]
+
+
+def _change_contrasts(image: Tensor, config: ChannelContrastConfig, seed: int) -> Tensor:
+    drawn = np.random.default_rng(seed).uniform(-1, 1, (2, len(image), 1, 1, 1))
+    exponents, shifts = _as_float32(drawn).to(image.device)
+    brightness = (image + 1) / 2
+    changed = brightness * torch.pow(config.max_gain, exponents) + config.max_offset * shifts
+    return 2 * changed.clamp(0, 1) - 1
 
 
 def _correct_signed_gamma(image: Tensor, exponent: float, sign: float) -> Tensor:

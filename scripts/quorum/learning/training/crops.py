@@ -281,10 +281,12 @@ def _warp_margin(draw: Draw, crop_vox: Sequence[int], shape_vox: Sequence[int]) 
         margin += (farthest - center_to_corner).clamp(min=0)
     if draw.displacement.numel():
         margin += draw.displacement.abs().max()
-    # A margin of `spare` already reaches both ends of the sample from any crop. A wider one would
-    # only repeat the sample's edge.
+    # A margin that reaches both ends of the sample is enough: a wider one only repeats its edge.
+    # That is `spare`, unless a crop is translated past the border.
     spare = torch.tensor(shape_vox) - torch.tensor(crop_vox)
-    return torch.minimum(margin.ceil().long(), spare.clamp(min=0)).tolist()
+    to_farther_end = torch.maximum(draw.start, spare - draw.start)
+    enough = torch.cat([spare[None], to_farther_end]).amax(0).clamp(min=0)
+    return torch.minimum(margin.ceil().long(), enough).tolist()
 
 
 def _visible_box(store: Store, draw: Draw) -> tuple[Tensor, Tensor]:

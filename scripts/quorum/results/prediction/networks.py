@@ -1,7 +1,6 @@
 """Trained models as the networks of `quorum.inference`. Their export traces the same modules."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 import numpy as np
 import torch
@@ -16,7 +15,6 @@ from quorum.inference.segmenting import Segmenter
 from quorum.learning.networks import HasClassMap, count_inputs
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask, pool_logits
-from quorum.learning.tasks.segmentation.softmax import softmax_probabilities
 from quorum.learning.tasks.segmentation.whole_images import crops_per_batch, structure_probabilities
 from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.devices import CPU, choose_device
@@ -88,15 +86,11 @@ class SegmenterGraph(RunGraph):
         self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
     ) -> None:
         super().__init__(model.run, ensemble)
-        # With 100 structures, the detour through log-odds would take longer than a small network.
-        plain = replace(model, run=model.run.with_settings(activation="sigmoid"))
-        self.network = plain.load_network(device)
+        self.network = model.load_network(device)
 
     def forward(self, crops: Tensor) -> Tensor:
         """Return the probabilities (batch, structure, z, y, x)."""
-        has_softmax = self.run.settings.activation == "softmax"
-        activate = softmax_probabilities if has_softmax else structure_probabilities
-        return activate(self.network(self.network_inputs(crops)), len(self.run.structures))
+        return structure_probabilities(self.network(self.network_inputs(crops)), self.run)
 
 
 class ClassifierGraph(RunGraph):

@@ -15,7 +15,7 @@ from quorum.config.training import ScheduleConfig
 from quorum.core.logs import progress
 from quorum.learning.tasks.segmentation import SegmentationConfig
 from quorum.learning.tasks.segmentation.nodules import mean_dice
-from quorum.learning.tasks.segmentation.task import NoduleTask, SegmentationBatch
+from quorum.learning.tasks.segmentation.task import AnySegmentationBatch, NoduleTask
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import launch
 from quorum.learning.training.run_spec import RunSpec
@@ -74,7 +74,7 @@ class SupernetTask(NoduleTask):
         weight_decay = self.settings.optimizer.weight_decay
         return [torch.optim.AdamW([weights, preferences], weight_decay=weight_decay)]
 
-    def training_step(self, trainer: Trainer, batches: Iterable[SegmentationBatch]) -> Metrics:
+    def training_step(self, trainer: Trainer, batches: Iterable[AnySegmentationBatch]) -> Metrics:
         """Set the weights of the skips for this step, then train as usual.
 
         In the first phase, while `kept` is empty, all skips get soft random weights that follow the

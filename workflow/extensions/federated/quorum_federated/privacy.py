@@ -22,7 +22,7 @@ from quorum.core.arrays import IntArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
-from quorum.learning.tasks.segmentation.task import SegmentationBatch
+from quorum.learning.tasks.segmentation.task import AnySegmentationBatch
 from quorum.learning.training.batches import BatchKey
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.precision import Speed
@@ -142,12 +142,11 @@ class PrivateTrainer(Trainer):
         ]
         self._sample_gradients: list[list[Tensor]] = []
 
-    def batches(self, step: Step) -> Iterator[SegmentationBatch]:
+    def batches(self, step: Step) -> Iterator[AnySegmentationBatch]:
         """Yield each sample as a batch of its own: losses can mix the samples of a batch."""
         for batch in super().batches(step):
-            assert isinstance(batch, SegmentationBatch)
-            for row in range(len(batch.inputs)):
-                yield SegmentationBatch(*(tensor[row : row + 1] for tensor in batch))
+            assert isinstance(batch, AnySegmentationBatch)
+            yield from batch.by_sample()
 
     def update(self, optimizer: Optimizer) -> None:
         """Update the weights from the per-sample gradients that `backward` has stored.

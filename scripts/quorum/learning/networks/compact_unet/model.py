@@ -84,7 +84,8 @@ def space_to_channels(image: Tensor, block: AxisStrides = (2, 2, 2)) -> Tensor:
 def channels_to_space(maps: Tensor, block: AxisStrides = (2, 2, 2)) -> Tensor:
     """Undo `space_to_channels`."""
     batch, channels, *coarse = maps.shape
-    split = maps.reshape(batch, channels // math.prod(block), *block, *coarse)
+    # As in `space_to_channels`, two copies are much quicker than one from channels-last.
+    split = maps.contiguous().reshape(batch, channels // math.prod(block), *block, *coarse)
     # From (batch, channel, 2, 2, 2, z, y, x) to (batch, channel, z, 2, y, 2, x, 2).
     ordered = split.permute(0, 1, *_interleave(range(maps.ndim, split.ndim), range(2, maps.ndim)))
     size = [side * stride for side, stride in zip(coarse, block, strict=True)]

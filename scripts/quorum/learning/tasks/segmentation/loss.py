@@ -1,18 +1,28 @@
 """The segmentation loss: a weighted sum of terms, over the voxels that count."""
 
 from collections.abc import Mapping, Sequence
+from typing import Protocol, runtime_checkable
 
 import torch
 from torch import Tensor
 from torch.nn import functional
 
 from quorum.config.losses import LOSSES
+from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 
 # MONAI's losses take no mask of voxels. This logit, with a target of 0, adds exactly nothing to the
 # sums of Dice and Tversky, less than 1e-12 to the focal loss, and passes no gradient.
 _IGNORED_LOGIT = -30.0
 # ASSUME: each output from a deeper level has half the weight of the previous one (Isensee 2021).
 _DEEP_SUPERVISION_DECAY = 0.5
+
+
+@runtime_checkable
+class HasCategoricalForm(Protocol):
+    """A loss term that takes a softmax as a whole. Others get each structure versus the rest."""
+
+    def categorical(self, output: SoftmaxOutput) -> Tensor:
+        """Return the loss of a batch, a float32 scalar."""
 
 
 def supervised_loss(
@@ -26,15 +36,34 @@ def supervised_loss(
     The arguments are those of `total_loss`: all tensors are (batch, heads, z, y, x). Of several
     outputs, the final one comes first, and the others may be coarser.
     """
-    if isinstance(outputs, Tensor):
-        return total_loss(weights, outputs.float(), target, counted)
-    level_weights = [_DEEP_SUPERVISION_DECAY**depth for depth in range(len(outputs))]
     losses = [
-        level_weight
-        * total_loss(weights, output.float(), _shrunk(target, output), _shrunk(counted, output))
-        for level_weight, output in zip(level_weights, outputs, strict=True)
+        total_loss(weights, logits, _shrunk(target, logits), _shrunk(counted, logits))
+        for logits in output_levels(outputs)
     ]
-    return sum(losses[1:], start=losses[0]) / sum(level_weights)
+    return _mean_over_levels(losses)
+
+
+def categorical_loss(
+    weights: Mapping[str, float],
+    outputs: Tensor | Sequence[Tensor],
+    labels: ClassLabels,
+    progress: float,
+) -> Tensor:
+    """Return `supervised_loss` for structures that exclude each other; see `SoftmaxOutput`."""
+    losses = []
+    for logits in output_levels(outputs):
+        classes = _shrunk(labels.classes, logits)
+        shares = _shrunk(labels.shares, logits)
+        output = SoftmaxOutput(logits, labels._replace(classes=classes, shares=shares), progress)
+        terms = [weight * _term(name, output) for name, weight in weights.items() if weight > 0]
+        losses.append(torch.stack(terms).sum())
+    return _mean_over_levels(losses)
+
+
+def output_levels(outputs: Tensor | Sequence[Tensor]) -> list[Tensor]:
+    """Return a network's logits in float32: the final ones, then any of deep supervision."""
+    levels = [outputs] if isinstance(outputs, Tensor) else outputs
+    return [logits.float() for logits in levels]
 
 
 def total_loss(
@@ -59,9 +88,22 @@ def total_loss(
     return torch.stack(terms).sum()
 
 
+def _term(name: str, output: SoftmaxOutput) -> Tensor:
+    loss = LOSSES.get(name)()
+    if isinstance(loss, HasCategoricalForm):
+        return loss.categorical(output)
+    return loss(*output.one_versus_rest())
+
+
+def _mean_over_levels(losses: Sequence[Tensor]) -> Tensor:
+    weights = [_DEEP_SUPERVISION_DECAY**depth for depth in range(len(losses))]
+    weighted = [weight * loss for weight, loss in zip(weights, losses, strict=True)]
+    return sum(weighted[1:], start=weighted[0]) / sum(weights)
+
+
 def _shrunk(maps: Tensor, output: Tensor) -> Tensor:
-    """Return maps (batch, heads, z, y, x) on an output's grid, by their nearest voxels."""
-    if maps.shape == output.shape:
+    """Return maps (batch, channel, z, y, x) on an output's grid, by their nearest voxels."""
+    if maps.shape[2:] == output.shape[2:]:
         return maps
-    shrunk: Tensor = functional.interpolate(maps, output.shape[2:], mode="nearest-exact")
-    return shrunk
+    shrunk: Tensor = functional.interpolate(maps.float(), output.shape[2:], mode="nearest-exact")
+    return shrunk.to(maps.dtype)

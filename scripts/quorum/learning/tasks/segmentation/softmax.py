@@ -1,54 +1,120 @@
-"""Let exclusive structures compete for each voxel, in any network.
+"""Structures that exclude each other: a softmax, with labels in place of one-hot masks.
 
-The network's outputs go through a softmax, in which the background has the logit 0, and come out as
-each structure's log-odds. So their sigmoid is the probability, just as without a softmax, and
-losses, prediction and export need not know which activation a network has.
+A network has one logit per structure. The background is class 0, and its logit is fixed at 0, so
+that the softmax of a single structure is its sigmoid.
 """
 
 import functools
+from typing import NamedTuple
 
 import torch
-from torch import Tensor, nn
+from torch import Tensor
+from torch.nn import functional
+
+from quorum.learning.training.store import LabelCrops
 
 # Keeps the log-odds of a certain structure finite.
-_MAX_PROBABILITY = 1 - 1e-6
+_MIN_PROBABILITY = 1e-7
 # Far smaller numbers are subnormal, and slow to compute with.
 _MIN_LOG_SHARE = -50
+_CERTAIN_LOGIT = 1e4
 
 
-def make_structures_compete(network: nn.Module, num_structures: int) -> None:
-    """Change a segmenter in place, so that its structures' probabilities add up to at most 1."""
-    network.register_forward_hook(functools.partial(_apply_to_outputs, num_structures))
+class ClassLabels(NamedTuple):
+    """Each voxel's class or, where readers disagree, its few classes with their shares."""
+
+    classes: Tensor
+    """0 for the background, and k for the k-th structure: int64 (batch, label, z, y, x)."""
+    shares: Tensor
+    """Likewise, float32, the largest first. They add up to 1, or to 0 if a voxel doesn't count."""
+    is_labelled: Tensor
+    """Whether a reader has looked for the structure: bool (batch, structure), on the CPU."""
+
+    @staticmethod
+    def of(
+        crops: LabelCrops, targets: Tensor, has_reader: Tensor, is_valid: Tensor
+    ) -> "ClassLabels":
+        """Return the labels of some crops. Each head of a crop becomes a row of the batch.
+
+        Args:
+            crops: Their label maps.
+            targets: For each value of a map, from 0 to 1: (batch, structure, head, value).
+            has_reader: 1 or 0: (batch, structure, head).
+            is_valid: The voxels that count: bool (batch, z, y, x).
+        """
+        by_value = (targets * has_reader[..., None]).permute(0, 3, 2, 1)
+        background = (1 - by_value.sum(-1, keepdim=True)).clamp(min=0)
+        # In a tied vote, two structures can both have a majority.
+        by_class = functional.normalize(torch.cat([background, by_value], -1), p=1, dim=-1)
+        shares, classes = by_class.topk(int(by_class.count_nonzero(-1).max()))
+        return ClassLabels(
+            classes=crops.look_up(classes).flatten(0, 1),
+            shares=(crops.look_up(shares) * is_valid[:, None, None]).flatten(0, 1),
+            is_labelled=has_reader.mT.flatten(0, 1) > 0,
+        )
 
 
-def softmax_log_odds(logits: Tensor, num_structures: int) -> Tensor:
-    """Return log(p / (1 - p)) of each structure's softmax probability p, in float32.
+class SoftmaxOutput:
+    """A network's output beside its labels: what the loss terms are computed from.
 
-    The logits and the result are (batch, structure * head, z, y, x). Each head has its own softmax.
+    A structure that nobody has looked for in a sample may be anywhere in its background, so the two
+    are one class there (the marginal loss of Shi 2021, doi 10.1016/j.media.2021.101979).
+
+    Args:
+        logits: float32 (batch, structure * head, z, y, x). Each head has its own softmax.
+        labels: On the same grid.
+        progress: The share of the training that is done, from 0 to 1.
+
+    Attributes:
+        probabilities: (batch * head, 1 + structure, z, y, x). A voxel that doesn't count is
+            background for certain, and passes no gradient.
     """
-    by_structure = logits.float().unflatten(1, (num_structures, -1))
-    log_total = nn.functional.softplus(torch.logsumexp(by_structure, dim=1, keepdim=True))
-    log_probability = by_structure - log_total
-    log_rest = torch.log1p(-log_probability.exp().clamp(max=_MAX_PROBABILITY))
-    log_odds: Tensor = (log_probability - log_rest).flatten(1, 2)
-    return log_odds
+
+    def __init__(self, logits: Tensor, labels: ClassLabels, progress: float) -> None:
+        self.labels = labels
+        self.progress = progress
+        num_structures = labels.is_labelled.shape[1]
+        logits = logits.unflatten(1, (num_structures, -1)).transpose(1, 2).flatten(0, 1)
+        background = torch.zeros_like(logits[:, :1])
+        if not labels.is_labelled.all():
+            is_labelled = labels.is_labelled.to(logits.device)[..., None, None, None]
+            unlabelled = torch.where(is_labelled, _MIN_LOG_SHARE, logits)
+            background = functional.softplus(unlabelled.logsumexp(1, keepdim=True))
+            logits = torch.where(is_labelled, logits, -_CERTAIN_LOGIT)
+        background = torch.where(labels.shares[:, :1] > 0, background, _CERTAIN_LOGIT)
+        self.probabilities = torch.cat([background, logits], 1).softmax(1)
+
+    @functools.cached_property
+    def likelihoods(self) -> Tensor:
+        """The probability of each of `labels.classes`, in their shape."""
+        return self.probabilities.gather(1, self.labels.classes)
+
+    def sum_by_class(self, values: Tensor) -> Tensor:
+        """Add up values in the shape of `labels.classes`, to (batch, 1 + structure)."""
+        sums = values.new_zeros(self.probabilities.shape[:2])
+        return sums.scatter_add(1, self.labels.classes.flatten(1), values.flatten(1))
+
+    def one_versus_rest(self) -> tuple[Tensor, Tensor, Tensor]:
+        """Return log-odds, targets and counted voxels, each (batch, structure, z, y, x)."""
+        classes, shares, is_labelled = self.labels
+        target = torch.zeros_like(self.probabilities).scatter_add(1, classes, shares)[:, 1:]
+        is_counted = (
+            shares.any(1, keepdim=True) & is_labelled.to(shares.device)[..., None, None, None]
+        )
+        log_odds = torch.where(
+            is_counted, self.probabilities[:, 1:].logit(_MIN_PROBABILITY), _MIN_LOG_SHARE
+        )
+        return log_odds, target, is_counted.float()
 
 
 def softmax_probabilities(logits: Tensor, num_structures: int) -> Tensor:
-    """Return the mean over the heads of what `softmax_log_odds` stands for, without gradients.
+    """Return the mean probability of the heads, (batch, structure, z, y, x), without gradients.
 
-    It overwrites the float32 logits, which for 100 structures may take a gigabyte.
+    It overwrites the float32 logits (batch, structure * head, z, y, x), which for 100 structures
+    may take a gigabyte.
     """
     by_structure = logits.unflatten(1, (num_structures, -1))
     highest = by_structure.amax(1, keepdim=True).clamp_(min=0)
     shares: Tensor = by_structure.sub_(highest).clamp_(min=_MIN_LOG_SHARE).exp_()
     shares = shares.div_(shares.sum(1, keepdim=True) + torch.exp(-highest))
     return shares[:, :, 0] if logits.shape[1] == num_structures else shares.mean(2)
-
-
-def _apply_to_outputs(
-    num_structures: int, network: nn.Module, inputs: object, output: Tensor | list[Tensor]
-) -> Tensor | list[Tensor]:
-    if isinstance(output, list):
-        return [softmax_log_odds(logits, num_structures) for logits in output]
-    return softmax_log_odds(output, num_structures)

@@ -1,8 +1,10 @@
 """Learn to segment as the readers did: a nodule around a given point, or whole images."""
 
 import functools
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+import torch
 from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
@@ -19,9 +21,10 @@ from quorum.learning.tasks.segmentation.calibration import (
     calibrate_whole_images,
 )
 from quorum.learning.tasks.segmentation.hard_shapes import has_hard_shape
-from quorum.learning.tasks.segmentation.loss import supervised_loss
-from quorum.learning.tasks.segmentation.softmax import make_structures_compete
+from quorum.learning.tasks.segmentation.loss import categorical_loss, output_levels, supervised_loss
+from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
+from quorum.learning.tasks.segmentation.training_dice import TrainingDice
 from quorum.learning.training.batches import BatchKey, Draw, Stream
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.precision import Predict
@@ -50,11 +53,61 @@ class SegmentationBatch(NamedTuple):
     counted: Tensor
     """As the target: 1 where a voxel is covered and its output has a reader, else 0."""
 
+    def loss(
+        self, weights: Mapping[str, float], outputs: Sequence[Tensor], progress: float
+    ) -> Tensor:
+        """Return the `supervised_loss` of a network's `output_levels`."""
+        return supervised_loss(weights, outputs, self.target, self.counted)
 
-class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
+    def dice_counts(self, logits: Tensor) -> Tensor:
+        """Return the voxels that masks and targets share, and those of both: (2, output)."""
+        predicted = (logits > 0) * self.counted
+        target = self.target * self.counted
+        return torch.stack([predicted * target, predicted + target]).sum((1, 3, 4, 5))
+
+    def by_sample(self) -> list["SegmentationBatch"]:
+        """Return a batch for each crop."""
+        return list(map(SegmentationBatch, *(tensor.split(1) for tensor in self)))
+
+
+class CategoricalBatch(NamedTuple):
+    """Crops (batch, channels, z, y, x) whose structures exclude each other, and their labels."""
+
+    inputs: Tensor
+    labels: ClassLabels
+
+    def loss(
+        self, weights: Mapping[str, float], outputs: Sequence[Tensor], progress: float
+    ) -> Tensor:
+        """Return the `categorical_loss` of a network's `output_levels`."""
+        return categorical_loss(weights, outputs, self.labels, progress)
+
+    def dice_counts(self, logits: Tensor) -> Tensor:
+        """Return the voxels that masks and labels share, and those of both: (2, structure)."""
+        classes, shares, _ = self.labels
+        output = SoftmaxOutput(logits, self.labels, progress=1)
+        predicted = output.probabilities.max(1, keepdim=True).indices.expand_as(classes)
+        shared = output.sum_by_class(shares * (predicted == classes))
+        total = output.sum_by_class(shares).scatter_add(1, predicted.flatten(1), shares.flatten(1))
+        return torch.stack([shared, total]).sum(1)[:, 1:]
+
+    def by_sample(self) -> list["CategoricalBatch"]:
+        """Return a batch for each crop."""
+        labels = map(ClassLabels, *(tensor.chunk(len(self.inputs)) for tensor in self.labels))
+        return list(map(CategoricalBatch, self.inputs.split(1), labels))
+
+
+AnySegmentationBatch: TypeAlias = SegmentationBatch | CategoricalBatch
+
+
+class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
     """What nodules and whole images share: the targets and the loss."""
 
     monitor = Monitor("dice", "max")
+
+    def __init__(self, run: RunSpec) -> None:
+        super().__init__(run)
+        self._training_dice = TrainingDice(run.structures or ("nodule",), run.settings)
 
     @property
     def needs_staple(self) -> bool:
@@ -83,7 +136,7 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         return num_structures * num_heads(self.settings.target, self.run.num_readers)
 
     def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
-        """Return the run's network, whose outputs are each structure's log-odds.
+        """Return the run's network, whose outputs are each structure's logits.
 
         The compact U-Net starts by predicting background.
         """
@@ -91,11 +144,9 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         is_trial = self.settings.max_steps < _MIN_STEPS_FOR_PRIOR
         if not is_trial and isinstance(network, CompactUNet) and network.head.bias is not None:
             nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
-        if self.settings.activation == "softmax":
-            make_structures_compete(network, max(len(self.run.structures), 1))
         return network
 
-    def make_batch(self, store: Store, draw: Draw) -> SegmentationBatch:
+    def make_batch(self, store: Store, draw: Draw) -> AnySegmentationBatch:
         """Return the crops of a draw, with the targets of all structures."""
         crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
         # Targets are made for the few rows of the label tables, and then looked up for the voxels.
@@ -118,6 +169,11 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
             staple=staple,
             num_readers=self.run.num_readers,
         )
+        if self.settings.activation == "softmax" and self.run.structures:
+            by_value = targets.values.reshape(batch_size, num_structures, -1, num_values)
+            has_reader = targets.has_reader.reshape(batch_size, num_structures, -1)
+            labels = ClassLabels.of(crops.labels, by_value, has_reader, crops.is_valid)
+            return CategoricalBatch(crops.inputs, labels)
         if is_stored:
             # A nodule's STAPLE is an array of its own.
             target = crops.masks["staple"][:, None].float()
@@ -127,14 +183,24 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         counted = crops.is_valid[:, None].float() * has_reader
         return SegmentationBatch(crops.inputs, target, counted)
 
-    def loss(self, trainer: "Trainer", batch: SegmentationBatch) -> Tensor:
+    def loss(self, trainer: "Trainer", batch: AnySegmentationBatch) -> Tensor:
         """Return the weighted sum of `settings.losses`.
 
         A network that `HasSegmentationLoss` computes the loss itself, and may add terms of its own.
         """
-        criterion = functools.partial(supervised_loss, self.settings.losses)
         if not isinstance(trainer.network, HasSegmentationLoss):
-            return criterion(trainer.predict(batch.inputs), batch.target, batch.counted)
+            step = trainer.state.step
+            outputs = output_levels(trainer.predict(batch.inputs))
+            if self._training_dice.is_due(step):
+                self._training_dice.add(step, batch.dice_counts(outputs[0].detach()))
+            return batch.loss(self.settings.losses, outputs, step / self.settings.max_steps)
+        if isinstance(batch, CategoricalBatch):
+            raise InputError(
+                f"{self.settings.network.name} has a loss of its own, which takes no softmax",
+                "structures that are predicted independently",
+                "set train_model.activation to sigmoid",
+            )
+        criterion = functools.partial(supervised_loss, self.settings.losses)
         # This bypasses `trainer.predict`, which otherwise sets the precision and memory format.
         with trainer.speed.autocast():
             inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())

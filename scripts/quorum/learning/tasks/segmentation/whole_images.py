@@ -14,6 +14,7 @@ from quorum.agreement.consensus import consensus_table
 from quorum.core.arrays import IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.grid import PLACES_PER_STRUCTURE
+from quorum.learning.tasks.segmentation.softmax import softmax_probabilities
 from quorum.learning.training.batches import Draw, clip_starts, plain_draw
 from quorum.learning.training.crops import crop_batch, read_crops
 from quorum.learning.training.precision import Predict
@@ -22,6 +23,8 @@ from quorum.learning.training.store import STAPLE_TABLE, Store
 
 # ASSUME: one crop in three, and at least one per batch, is near the foreground (as in nnU-Net).
 _CROPS_PER_FOREGROUND_CROP = 3
+# ASSUME: the more structures share these, the more of the others join them, up to half (choice).
+_MAX_FURTHER_SHARE = 0.5
 # ASSUME: near means at most a quarter of the crop away (choice).
 _NEAR_DIVISOR = 4
 # ASSUME: this many crops on each structure are enough to validate with (choice).
@@ -35,17 +38,30 @@ _MIN_CHANNELS = 32
 def oversample_foreground(
     draw: Draw, store: Store, crop_vox: Sequence[int], generator: np.random.Generator
 ) -> None:
-    """Move some of a draw's crops near the foreground, in place. The others stay random."""
+    """Move some of a draw's crops near a structure, in place. The others stay random.
+
+    A structure that few samples have is chosen more often in those that have it.
+    """
     crop = np.array(crop_vox)
     max_offset = crop // _NEAR_DIVISOR
+    locations = store.columns["places"].numpy()[..., :3]
+    has_structure = np.isfinite(locations[:, ::PLACES_PER_STRUCTURE, 0])
+    if not has_structure.any():
+        return
+    rarities = has_structure / has_structure.sum(0).clip(min=1)
+
     num_moved = math.ceil(len(draw.sample) / _CROPS_PER_FOREGROUND_CROP)
-    for row in range(num_moved):
-        voxels = foreground_voxels(store, int(draw.sample[row]))
-        if len(voxels):
-            offset = generator.integers(-max_offset, max_offset + 1)
-            center = voxels[generator.integers(len(voxels))] + offset
-            size = store.columns["size_vox"][draw.sample[row]].numpy()
-            draw.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
+    further_share = _MAX_FURTHER_SHARE * (1 - 1 / has_structure.shape[1])
+    num_moved += generator.binomial(len(draw.sample) - num_moved, further_share)
+    for row, index in enumerate(draw.sample[:num_moved].tolist()):
+        if not has_structure[index].any():
+            continue
+        structure = generator.multinomial(1, rarities[index] / rarities[index].sum()).argmax()
+        offset = generator.integers(-max_offset, max_offset + 1)
+        voxels = locations[index].reshape(-1, PLACES_PER_STRUCTURE, 3)[structure].astype(int)
+        center = voxels[generator.integers(len(voxels))] + offset
+        size = store.columns["size_vox"][index].numpy()
+        draw.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
 
 
 def foreground_voxels(store: Store, index: int) -> IntArray:
@@ -100,11 +116,14 @@ def crops_per_batch(crop_vox: Sequence[int], num_structures: int) -> int:
     return max(_BATCH_VALUES // (math.prod(crop_vox) * max(num_structures, _MIN_CHANNELS)), 1)
 
 
-def structure_probabilities(logits: Tensor, num_structures: int) -> Tensor:
+def structure_probabilities(logits: Tensor, run: RunSpec) -> Tensor:
     """Return each structure's probability, the mean of its heads: (batch, structure, z, y, x).
 
-    The logits are (batch, structure * head, z, y, x).
+    The logits are (batch, structure * head, z, y, x). A softmax overwrites them.
     """
+    num_structures = len(run.structures)
+    if run.settings.activation == "softmax":
+        return softmax_probabilities(logits.float(), num_structures)
     probabilities = torch.sigmoid(logits.float())
     if probabilities.shape[1] == num_structures:
         return probabilities
@@ -117,6 +136,9 @@ def _sample_dice(
 ) -> Tensor:
     """Return the Dice over all validation crops of one sample: (structure, threshold)."""
     crop_vox = run.settings.crop_vox
+    if crop_vox[0] > 1:
+        # A volume's window may hold all of it, which would cost as much as many steps.
+        crop_vox = run.settings.train_crop_vox
     starts = validation_starts(sample, 0, crop_vox)
     table = sample.columns["label_table"][0].numpy()
     num_structures = table.shape[1]
@@ -135,7 +157,7 @@ def _sample_dice(
         reference = crops.labels.look_up(consensus.expand(len(batch_starts), -1, -1)) & is_valid
         num_total += _count_by_structure(reference)[:, None]
         with torch.inference_mode():
-            probability = structure_probabilities(predict(crops.inputs), num_structures)
+            probability = structure_probabilities(predict(crops.inputs), run)
         for column, threshold in enumerate(thresholds):
             predicted = _predicted_masks(probability, threshold, run) & is_valid
             num_total[:, column] += _count_by_structure(predicted)

@@ -16,7 +16,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import run_samples, with_values
-from quorum.learning.tasks.segmentation.loss import supervised_loss
+from quorum.learning.tasks.segmentation.loss import output_levels
 from quorum.learning.training.added_inputs import add_positions
 from quorum.learning.training.batches import plain_draw
 from quorum.learning.training.model_files import TrainedModel, load_models
@@ -125,6 +125,6 @@ def _central_losses(
         )
         start = (samples.size_vox[index] - settings.train_crop_vox) // 2
         batch = task.make_batch(store, plain_draw([0], start))  # row 0, the store's only sample
-        loss = supervised_loss(settings.losses, predict(batch.inputs), batch.target, batch.counted)
+        loss = batch.loss(settings.losses, output_levels(predict(batch.inputs)), progress=1)
         losses.append(float(loss))
     return np.array(losses)

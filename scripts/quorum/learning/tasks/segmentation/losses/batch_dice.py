@@ -15,7 +15,6 @@ class BatchDiceLoss(DiceLoss):
 
     source = "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
-        """Return the mean over heads; all tensors are (batch, head, z, y, x)."""
-        as_one_sample = (tensor.transpose(0, 1)[None] for tensor in (logits, target, counted))
-        return super().__call__(*as_one_sample)
+    def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":
+        as_one_sample = (sums.sum(0, keepdim=True) for sums in (overlap, total, num_counted))
+        return super()._from_sums(*as_one_sample)

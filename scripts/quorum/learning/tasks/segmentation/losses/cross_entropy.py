@@ -1,4 +1,4 @@
-"""The binary cross-entropy."""
+"""The cross-entropy."""
 
 from typing import TYPE_CHECKING
 
@@ -8,10 +8,20 @@ from quorum.learning.tasks.segmentation.losses._reduction import mean_over_voxel
 if TYPE_CHECKING:
     from torch import Tensor
 
+    from quorum.learning.tasks.segmentation.softmax import SoftmaxOutput
+
+# ASSUME: at first, a voxel's weight is its class's size to this negative power. The weights are
+# equal after this share of the training, so that they don't enlarge the masks (tuned on BTCV).
+_BALANCING_EXPONENT = 0.6
+_BALANCED_SHARE = 0.7
+# Keeps a few voxels at a crop's edge from outweighing the rest.
+_ADDED_VOXELS = 100
+_MIN_LIKELIHOOD = 1e-20
+
 
 @LOSSES.register
 class CrossEntropyLoss(Loss):
-    """The binary cross-entropy, averaged over the counted voxels."""
+    """The cross-entropy of the counted voxels: categorical after a softmax, and else binary."""
 
     source = "Ronneberger 2015, U-Net (arXiv 1505.04597)"
 
@@ -21,3 +31,13 @@ class CrossEntropyLoss(Loss):
 
         losses = binary_cross_entropy_with_logits(logits, target, reduction="none")
         return mean_over_voxels(losses, counted)
+
+    def categorical(self, output: "SoftmaxOutput") -> "Tensor":
+        """Return a mean in which small structures count more at first, or they never appear."""
+        shares = output.labels.shares
+        sizes_vox = output.sum_by_class(shares).sum(0)
+        log_likelihoods = (output.likelihoods + _MIN_LIKELIHOOD).log()
+        losses = -output.sum_by_class(shares * log_likelihoods).sum(0)
+        exponent = _BALANCING_EXPONENT * max(1 - output.progress / _BALANCED_SHARE, 0)
+        weights = (sizes_vox + _ADDED_VOXELS).pow(-exponent)
+        return losses.dot(weights) / sizes_vox.dot(weights).clamp(min=1e-6)

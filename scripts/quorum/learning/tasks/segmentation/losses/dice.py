@@ -8,6 +8,8 @@ from quorum.learning.tasks.segmentation.losses._reduction import mean_over_heads
 if TYPE_CHECKING:
     from torch import Tensor
 
+    from quorum.learning.tasks.segmentation.softmax import SoftmaxOutput
+
 _SMOOTHING = 1e-5  # MONAI's default
 
 
@@ -27,5 +29,18 @@ class DiceLoss(Loss):
         target = target.flatten(2)
         overlap = (probability * target).sum(2)
         total = (probability**2).sum(2) + (target**2).sum(2)
+        return self._from_sums(overlap, total, counted.flatten(2).sum(2))
+
+    def categorical(self, output: "SoftmaxOutput") -> "Tensor":
+        """Return the same loss after a softmax, without one-hot masks or the background."""
+        _, shares, is_labelled = output.labels
+        overlap = output.sum_by_class(shares * output.likelihoods)
+        squares = output.probabilities.flatten(2).norm(dim=2) ** 2
+        total = squares + output.sum_by_class(shares**2)
+        num_counted = shares.flatten(1).sum(1, keepdim=True) * is_labelled.to(shares.device)
+        return self._from_sums(overlap[:, 1:], total[:, 1:], num_counted)
+
+    def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":
+        """All arguments are (batch, head)."""
         dice = (2 * overlap + _SMOOTHING) / (total + _SMOOTHING)
-        return mean_over_heads(1 - dice, counted)
+        return mean_over_heads(1 - dice, num_counted[..., None])

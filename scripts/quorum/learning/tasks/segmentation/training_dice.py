@@ -1,0 +1,39 @@
+"""Show in the log how each structure is being learned, long before the first validation."""
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor
+
+from quorum.config.training import TrainingConfig
+from quorum.core.logs import LOG
+
+# Counting every batch would slow a small network down.
+_COUNT_EVERY_STEPS = 10
+
+
+class TrainingDice:
+    """Logs each structure's Dice on the recent training batches, about once per checkpoint."""
+
+    def __init__(self, structures: Sequence[str], settings: TrainingConfig) -> None:
+        self._structures = structures
+        num_steps = max(settings.checkpoint_every_steps // _COUNT_EVERY_STEPS, 1)
+        self._batches_per_line = num_steps * settings.accumulate_batches
+        self._counts: list[Tensor] = []
+
+    def is_due(self, step: int) -> bool:
+        """Return whether the batches of a step, counted from 0, should be added."""
+        return (step + 1) % _COUNT_EVERY_STEPS == 0
+
+    def add(self, step: int, counts: Tensor) -> None:
+        """Add a batch's `dice_counts`, (2, structure * head), and log a line if one is due."""
+        self._counts.append(counts.reshape(2, len(self._structures), -1).sum(2))
+        if len(self._counts) < self._batches_per_line:
+            return
+        shared, total = torch.stack(self._counts).sum(0).tolist()
+        self._counts.clear()
+        parts = [
+            f"{name} {2 * num_shared / num_total:.2f}" if num_total else f"{name} not seen"
+            for name, num_shared, num_total in zip(self._structures, shared, total, strict=True)
+        ]
+        LOG.info("step %d: Dice on the training batches: %s", step + 1, ", ".join(parts))

@@ -1,0 +1,85 @@
+"""The losses of structures that exclude each other, against PyTorch's and against one-hot masks."""
+
+import pytest
+import torch
+from torch.nn import functional
+
+from quorum.learning.tasks.segmentation.loss import categorical_loss, total_loss
+from quorum.learning.tasks.segmentation.softmax import ClassLabels, softmax_probabilities
+from quorum.learning.tasks.segmentation.task import CategoricalBatch
+from quorum.learning.training.store import LabelCrops
+
+RANDOM = torch.Generator().manual_seed(0)
+LOGITS = 2 * torch.randn(2, 3, 4, 6, 6, generator=RANDOM)
+WITH_BACKGROUND = torch.cat([torch.zeros(2, 1, 4, 6, 6), LOGITS], 1)
+VALUES = torch.randint(4, (2, 4, 6, 6), generator=RANDOM)
+IS_VALID = torch.rand(VALUES.shape, generator=RANDOM) < 0.8
+CROSS_ENTROPY = {"cross_entropy": 1.0}
+# Each class's share in each value of the label map: (value, class).
+ONE_READER = torch.eye(4)
+FOUR_READERS = torch.tensor([[4, 0, 0, 0], [1, 3, 0, 0], [1, 1, 2, 0], [0, 0, 0, 4]]) / 4
+
+
+def labels_of(*heads, values=VALUES, has_reader=(1, 1, 1)):
+    targets = torch.stack([shares.T[1:] for shares in heads], 1).expand(2, -1, -1, -1)
+    has_reader = torch.tensor(has_reader)[:, None].expand(2, -1, len(heads))
+    return ClassLabels.of(LabelCrops(values, None), targets, has_reader, IS_VALID)
+
+
+def test_the_background_has_the_logit_zero():
+    expected = WITH_BACKGROUND.softmax(1)[:, 1:]
+    torch.testing.assert_close(softmax_probabilities(LOGITS.clone(), 3), expected)
+
+
+@pytest.mark.parametrize(("shares", "num_labels"), [(ONE_READER, 1), (FOUR_READERS, 3)])
+def test_the_cross_entropy_ends_as_pytorchs_categorical_one(shares, num_labels):
+    labels = labels_of(shares)
+    assert labels.classes.shape[1] == num_labels
+    target = shares[VALUES].movedim(-1, 1)
+    expected = functional.cross_entropy(WITH_BACKGROUND, target, reduction="none")[IS_VALID].mean()
+    torch.testing.assert_close(categorical_loss(CROSS_ENTROPY, LOGITS, labels, 1), expected)
+
+
+@pytest.mark.parametrize("name", ["dice", "batch_dice", "residual_moment"])
+def test_other_terms_equal_those_of_one_hot_masks_and_skip_uncounted_voxels(name):
+    log_odds = WITH_BACKGROUND.softmax(1)[:, 1:].logit()
+    target = FOUR_READERS[VALUES].movedim(-1, 1)[:, 1:]
+    expected = total_loss({name: 1}, log_odds, target, IS_VALID[:, None].expand_as(target).float())
+    logits = LOGITS.clone().requires_grad_()
+    loss = categorical_loss({name: 1}, logits, labels_of(FOUR_READERS), 1)
+    torch.testing.assert_close(loss, expected)
+    loss.backward()
+    assert logits.grad.any()
+    assert not logits.grad.any(1)[~IS_VALID].any()
+
+
+def test_missing_a_small_structure_costs_more_early_in_training():
+    values = torch.zeros_like(VALUES)
+    values[0, 0, 0] = 1
+    labels = labels_of(ONE_READER, values=values)
+    only_background = torch.full_like(LOGITS, -9)
+    early, late = (
+        categorical_loss(CROSS_ENTROPY, only_background, labels, done) for done in (0, 1)
+    )
+    assert early > 1.5 * late
+
+
+def test_a_structure_that_nobody_looked_for_may_be_predicted_in_the_background():
+    perfect = 40.0 * ONE_READER[VALUES].movedim(-1, 1)[:, 1:] - 20
+    weights = CROSS_ENTROPY | {"batch_dice": 1.0}
+    unlabelled = labels_of(ONE_READER, values=VALUES % 3, has_reader=(1, 1, 0))
+    assert categorical_loss(weights, perfect, unlabelled, 1) < 1e-4
+    absent = labels_of(ONE_READER, values=VALUES % 3)
+    assert categorical_loss(weights, perfect, absent, 1) > 1
+
+    shared, total = CategoricalBatch(LOGITS, absent).dice_counts(perfect)
+    assert (2 * shared / total).tolist() == [1, 1, 0]
+
+
+def test_each_head_has_its_own_softmax_at_each_level_of_deep_supervision():
+    def loss(logits, *heads):
+        levels = [logits, logits[..., ::2, ::2, ::2]]
+        return categorical_loss(CROSS_ENTROPY, levels, labels_of(*heads), 1)
+
+    both = loss(torch.stack([LOGITS, -LOGITS], 2).flatten(1, 2), ONE_READER, FOUR_READERS)
+    torch.testing.assert_close(both, (loss(LOGITS, ONE_READER) + loss(-LOGITS, FOUR_READERS)) / 2)
