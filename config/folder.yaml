@@ -8,7 +8,7 @@ make_samples:
 
 # As in nnU-Net, a run trains on all folds but its own, whose score chooses nothing. There is no locked
 # test set, unless the folder has one, or you set test_fraction. Fewer than 50 patients are all trained
-# on, unless you set run_folds.
+# on, unless you set run_folds. A classifier is a linear probe, which is cheap to score on all folds.
 split_patients:
   test_fraction: 0
 

@@ -118,6 +118,12 @@ class StudyConfig(Settings):
 
     For a folder of your own with fewer than 50 patients to learn from, the default is none.
     """
+    cross_validates_probes: bool = False
+    """Whether a linear probe is scored on every fold, whichever `run_folds` other experiments get.
+
+    That is the default for a folder of your own with at least 10 patients, unless you set
+    `run_folds`.
+    """
     seeds: Seeds = (0,)
     """The seeds; one run each."""
     final_models: Annotated[tuple[str, ...], AfterValidator(unique)] = ()

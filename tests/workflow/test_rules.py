@@ -30,6 +30,7 @@ OTHER_TARGETS = [
     "generate_nodules/synthetic_few/fold0_seed0",
     "cut_out_nodules/volumes",
     "download_weights/lesion.weights",
+    "extract_features/lesion.safetensors",
     "require_samples/dropped.csv",
     "score_radiomics",
     "preview_masks",
@@ -40,6 +41,7 @@ OTHER_TARGETS = [
 STEPS_WITH_NETWORKS = {
     "explain_predictions",
     "export_encoder",
+    "extract_features",
     "follow_nodules",
     "infer_membership",
     "learn_gates",

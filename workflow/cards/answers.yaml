@@ -230,6 +230,9 @@ internal:
     Of {{ study.split_patients.num_folds }} folds, {{ facts.folds|length }}
     {{ 'was held out' if facts.folds|length == 1 else 'were held out in turn' }}, with
     {{ facts.seeds|length|counted('seed') }}.
+    {% for each in facts.experiments if each.folds != facts.folds %}
+    For {{ each.name }}, all folds were held out in turn.
+    {% endfor %}
 
 external:
   gap: report a test on data of another centre, or state why there is none

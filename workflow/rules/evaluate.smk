@@ -182,10 +182,13 @@ rule score_other_tasks:
     """Score an experiment whose task isn't segmentation."""
     input:
         RUNS.scores_of_planned_network,
+        # A model's card only quotes scores that are newer than the model.
+        RUNS.final_probes(),
         experiment=rules.plan_experiment.output.experiment,
         models=RUNS.models_of,
         splits=rules.split_patients.output.splits,
         slices=RUNS.position_slices,
+        features=RUNS.features,
         masks=RUNS.masks_for_scoring,
         judges=RUNS.judge_models,
         rater=RUNS.rater_model,
@@ -208,7 +211,7 @@ rule score_other_tasks:
     params:
         script=script("score_other_tasks"),
         code=step_code("score_other_tasks"),
-        optional=optional_inputs("slices", "rater", "frozen_plan"),
+        optional=optional_inputs("slices", "features", "rater", "frozen_plan"),
         plugins=RUNS.plugins_code,
         python=python,
         flags=as_flags(CONFIG.compare_experiments, access_log=ACCESS_LOG),
@@ -469,10 +472,11 @@ rule explain_predictions:
     """Compute heat maps for a few nodules, with a sanity check on random weights."""
     input:
         experiment=rules.plan_experiment.output.experiment,
-        model=rules.train_model.output.model,
+        model="<results>/train_model/{experiment}/fold{fold}_seed{seed}/model.pt",
         predictions=RUNS.masks_of_run,
         splits=rules.split_patients.output.splits,
         slices=RUNS.position_slices,
+        features=RUNS.features,
         shards=SHARD_FILES,
     output:
         maps="<results>/explain_predictions/{experiment}/fold{fold}_seed{seed}.h5",
@@ -494,7 +498,7 @@ rule explain_predictions:
     params:
         script=script("explain_predictions"),
         code=step_code("explain_predictions"),
-        optional=optional_inputs("predictions", "slices"),
+        optional=optional_inputs("predictions", "slices", "features"),
         plugins=RUNS.plugins_code,
         python=python,
         flags=as_flags(CONFIG.explain_predictions),

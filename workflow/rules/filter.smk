@@ -303,6 +303,7 @@ rule list_samples:
             CONFIG.make_samples,
             source=SOURCE,
             budget=None if CONFIG.make_samples.spacing_mm else CONFIG.train_model.budget,
+            has_linear_probe=bool(RUNS.linear_probes),
         ),
     shell:
         "python {params.script:q}"

@@ -89,6 +89,42 @@ rule download_weights:
         " > {log:q} 2>&1"
 
 
+rule extract_features:
+    """Compute each sample's frozen features, which all folds of a linear probe share."""
+    input:
+        rules.accept_samples.output.accepted,
+        experiment=rules.plan_experiment.output.experiment,
+        start=RUNS.starting_model,
+        shards=SHARD_FILES,
+    output:
+        features="<results>/extract_features/{experiment}.safetensors",
+    log:
+        "<logs>/extract_features/{experiment}.log",
+    benchmark:
+        "<benchmarks>/extract_features/{experiment}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    threads: RESOURCES.threads
+    resources:
+        **ON_GPU,
+        mem_mb=RESOURCES.for_samples(3000, bytes_per_vox=15),
+        runtime=SITE.runtime(240),
+    params:
+        script=script("extract_features"),
+        code=step_code("extract_features"),
+        weights=RUNS.digest_of_own_weights,
+        optional=optional_inputs("start"),
+        python=python,
+    shell:
+        "{params.python} {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-features {output.features:q}"
+        " --threads {threads}"
+        " > {log:q} 2>&1"
+
+
 rule train_model:
     """Train one run, and record its history and provenance."""
     input:
@@ -98,6 +134,7 @@ rule train_model:
         experiment=rules.plan_experiment.output.experiment,
         splits=DATA.ancient_if_digested("<results>/split_patients/splits.csv"),
         slices=RUNS.position_slices,
+        features=RUNS.features,
         start=RUNS.starting_model,
         shards=DATA.ancient_if_digested(SHARD_FILES),
     output:
@@ -125,7 +162,7 @@ rule train_model:
         script=script("train_model"),
         code=step_code("train_model"),
         weights=RUNS.digest_of_own_weights,
-        optional=optional_inputs("slices", "start"),
+        optional=optional_inputs("slices", "features", "start"),
         plugins=RUNS.plugins_code,
         python=python,
         hardware=hardware_flags,
@@ -165,7 +202,21 @@ use rule train_model as fit_baseline with:
         runtime=SITE.runtime(60),
 
 
+use rule train_model as fit_linear_probe with:
+    log:
+        "<logs>/fit_linear_probe/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/fit_linear_probe/{experiment}/fold{fold}_seed{seed}.tsv"
+    wildcard_constraints:
+        experiment=one_of(RUNS.linear_probes),
+    threads: 1
+    resources:
+        mem_mb=per_attempt(3500),
+        runtime=SITE.runtime(60),
+
+
 ruleorder: fit_baseline > train_model
+ruleorder: fit_linear_probe > train_model
 
 
 rule train_nnunet:
@@ -220,7 +271,10 @@ rule train_nnunet:
 rule list_runs:
     """List all runs with settings, hardware and outcome."""
     input:
-        records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
+        records=[
+            *RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
+            *RUNS.final_probes(),
+        ],
     output:
         runs="<results>/list_runs/runs.csv",
         plans="<results>/list_runs/plans.csv",

@@ -30,6 +30,11 @@ class TaskConfig(Settings):
     is_explainable: ClassVar[bool] = False
     """Whether explain_predictions can make heat maps of its predictions."""
 
+    @property
+    def allows_linear_probe(self) -> bool:
+        """Whether a logistic regression on frozen features can learn it."""
+        return False
+
     def augmentation_kinds(self) -> frozenset[AugmentationKind]:
         """Return the kinds of augmentation that it applies, and that its targets follow.
 

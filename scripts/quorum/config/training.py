@@ -79,11 +79,13 @@ MIN_GPU_MEMORY_GB = 2
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe."""
 DEFAULT_NETWORK = "compact_unet"
+LINEAR_PROBE = "dinov2_probe"
 
 _PLANNED_NETWORKS = (
     "class_map",
     "compact_unet",
     "dinov2_classifier",
+    LINEAR_PROBE,
     "dinov2_segmenter",
     "dynunet",
 )
@@ -206,6 +208,12 @@ class TrainingConfig(AugmentationSettings):
     from the data, except for what you set yourself. A budget of 1 takes a few minutes on one core
     of a laptop. From 1000 on, a segmentation gets nnU-Net's recipe, which needs a GPU.
     """
+    fine_tuning_budget: NonNegativeFloat | None = 0
+    """The budget from which a classifier's whole network is trained; empty for never.
+
+    Below it, the classifier is a linear probe on frozen DINOv2 features, unless you set its
+    network, crop or steps. For a folder of your own, it is 20 for files such as PNGs, else empty.
+    """
     gpu_memory_gb: float = Field(default=8.0, ge=MIN_GPU_MEMORY_GB)
     """The GPU memory that the planner fills when the budget is 1000 or more [GB].
 
@@ -275,8 +283,8 @@ class TrainingConfig(AugmentationSettings):
     has_validation_fold: bool = True
     """Whether to hold out a fold for choosing the best weights.
 
-    If not, the run also trains on that fold, keeps its last weights, and chooses thresholds on up
-    to 100 training samples. A small data set needs every sample.
+    If not, the run also trains on that fold, and keeps its last weights. A segmenter then chooses
+    its thresholds on up to 100 training samples. A small data set needs every sample.
     """
     training_patients: PositiveInt | PositiveFloat | None = None
     """Train on only this many patients, or this share of them (up to 1); empty for all.
@@ -352,6 +360,26 @@ class TrainingConfig(AugmentationSettings):
     def has_laptop_budget(self) -> bool:
         """Whether the training is planned, and for less than a GPU's budget."""
         return self.budget is not None and self.budget < GPU_BUDGET
+
+    @property
+    def is_linear_probe(self) -> bool:
+        """Whether only a last layer is fitted, to frozen features. It is known before planning."""
+        if self.method != "network" or self.strategy or not self.task.allows_linear_probe:
+            return False
+        if "network" not in self.auto:
+            return self.network.name == LINEAR_PROBE
+        limit = self.fine_tuning_budget
+        has_small_budget = limit is None or (self.budget or 1) < limit
+        is_open = {"crop_vox", "training_crop_vox", "max_steps"} <= set(self.auto)
+        return has_small_budget and is_open and self.inputs == "image" and self.may_have_dinov2
+
+    @property
+    def may_have_dinov2(self) -> bool:
+        """Whether the planner chooses the starting weights, or they may be a copy of DINOv2's."""
+        start = self.start_from
+        # A user without access to the hub gives the same weights as a file.
+        is_given = start.weights not in (None, "pretrained") and not start.experiment
+        return is_given or "start_from.weights" in self.auto
 
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""

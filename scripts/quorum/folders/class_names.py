@@ -3,6 +3,8 @@
 import re
 from collections.abc import Collection
 
+from quorum.core.errors import InputError
+
 _NEGATIONS = ("no", "non", "not", "un", "without")
 # From the surest sign of health to the surest sign of disease: `benign` is the disease beside
 # `normal`, but not beside `carcinoma`.
@@ -20,6 +22,30 @@ _SCALES = (
     ("none", "normal", "low", "intermediate", "medium", "moderate", "high"),
     ("0", "i", "ii", "iii", "iv", "v"),
 )
+
+
+def class_order(name: str) -> tuple[int, str]:
+    """Return a sort key: words alphabetically, then whole numbers by their value."""
+    return (len(name) if name.isdigit() else 0, name)
+
+
+def positive_last(classes: list[str], positive_class: str | None) -> list[str]:
+    """Return two classes with the positive one last: the named one, or else the disease.
+
+    Other numbers of classes keep their order, as do two whose names show nothing.
+
+    Raises:
+        InputError: If `positive_class` isn't one of exactly two classes.
+    """
+    if positive_class is None:
+        positive_class = find_disease(*classes) if len(classes) == 2 else None
+    elif len(classes) != 2 or positive_class not in classes:
+        raise InputError(
+            f"the positive class is {positive_class}, but the classes are {', '.join(classes)}",
+            "one of exactly two classes",
+            "correct or remove positive_class",
+        )
+    return sorted(classes, key=lambda name: name == positive_class)
 
 
 def find_disease(first: str, second: str) -> str | None:

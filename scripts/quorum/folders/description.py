@@ -319,6 +319,7 @@ class _Draft:
             image_patterns=reusable_patterns(self.settings.images or ()),
             has_skipped_slices=self.settings.empty_slices == "not_drawn",
             findings=tuple(self.table.findings),
+            positive_class=self.settings.positive_class,
         )
         self.origins = {
             "cases": self.table.origin,

@@ -122,6 +122,8 @@ class FolderSettings(Settings):
     Such masks stop the run until this is set. With `not_drawn`, the skipped slices count in neither
     the loss nor the scores. Further than the widest gap beyond a mask, slices are background.
     """
+    positive_class: Annotated[str, Field(coerce_numbers_to_str=True)] | None = None
+    """Which of two classes sensitivity is measured on; by default the disease, if names show it."""
     spacing_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat] | None = None
     """The spacing along z, y and x of images whose files have none, such as PNGs [mm]."""
     class_column: str | None = None

@@ -8,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from quorum.core.terminal import printable
+from quorum.folders.class_names import class_order, positive_last
 from quorum.folders.description import FolderDescription
 from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
@@ -34,6 +35,7 @@ _GIVEN_KEYS = {
     "blank_cells",
     "uncertain_cells",
     "rename_classes",
+    "positive_class",
 }
 _CHECK_OUTSIDE = "`quorum inspect` lists them; check that they are meant to be read"
 
@@ -160,6 +162,11 @@ def _label_facts(description: FolderDescription) -> Iterator[Fact]:
         if num_several := sum(len(names) > 1 for names in classes_of_cases):
             text += f"; each is learned by itself, since {num_several} cases have several"
         yield Fact("classes", text, table.class_origin or table.origin)
+        ordered = positive_last(sorted(classes, key=class_order), description.legend.positive_class)
+        if len(ordered) == 2 and not num_several:
+            negative, positive = ordered
+            advice = f"to change it, write `positive_class: {json.dumps(negative)}` in quorum.yaml"
+            yield Fact("positive class", positive, advice)
     for name, origin in table.findings.items():
         answers = [case.labels[name] for case in description.cases]
         num_positive, num_negative = answers.count(1), answers.count(0)

@@ -91,6 +91,8 @@ class Legend:
 
     New images are looked for with them. They come from `folders.patterns.reusable_patterns`.
     """
+    positive_class: str | None = None
+    """The positive one of two classes, if the user has named it."""
     grid_channel: str = ""
     """The channel on whose grid most masks were drawn; empty for the first."""
     has_numbered_channels: bool = False

@@ -36,7 +36,7 @@ class ModelCard(Settings):
     runs: tuple[str, ...]
     """The fold and the seed of each network."""
     held_out: tuple[HeldOutScore, ...]
-    """The study's scores of exactly these runs, if its results were at hand."""
+    """The study's scores of these runs, or of a final probe's folds, if they were at hand."""
     shortcuts: ShortcutBaseline | None = None
     """For a classifier: how well its study's labels can be predicted without anatomy."""
     ranking: str

@@ -80,6 +80,7 @@ class EarlierStudy:
             defaults["source"] = {"inherited_channels": channels}
             if source.has_too_few_new_patients(self._known_patients()):
                 defaults["run_folds"] = []
+                defaults["cross_validates_probes"] = False
         return defaults
 
     def _known_patients(self) -> frozenset[str]:

@@ -91,6 +91,8 @@ class Study:
             # Snakemake takes the folders from the configuration files, whatever the defaults are.
             folders = {"pathvars": content.get("pathvars", {})}
             given = content if overrides is None else merge(folders, overrides)
+            if "run_folds" in given:
+                defaults["cross_validates_probes"] = False
             content = merge(merge(content, defaults), given)
         config = StudyConfig.parse(content, origin="the configuration")
         study = cls(
@@ -100,6 +102,9 @@ class Study:
             content,
             earlier,
         )
+        are_probes = [experiment.settings.is_linear_probe for experiment in study.experiments()]
+        if config.cross_validates_probes and are_probes and all(are_probes):
+            study = replace(study, config=config.replace(run_folds=study.all_folds))
         study._check_earlier_study()
         study._check_crops()
         study._check_native_images()
@@ -118,6 +123,18 @@ class Study:
     def experiments(self) -> list[Experiment]:
         """Return the experiments that the study runs."""
         return [self.experiment(name) for name in self.config.experiment_names()]
+
+    @property
+    def all_folds(self) -> tuple[int, ...]:
+        """The numbers of the split's folds."""
+        return tuple(range(self.config.split_patients.num_folds))
+
+    def folds_of(self, name: str) -> tuple[int, ...]:
+        """Return an experiment's `trained_folds`. A linear probe may have more than the others."""
+        is_cross_validated = self.config.cross_validates_probes and self.config.run_folds
+        if is_cross_validated and self.experiment(name).settings.is_linear_probe:
+            return self.all_folds
+        return self.config.trained_folds
 
     def needed_studies(self) -> list["Study"]:
         """Return the study that this one needs, the one that that one needs, and so on."""

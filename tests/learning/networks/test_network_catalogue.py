@@ -129,11 +129,14 @@ def test_a_classifier_returns_its_logits_and_every_parameter_has_a_gradient(
     if name == "dinov2_classifier":
         # A whole number of its patches, so that each has the same share of the class map.
         crop_vox = (1, 56, 56)
+    if name == "dinov2_probe":
+        # Each slice is a pass of the transformer.
+        crop_vox = (1, 32, 32) if dimensions == 2 else (2, 32, 32)
     image = torch.randn(1, 2, *crop_vox)
     logits = network(image)
     assert logits.shape == (1, 3)
     (logits * torch.randn_like(logits)).sum().backward()
-    assert without_gradient(network) == []
+    assert_only_declared_parameters_lack_a_gradient(name, network)
     if isinstance(network, HasClassMap):
         # A class map has the size of the crop, and its mean is the logit.
         maps = network.class_map(image)

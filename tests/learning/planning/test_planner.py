@@ -257,6 +257,24 @@ def test_with_few_cases_the_fingerprint_decides_on_post_processing_and_says_so(n
     assert "the fingerprint decides" in planned.plan.choices[-1].reason
 
 
+@pytest.mark.parametrize("structures", [[], [structure()]])
+def test_a_classifier_mirrors_nothing(structures):
+    assert plan(data((1, 32, 32), structures=structures), **CLASSES).settings.flip_axes == ()
+
+
+def test_without_masks_the_window_leaves_room_for_a_finding_beyond_the_percentiles():
+    soft_tissue = data((16, 32, 32), structures=[], window=(0, 80))
+    assert plan(soft_tissue, **CLASSES).settings.intensity_window == (-40, 120)
+
+
+@pytest.mark.parametrize(("budget", "num_slabs"), [(1, 26), (6, 128)])
+def test_the_budget_bounds_a_probes_slabs_but_no_slice_is_left_out(budget, num_slabs):
+    uneven = VOLUMES.replace(median_vox=(40, 128, 128))
+    settings = plan(uneven, budget=budget, fine_tuning_budget=None, **CLASSES).settings
+    assert settings.crop_vox[0] >= 128
+    assert settings.crop_vox[0] / settings.network.slices_per_slab == num_slabs
+
+
 def test_a_classifier_sees_a_large_image_whole_but_downsampled():
     settings = plan(data((32, 256, 256), (5, 1, 1), structures=[]), **CLASSES).settings
     assert settings.task.downsampling == (1, 3, 3)

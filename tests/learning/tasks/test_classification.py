@@ -37,6 +37,13 @@ def test_a_classifiers_calibration_has_class_weights_and_a_baseline_by_diameter(
     assert by_diameter.slope > 0, "larger nodules are more suspicious"
 
 
+def test_without_a_validation_fold_the_threshold_is_the_prevalence(runs, tmp_path, caplog):
+    changes = CLASSIFIER | {"has_validation_fold": False, "max_steps": 2}
+    (model,) = train_runs(runs.cohort, tmp_path, "unvalidated", **changes).models
+    assert load_model(model).calibration.thresholds == (0.5,)
+    assert "fixed at the prevalence" in caplog.text
+
+
 def test_a_classifier_is_refused_as_a_segmentation_model(runs):
     with pytest.raises(InputError, match="is a model for classification"):
         load_model(runs.models[0], "segmentation")
@@ -122,9 +129,11 @@ def select_with_positive_class(samples, positive_class: str | None):
     return task
 
 
-def test_the_positive_class_is_the_alphabetically_last_unless_it_is_named(runs):
+def test_the_positive_class_is_the_disease_unless_it_is_named(runs):
     samples = open_shards(runs.cohort.shards)
     samples.columns["class"] = np.array(["cancer", "healthy"] * 12)
+    assert list(select_with_positive_class(samples, None).run.classes) == ["cancer"]
+    samples.legend = dataclasses.replace(samples.legend, positive_class="healthy")
     assert list(select_with_positive_class(samples, None).run.classes) == ["healthy"]
     assert list(select_with_positive_class(samples, "cancer").run.classes) == ["cancer"]
     assert samples.columns["target"][:2, 0].tolist() == [1, 0]
@@ -204,8 +213,9 @@ def test_the_baselines_probability_rises_with_the_diameter():
     [
         ([0.1, 0.2, 0.8, 0.9], [0, 0, 1, 1], 0.5),
         ([0.1, 0.2, 0.3, 0.4], [0, 1, 1, 1], 0.15),
-        ([0.6, 0.7], [0, 0], 1.0),
+        ([0.1, 0.2, 0.3, 0.4, 0.5, 0.6], [0, 0, 0, 1, 0, 0], 0.35),
+        ([0.6, 0.7], [0, 0], None),
     ],
 )
-def test_the_threshold_has_the_highest_accuracy(probabilities, labels, expected):
+def test_the_threshold_has_the_highest_youden_index(probabilities, labels, expected):
     assert choose_threshold(np.array(probabilities), np.array(labels)) == pytest.approx(expected)

@@ -27,6 +27,7 @@ class RunInputs:
         experiments: All that are trained.
         scored: Those that are scored: all, or none if no fold is held out.
         segmentations: Those of `scored` that predict masks.
+        linear_probes: Those of `experiments` that are fitted to frozen features.
     """
 
     def __init__(self, study: Study) -> None:
@@ -37,6 +38,9 @@ class RunInputs:
         self._sha256_file = functools.cache(sha256_file)
         self.experiments = study.config.experiment_names()
         self.scored = self.experiments if study.config.run_folds else []
+        self.linear_probes = [
+            name for name in self.experiments if self.settings_of(name).is_linear_probe
+        ]
         self.segmentations = [
             name for name in self.scored if self.settings_of(name).task.predicts_masks
         ]
@@ -55,10 +59,30 @@ class RunInputs:
         runs = [
             f"{experiment}/fold{fold}_seed{seed}"
             for experiment in experiments
-            for fold in self._config.trained_folds
+            for fold in self._study.folds_of(experiment)
             for seed in self._seeds_of(experiment)
         ]
         return expand_paths(pattern, run=runs)
+
+    def final_probes(self) -> list[str]:
+        """Return the record of each cross-validated linear probe's run on all patients.
+
+        A lone fold is never trained on, and the runs that a test set has judged aren't replaced.
+        """
+        folds = self._study.all_folds
+        if len(folds) == 1 or self._config.judge_fifth_reader.opens_test_set:
+            return []
+        return [
+            f"<results>/train_model/{name}/fold{len(folds)}_seed{self._seeds_of(name)[0]}/record.json"
+            for name in self.linear_probes
+            if set(self._study.folds_of(name)) == set(folds)
+        ]
+
+    def features(self, wildcards: Wildcards) -> Paths:
+        """Return the samples' frozen features, if an experiment is a linear probe."""
+        if not self.settings_of(wildcards.experiment).is_linear_probe:
+            return []
+        return f"<results>/extract_features/{wildcards.experiment}.safetensors"
 
     def nnunet_runs(self, pattern: str) -> list[str]:
         """Return one path per enabled variant of nnU-Net and fold."""
@@ -80,7 +104,12 @@ class RunInputs:
         experiments = list(self.segmentations) if self._is_cut_out else []
         experiments += [name for name in self.scored if self.settings_of(name).task.is_explainable]
         networks = [name for name in experiments if self.settings_of(name).method == "network"]
-        return self.all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", networks)
+        paths = []
+        for name in networks:
+            runs = self.all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", [name])
+            # The runs of a linear probe differ only in their last layer.
+            paths += runs[:1] if name in self.linear_probes else runs
+        return paths
 
     def previewed_models(self) -> list[str]:
         """Return the models of the last network that segments, whose masks preview_masks shows."""

@@ -8,7 +8,8 @@ To segment, there are three recipes:
 
 A data set that mixes planes is always segmented slice by slice.
 
-To classify, 2D images get DINOv2 too, and volumes and thumbnails a small network.
+To classify, a first run is a linear probe. Otherwise, DINOv2 is fine-tuned on 2D images, and
+volumes and thumbnails get a small network.
 """
 
 import bisect
@@ -34,6 +35,7 @@ from quorum.learning.planning.costs import (
 )
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.linear_probe import plan_linear_probe
 from quorum.learning.planning.topology import (
     MIN_SIDE_VOX,
     Levels,
@@ -102,6 +104,8 @@ def choose_architecture(draft: Draft) -> None:
         {"start_from.weights": None}, "no published weights are known to help this network here"
     )
     draft.choose({"training_crop_vox": None}, "it trains on the crop that it predicts on")
+    if draft.settings.is_linear_probe:
+        return
     # Half of the spare voxels, rounded up: the crop can then reach both ends of the sample.
     spare_vox = np.subtract(draft.data.largest_vox, draft.settings.train_crop_vox)
     draft.choose(
@@ -131,11 +135,7 @@ def _require_known_sides(data: Fingerprint) -> None:
 def _may_start_from_dinov2(draft: Draft) -> bool:
     """Return whether the images suit DINOv2, and the settings leave room for it."""
     data = draft.data
-    start_from = draft.settings.start_from
-    # A user without access to the hub gives the same weights as a file.
-    has_weights = draft.is_open("start_from.weights") or (
-        start_from.weights not in (None, "pretrained") and not start_from.experiment
-    )
+    has_weights = draft.settings.may_have_dinov2
     is_free = draft.is_open("network") and draft.given_crop_vox is None and has_weights
     is_picture = data.is_2d and data.num_channels in (1, 3)
     return is_free and is_picture and math.prod(data.median_vox) >= _MIN_PRETRAINED_PIXELS
@@ -162,6 +162,10 @@ def _choose_dinov2(draft: Draft, name: str) -> None:
         {"network": {"name": name, "num_frozen_blocks": num_frozen}},
         "the images are 2D and can be seen whole, so a pretrained transformer learns them fastest",
     )
+    _choose_dinov2_weights(draft)
+
+
+def _choose_dinov2_weights(draft: Draft) -> None:
     draft.choose(
         {"start_from.weights": DINOV2_WEIGHTS}, "DINOv2 has learned from 142 million photographs"
     )
@@ -176,6 +180,11 @@ def _plan_classifier(draft: Draft) -> None:
     data = draft.data
     task = draft.settings.task
     assert isinstance(task, ImageLevelTaskConfig)
+    whole_vox = np.minimum(data.largest_vox, np.multiply(_MAX_SIDE_OVER_MEDIAN, data.median_vox))
+    if draft.settings.is_linear_probe:
+        plan_linear_probe(draft, whole_vox[1:])
+        _choose_dinov2_weights(draft)
+        return
     if _may_start_from_dinov2(draft):
         _choose_dinov2(draft, "dinov2_classifier")
     else:
@@ -189,7 +198,6 @@ def _plan_classifier(draft: Draft) -> None:
     if max(task.downsampling) == 1 and draft.given_crop_vox is None:
         task = task.replace(downsampling=_choose_downsampling(draft))
         draft.settings = draft.settings.replace(task=task)
-    whole_vox = np.minimum(data.largest_vox, np.multiply(_MAX_SIDE_OVER_MEDIAN, data.median_vox))
     divisors = np.multiply(task.downsampling, _divisors(draft, whole_vox))
     reason = "the whole image"
     if max(task.downsampling) > 1:

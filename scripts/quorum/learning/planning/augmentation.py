@@ -5,6 +5,7 @@ import itertools
 import numpy as np
 
 from quorum.config.augmentation import PROBABILITY_KEYS
+from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Axis
 from quorum.images.intensities import FULL_SCALE
@@ -13,6 +14,10 @@ from quorum.learning.planning.fingerprint import Fingerprint, StructureFingerpri
 
 _AXES: tuple[Axis, ...] = ("z", "y", "x")
 _EIGHT_BIT_WINDOW = (0.0, 255.0)
+# ASSUME: percentiles miss a small finding, and the extremes may be metal or padding. So without
+# masks, the window grows by this share of its width at each end, but not below air (choice).
+_WINDOW_MARGIN = 0.5
+_AIR_HU = -900
 # ASSUME: intensities vary in proportion to the window: for nodules, 50 and 20 of 1400 HU.
 _SHIFT_SHARE = 0.036
 _NOISE_SHARE = 0.014
@@ -47,20 +52,33 @@ _STRONG_CONTRAST_CHANGE = 0.6
 _OTHER_PROTOCOLS = {"channel_dropout.probability": 0.3, "channel_contrast.probability": 0.5}
 
 
-def choose_intensities(draft: Draft) -> None:
-    """Choose the window, and how much the intensities vary in training."""
+def choose_window(draft: Draft) -> None:
+    """Choose the range to which the intensities are clipped."""
+    data = draft.data
+    lower, upper = data.window
+    reason = "the intensities inside every structure"
+    if data.is_scaled_per_image:
+        lower, upper = min(lower, 0), max(upper, FULL_SCALE)
+        reason = "the intensities have no unit, so each image is scaled by its own percentiles"
+    elif data.window == _EIGHT_BIT_WINDOW:
+        draft.choose({"intensity_window": data.window}, "the whole range of 8 bits")
+        return
+
+    has_masks = data.structures or data.are_cubes
+    if isinstance(draft.settings.task, ImageLevelTaskConfig) and not has_masks:
+        margin = _WINDOW_MARGIN * (upper - lower)
+        upper += margin
+        begins_with_air = data.is_scaled_per_image or lower <= _AIR_HU
+        if not begins_with_air:
+            lower -= margin
+        reason = "the images' usual intensities, with a margin in which a small finding stands out"
+    draft.choose({"intensity_window": (lower, upper)}, reason)
+
+
+def choose_intensity_augmentation(draft: Draft) -> None:
+    """Choose how much the intensities vary in training."""
     data = draft.data
     is_picture = data.window == _EIGHT_BIT_WINDOW
-    if data.is_scaled_per_image:
-        draft.choose(
-            {"intensity_window": (min(data.window[0], 0), max(data.window[1], FULL_SCALE))},
-            "the intensities have no unit, so each image is scaled by its own percentiles",
-        )
-    elif is_picture:
-        draft.choose({"intensity_window": data.window}, "the whole range of 8 bits")
-    else:
-        draft.choose({"intensity_window": data.window}, "the intensities inside every structure")
-
     if data.is_scaled_per_image and (why_scarce := why_labels_are_scarce(draft)):
         draft.choose(
             {"intensity.max_scale": _STRONG_CONTRAST_CHANGE},
@@ -144,6 +162,9 @@ def _has_several_sequences(data: Fingerprint) -> bool:
 
 def _choose_flips(draft: Draft) -> None:
     data = draft.data
+    if isinstance(draft.settings.task, ImageLevelTaskConfig):
+        draft.choose({"flip_axes": []}, "a class may depend on the side, so nothing is mirrored")
+        return
     if not data.structures:
         shared_axes = () if len(data.left_right_axes) > 1 else data.left_right_axes
         reason = "without masks, only the patient's left and right are taken as alike"

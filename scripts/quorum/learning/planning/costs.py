@@ -21,6 +21,7 @@ _CROP_PIXELS = 128 * 128
 _VOLUME_VOXELS = 128**3
 _CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
 _PICTURE_SIDE_PX = 168
+_PROBED_SIDE_PX = 224
 # ASSUME: DINOv2 was last trained on this size (Oquab 2024, arXiv 2304.07193).
 _MAX_PICTURE_SIDE_PX = 518
 
@@ -47,6 +48,13 @@ def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> floa
     if is_2d:
         return float(min(_PICTURE_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
     return (_VOLUME_VOXELS if is_segmented else _CLASSIFIED_VOLUME_VOXELS) * math.sqrt(budget)
+
+
+def probed_voxels(budget: float, *, is_2d: bool) -> float:
+    """Return the most voxels in an image for a linear probe, which sees each image only once."""
+    if is_2d:
+        return float(min(_PROBED_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
+    return _VOLUME_VOXELS
 
 
 def affordable_crop_voxels(budget: float, *, is_2d: bool) -> float:

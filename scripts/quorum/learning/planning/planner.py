@@ -6,8 +6,9 @@ from quorum.config.experiment import Plan
 from quorum.config.training import GPU_BUDGET, TrainingConfig
 from quorum.learning.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
 from quorum.learning.planning.augmentation import (
-    choose_intensities,
+    choose_intensity_augmentation,
     choose_spatial_augmentation,
+    choose_window,
     why_labels_are_scarce,
 )
 from quorum.learning.planning.costs import GROWTH_EXPONENT, NetworkCost
@@ -54,7 +55,11 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
     if segments_whole_images:
         _choose_outputs(draft)
     choose_architecture(draft)
-    choose_intensities(draft)
+    choose_window(draft)
+    if settings.is_linear_probe:
+        draft.choose({"flip_axes": []}, "a linear probe sees each image once, without augmentation")
+        return draft.settings.replace(auto=()), Plan(choices=tuple(draft.choices))
+    choose_intensity_augmentation(draft)
 
     cost = None
     if settings.budget and settings.method == "network" and settings.task.is_planned:

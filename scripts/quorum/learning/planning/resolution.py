@@ -19,7 +19,7 @@ from quorum.data.splits.split import never_trained_parts
 from quorum.images.label_map import LabelMap
 from quorum.images.orientation import THICK_SLICES_RATIO, are_slices_thick, find_orientation
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
-from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels
+from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels, probed_voxels
 from quorum.learning.planning.fingerprint import (
     StructureFingerprint,
     measure_structures,
@@ -63,6 +63,8 @@ def plan_resolution(
     listed: Sequence[ListedSample],
     sizes: Mapping[str, ImageSize],
     budget: float | None,
+    *,
+    has_linear_probe: bool = False,
 ) -> Resolution:
     """Return `choose_resolution` for the samples that the data set's own split doesn't hold out.
 
@@ -74,6 +76,7 @@ def plan_resolution(
         listed: Its usable samples.
         sizes: Their sizes, by their ids.
         budget: As in `TrainingConfig`.
+        has_linear_probe: Whether an experiment is a linear probe, which affords finer images.
     """
     held_out = never_trained_parts(sample.published_part for sample in listed)
     training = [sample for sample in listed if sample.published_part not in held_out] or listed
@@ -84,13 +87,17 @@ def plan_resolution(
     segmented = [sample for sample in training if not sample.is_unsegmented]
     masks = _read_masks(source, spread_out(segmented, _NUM_READ_CASES))
     structures = measure_structures(masks, source.structure_names())
-    return choose_resolution(training_sizes, structures or None, budget)
+    return choose_resolution(
+        training_sizes, structures or None, budget, has_linear_probe=has_linear_probe
+    )
 
 
 def choose_resolution(
     sizes: Sequence[ImageSize],
     structures: Sequence[StructureFingerprint] | None,
     budget: float | None,
+    *,
+    has_linear_probe: bool = False,
 ) -> Resolution:
     """Choose one voxel size for all images of a data set.
 
@@ -102,6 +109,7 @@ def choose_resolution(
         structures: The fingerprints of those that were measured; None if the images are only
             classified.
         budget: As in `TrainingConfig`; None to keep the resolution of segmented images.
+        has_linear_probe: Whether an experiment is a linear probe, which affords finer images.
     """
     shapes_vox = np.array([size.shape_vox for size in sizes])
     spacings_mm = np.array([size.spacing_mm for size in sizes])
@@ -115,6 +123,8 @@ def choose_resolution(
     is_segmented = structures is not None
     structures = structures or ()
     wanted_voxels = affordable_voxels(budget or 1, is_2d=is_2d, is_segmented=is_segmented)
+    if has_linear_probe and not is_segmented:
+        wanted_voxels = probed_voxels(budget or 1, is_2d=is_2d)
     affordable_mm = _coarsened(finest_mm, extent_mm, wanted_voxels)
     why_coarse = "coarsened to fit the budget"
     if budget is not None and budget < GPU_BUDGET and not is_2d:

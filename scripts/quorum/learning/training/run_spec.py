@@ -108,6 +108,11 @@ class RunSpec(Settings):
         return self.experiment.settings
 
     @property
+    def is_final_probe(self) -> bool:
+        """Whether it is a linear probe of all folds. It replaces the runs that give its scores."""
+        return self.settings.is_linear_probe and self.fold == self.num_folds
+
+    @property
     def consensus(self) -> Consensus:
         """The consensus of the readers against which the run is scored."""
         return self.experiment.consensus

@@ -132,7 +132,11 @@ class Task(Generic[BatchT, CalibrationT]):
         if self.run.clinical:
             widths = list(clinical_widths(self.run.clinical).values())
             network = add_clinical_branch(
-                network, widths, self.num_outputs(), first_channel=self.num_image_channels()
+                network,
+                widths,
+                self.num_outputs(),
+                first_channel=self.num_image_channels(),
+                is_linear=self.settings.is_linear_probe,
             )
 
         dimensions = self.settings.network.dimensions

@@ -32,7 +32,7 @@ def make_card(ensemble: Ensemble) -> ModelCard:
         channels=tuple(f"{channel.name} [{channel.unit}]" for channel in run.legend.channels),
         num_training_patients=_num_training_patients(files),
         runs=tuple(_describe_run(model.run) for model in ensemble.models),
-        held_out=tuple(_held_out_scores(run.experiment.name, files)),
+        held_out=tuple(_held_out_scores(run, files)),
         shortcuts=_shortcuts(ensemble),
         ranking=_ranking_verdict(ensemble),
         versions={name: version for name, version in installed_versions().items() if version},
@@ -51,12 +51,13 @@ def _num_training_patients(files: Sequence[Path]) -> int | None:
     return round(sum(load_record(path).num_patients for path in records) / len(records))
 
 
-def _held_out_scores(experiment: str, files: Sequence[Path]) -> list[HeldOutScore]:
+def _held_out_scores(run: RunSpec, files: Sequence[Path]) -> list[HeldOutScore]:
     """Return the study's scores, unless they are of other runs, or older than these."""
+    experiment = run.experiment.name
     resolved = {path.resolve() for path in files}
     runs_folder = files[0].resolve().parent.parent
     scored = {path for path in runs_folder.glob("*/model.pt") if not is_outdated(path)}
-    if runs_folder.name != experiment or scored != resolved:
+    if runs_folder.name != experiment or not (scored == resolved or run.is_final_probe):
         return []
     results = runs_folder.parent.parent
     trained_s = max(path.stat().st_mtime for path in files)

@@ -98,6 +98,8 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
 def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
     """Return the ensemble of each experiment, given models with their files.
 
+    A linear probe that has learned from all folds stands for its experiment alone.
+
     Raises:
         InputError: If a run comes twice, or runs of one name have other settings or data.
     """
@@ -118,7 +120,14 @@ def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
                 )
         ensemble.models.append(model)
         ensemble.files.append(path)
-    return list(ensembles.values())
+    return list(map(_final_probe_alone, ensembles.values()))
+
+
+def _final_probe_alone(ensemble: Ensemble) -> Ensemble:
+    for model, path in zip(ensemble.models, ensemble.files, strict=True):
+        if model.run.is_final_probe:
+            return Ensemble([model], [path])
+    return ensemble
 
 
 def why_not_applicable(model: TrainedModel) -> str | None:
@@ -196,12 +205,14 @@ def without_outdated(paths: list[Path]) -> list[Path]:
         # The user has named their folder.
         return paths
     for path in outdated:
-        LOG.warning("skipped: %s, which is left over from an earlier split of its study", path)
+        LOG.warning(
+            "skipped: %s, which is left over from an earlier split or plan of its study", path
+        )
     return [path for path in paths if path not in outdated]
 
 
 def is_outdated(model_file: Path) -> bool:
-    """Return whether its study has split anew since, and now has other runs of its experiment."""
+    """Return whether its study was split or planned anew since, and now has other runs instead."""
     run_folder = model_file.resolve().parent
     results = run_folder.parent.parent.parent
     splits = results / "split_patients" / "splits.csv"
@@ -212,7 +223,9 @@ def is_outdated(model_file: Path) -> bool:
     runs = runs[runs["experiment"] == run_folder.parent.name]
     names = {f"fold{run.fold}_seed{run.seed}" for run in runs.itertuples()}
     is_replaced = bool(names) and run_folder.name not in names
-    return is_replaced and model_file.stat().st_mtime < splits.stat().st_mtime
+    plan = results / "plan_experiment" / f"{run_folder.parent.name}.yaml"
+    changed_s = max(path.stat().st_mtime for path in (splits, plan) if path.is_file())
+    return is_replaced and model_file.stat().st_mtime < changed_s
 
 
 def _refusal(what: str) -> InputError:

@@ -63,6 +63,11 @@ class ExperimentFacts:
         return self.records[0].training.num_parameters
 
     @property
+    def folds(self) -> list[int]:
+        """Its held-out folds."""
+        return sorted({record.run.fold for record in self.records})
+
+    @property
     def num_steps(self) -> int:
         """The number of optimizer steps of its first run."""
         return self.records[0].training.num_steps
@@ -183,10 +188,8 @@ class StudyFacts:
 
     @property
     def folds(self) -> list[int]:
-        """The held-out folds."""
-        return sorted(
-            {record.run.fold for experiment in self.experiments for record in experiment.records}
-        )
+        """The held-out folds of the experiment that has the fewest."""
+        return min((experiment.folds for experiment in self.experiments), key=len)
 
     @property
     def seeds(self) -> list[int]:

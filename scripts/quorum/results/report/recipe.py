@@ -8,10 +8,19 @@ from quorum.config.training import TrainingConfig
 from quorum.data.splits.split import MAX_VALIDATION_SAMPLES
 from quorum.images.intensities import FULL_SCALE, PHYSICAL_SCALE, SCALING_PERCENTILES
 from quorum.images.legend import RELATIVE, Channel
+from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.tasks.classification import ClassificationConfig
 
 
 def describe_training(settings: TrainingConfig) -> str:
     """Return a text on a network's training: start, steps, data, loss, optimizer, selection."""
+    if settings.is_linear_probe:
+        return (
+            f"a logistic regression on the features{_describe_subset(settings)} from frozen "
+            f"{describe_start(settings)}. It saw {describe_probe_input(settings)}. "
+            f"{describe_selection(settings)}"
+        )
     batches = f"batches of {settings.batch_size}"
     if settings.accumulate_batches > 1:
         batches = f"{settings.accumulate_batches} {batches}"
@@ -25,6 +34,19 @@ def describe_training(settings: TrainingConfig) -> str:
     optimizer = settings.optimizer
     clauses.append(f"{optimizer.name} with learning rate {optimizer.learning_rate:g}")
     return f"{'; '.join(clauses)}. {describe_selection(settings)}"
+
+
+def describe_probe_input(settings: TrainingConfig) -> str:
+    """Return what a linear probe sees, such as `each image at 224 × 224 pixels`."""
+    network = settings.network
+    assert isinstance(network, Dinov2ProbeConfig)
+    size = f"{format_shape(DINOV2_PATCH_PX * side for side in network.num_patches)} pixels"
+    depth = settings.crop_vox[0]
+    if depth == 1:
+        return f"each image at {size}"
+    slices = f"up to {depth} resampled slices of each volume at {size}"
+    thickness = network.slices_per_slab
+    return slices if thickness == 1 else f"{slices}, in {depth // thickness} slabs of {thickness}"
 
 
 def describe_crops(settings: TrainingConfig) -> str:
@@ -72,6 +94,17 @@ def describe_losses(settings: TrainingConfig) -> str:
 
 def describe_selection(settings: TrainingConfig) -> str:
     """Return a sentence on which weights were kept, and where thresholds were chosen."""
+    if settings.is_linear_probe:
+        return (
+            "Calibration (Platt scaling) and any thresholds (Youden's index) came from a "
+            "cross-validation within each run's training patients. A finding that was too rare for "
+            "that got its prevalence as the threshold."
+        )
+    if isinstance(settings.task, ClassificationConfig) and not settings.has_validation_fold:
+        return (
+            "There was no validation fold: the last weights were kept; "
+            "any thresholds were fixed at the prevalence in training."
+        )
     chosen = "any thresholds"
     if settings.task.predicts_masks:
         chosen = "thresholds and any post-processing"
@@ -88,6 +121,8 @@ def describe_selection(settings: TrainingConfig) -> str:
 
 def describe_regularization(settings: TrainingConfig, unit: str) -> str:
     """Return a phrase that lists the augmentations and other measures against overfitting used."""
+    if settings.is_linear_probe:
+        return "frozen features, an L2 penalty, no augmentation"
     kinds = settings.task.augmentation_kinds()
     phrases = settings.describe_augmentations(kinds, unit or "grey levels")
     patience = settings.patience_validations if settings.has_validation_fold else None

@@ -19,6 +19,7 @@ from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import fold_name, samples_of
+from quorum.learning.tasks.classification.feature_files import add_features
 from quorum.learning.training.added_inputs import add_clinical, add_positions
 from quorum.learning.training.batches import plain_draw
 from quorum.learning.training.devices import choose_device
@@ -59,6 +60,7 @@ def explain_predictions(
     splits: Path,
     shards: list[Path],
     slices: Path | None = None,
+    features: Path | None = None,
     out_maps: Path,
     out_sanity: Path,
     out_tests: Path,
@@ -86,6 +88,7 @@ def explain_predictions(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
+        features: For a linear probe, the file of extract_features.
         out_maps: HDF5 file to write; `quorum.results.prediction.explanations.files` has its layout.
         out_sanity: Table `explanation_sanity` to write.
         out_tests: Table `explanation_tests` to write; only classifiers have rows.
@@ -105,7 +108,12 @@ def explain_predictions(
         what = f"{planned.name} is not a network"
         raise InputError(what, "a network", "explain another experiment")
     add_positions(samples, planned.settings, slices)
+    add_features(samples, features)
     add_clinical(samples, trained.run.clinical)
+
+    if planned.settings.is_linear_probe and "cam" in config.methods:
+        # Only its last layer has gradients, where Grad-CAM would repeat CAM.
+        config = config.replace(methods=[name for name in config.methods if name != "grad_cam"])
 
     task = trained.create_task()
     # A segmenter's predictions come from its file; a classifier is run here.
@@ -268,7 +276,10 @@ class _Explainer:
             patch_vox=np.maximum(self._config.patch_vox, min_patch_vox).tolist(),
         )
         tests = []
-        if target.output is not None:
+        settings = self._model.settings
+        # The tests take about a hundred passes: through all slices of a volume, that is too slow.
+        is_slice_by_slice = settings.is_linear_probe and settings.network.dimensions == 3
+        if target.output is not None and not is_slice_by_slice:
             tests = self._test_maps(network, inputs, check.trained, target)
         evidence = []
         if isinstance(self._task, ListsEvidence):

@@ -18,6 +18,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, fold_name, samples_of
+from quorum.learning.tasks.classification.feature_files import add_features
 from quorum.learning.tasks.rating.task import PREDICTED_MASKS
 from quorum.learning.training.ablation import leave_inputs_out
 from quorum.learning.training.added_inputs import add_positions
@@ -43,6 +44,7 @@ def score_other_tasks(
     splits: Path,
     shards: list[Path],
     slices: Path | None = None,
+    features: Path | None = None,
     masks: Sequence[Path] = (),
     judges: Sequence[Path] = (),
     rater: Path | None = None,
@@ -66,6 +68,7 @@ def score_other_tasks(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
+        features: For a linear probe, the file of extract_features.
         masks: The predictions of the segmentation experiment in `task.masks_from`, if any.
         judges: The models of the experiment in `task.judge`, if any.
         rater: The rating model in `task.rater`, if any.
@@ -83,6 +86,7 @@ def score_other_tasks(
     samples = open_shards(shards)
     trained = load_models(models, planned, samples.data_kind, planned.settings.task.name)
     add_positions(samples, planned.settings, slices)
+    add_features(samples, features)
     is_test = frozen_plan is not None
     scorer = _Scorer(samples, read_table(splits, "splits"), is_test, masks, judges, rater)
     if is_test:

@@ -45,6 +45,7 @@ def list_samples(
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     config: SamplesConfig,
     budget: float | None = None,
+    has_linear_probe: bool = False,
     threads: int = 1,
 ) -> None:
     """List the samples of any data set, with all that is needed to make them.
@@ -66,6 +67,7 @@ def list_samples(
         source: The configuration's block `source`.
         config: The samples' voxel size.
         budget: The study's `train_model.budget`, which limits the resolution that is chosen.
+        has_linear_probe: Whether an experiment is a linear probe, which affords finer images.
         threads: Number of files to read at a time.
 
     Raises:
@@ -100,7 +102,9 @@ def list_samples(
         raise no_samples_error(pd.DataFrame(dropped_rows))
 
     if config.spacing_mm is None:
-        resolution = plan_resolution(source, usable, sizes, budget)
+        resolution = plan_resolution(
+            source, usable, sizes, budget, has_linear_probe=has_linear_probe
+        )
     else:
         resolution = Resolution(config.spacing_mm, "set in the configuration")
     description = describe_data_set(source, *resolution)

@@ -12,6 +12,7 @@ from quorum.core.command_line import json_flag
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.experiments import complete_experiment
@@ -53,7 +54,10 @@ def plan_experiment(
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
-    if samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:
+    network = complete.settings.network
+    if isinstance(network, Dinov2ProbeConfig):
+        _warn_of_slabs(complete, network.slices_per_slab)
+    elif samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:
         LOG.warning(
             "warning: the images' slices are in different planes, but %s can't learn them slice by "
             "slice, as its task or network needs volumes; consider a folder for each plane",
@@ -62,6 +66,17 @@ def plan_experiment(
     for choice in complete.plan.choices if complete.plan else ():
         LOG.info("%s: %s", json.dumps(choice.values), choice.reason)
     write_text(out_experiment, yaml.safe_dump(complete.to_dict(), sort_keys=True))
+
+
+def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:
+    if slices_per_slab > 1:
+        LOG.warning(
+            "warning: the classifier %s sees each volume as %d slabs of %d slices; a higher "
+            "train_model.budget makes them thinner",
+            experiment.name,
+            experiment.settings.crop_vox[0] // slices_per_slab,
+            slices_per_slab,
+        )
 
 
 def _warn_of_central_crop(experiment: Experiment, samples: Fingerprint) -> None:

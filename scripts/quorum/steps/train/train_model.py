@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import torch
 
 from quorum.config.experiment import Experiment
@@ -15,6 +16,9 @@ from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
 from quorum.jobs.allocations import requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
+from quorum.learning.tasks.classification.feature_files import add_features
+from quorum.learning.tasks.classification.linear_probe import fit_linear_probe
+from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import (
     RunFolders,
@@ -42,6 +46,7 @@ def train_model(
     splits: Path,
     shards: list[Path],
     slices: Path | None = None,
+    features: Path | None = None,
     start: Path | None = None,
     out_model: Path,
     out_history: Path,
@@ -55,11 +60,11 @@ def train_model(
     find_batch_size: bool = False,
     hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
 ) -> None:
-    """Train one run of an experiment: a network, or a baseline with a few parameters.
+    """Train one run of an experiment: a network, a linear probe, or a baseline.
 
     Run k is scored on fold k, validates on fold k + 1 (mod K) and trains on the other folds.
-    Without `has_validation_fold` it trains on that one too, and chooses its threshold on up to 100
-    training samples. The test set is never used, and the scored fold chooses nothing.
+    Without `has_validation_fold` it trains on that one too. The test set is never used, and the
+    scored fold chooses nothing.
 
     Samples are kept in memory (1.0 MB per nodule of 40 x 80 x 80 voxels) or, if they don't fit,
     worker processes read the crops of the next steps. Either way, batches depend only on seed, step
@@ -73,6 +78,7 @@ def train_model(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
+        features: For a linear probe, the file of extract_features.
         start: The file that `start_from.weights` stands for: another experiment's model, or that
             of download_weights.
         out_model: `model.pt` to write; `quorum.load_model` reads it.
@@ -96,10 +102,13 @@ def train_model(
     with preempted_by_sigterm(), requeueing_at_time_limit(checkpoints):
         torch.set_num_threads(hardware.threads)
         planned = complete_experiment(Experiment.read(experiment))
+        samples = open_shards(shards)
+        add_features(samples, features)
+        split_table = read_table(splits, "splits")
         task, data = prepare_run(
             with_start_file(planned, start),
-            open_shards(shards),
-            read_table(splits, "splits"),
+            samples,
+            split_table,
             fold=fold,
             num_folds=num_folds,
             seed=seed,
@@ -113,7 +122,9 @@ def train_model(
             # Only a network's own loop writes there, but the rule always expects the folder.
             out_tensorboard.mkdir(parents=True, exist_ok=True)
 
-        result = _fit(task, data, hardware, RunFolders(checkpoints, resume, out_tensorboard))
+        result = _fit(
+            task, data, split_table, hardware, RunFolders(checkpoints, resume, out_tensorboard)
+        )
         if result is None:
             LOG.info("nothing to write")
             return
@@ -130,14 +141,16 @@ def train_model(
 
 
 def _fit(
-    task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+    task: AnyTask, data: TrainingData, splits: pd.DataFrame, hardware: Hardware, folders: RunFolders
 ) -> TrainingResult | None:
-    """Fit a baseline, or train a network: by the experiment's strategy, if it has one.
+    """Fit a baseline or a linear probe, or train a network, by the experiment's strategy if any.
 
     If several processes train together, all but the first get None.
     """
     if task.settings.method != "network":
         return _fit_baseline(task.run, data)
+    if isinstance(task, ClassificationTask) and task.settings.is_linear_probe:
+        return fit_linear_probe(task, data, splits)
     if strategy := strategy_of(task.settings):
         return strategy.train(task, data, hardware, folders)
     return train(task, data, hardware, folders)

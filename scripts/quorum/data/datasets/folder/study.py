@@ -24,6 +24,7 @@ from quorum.folders.names import plain_name, published_part
 from quorum.folders.outlines import file_of
 from quorum.folders.settings import FolderSettings, UnclearRolesError, read_settings
 from quorum.folders.spreadsheets import find_spreadsheets
+from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
 from quorum.images.volume_files import detached_data_files
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
@@ -31,6 +32,9 @@ _BYTES_PER_SHARD = 2e9
 _BYTES_PER_OPENED_FILE = 2e5
 # ASSUME: a fold is only worth holding out if its score gets an interval (choice).
 _MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * SplitConfig().num_folds
+# ASSUME: at a budget of 6, fine-tuning was no better than the linear probe on BUSI. From this one
+# on, it trains all of DINOv2 (choice; docs/explanations/classifiers.md).
+_FINE_TUNING_BUDGET = 20
 _COUNTS_FOLDER = Path(".snakemake", "patient_counts")
 
 _Result = TypeVar("_Result")
@@ -65,6 +69,16 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
         settings["split_patients"] = {"num_folds": splits.num_folds}
     if _has_too_few_to_score(query, table, is_split_given=bool(splits) or _has_folds(table)):
         settings["run_folds"] = []
+    if "classes" in settings["experiments"]:
+        has_few_patients = "run_folds" in settings
+        settings["cross_validates_probes"] = (
+            not has_few_patients or _remembered(_count_patients, query, frozenset()) >= MIN_PATIENTS
+        )
+        # For volumes, there is no pretrained network to fine-tune.
+        are_2d = any(
+            row.path.lower().endswith(PHOTOGRAPH_SUFFIXES) for row in table.with_role("image")
+        )
+        settings["train_model"] = {"fine_tuning_budget": _FINE_TUNING_BUDGET if are_2d else None}
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
 

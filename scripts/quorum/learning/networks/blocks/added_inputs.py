@@ -30,7 +30,12 @@ _NUM_HIDDEN_UNITS = 16
 
 
 def add_clinical_branch(
-    network: nn.Module, widths: Sequence[int], num_outputs: int, *, first_channel: int
+    network: nn.Module,
+    widths: Sequence[int],
+    num_outputs: int,
+    *,
+    first_channel: int,
+    is_linear: bool = False,
 ) -> nn.Module:
     """Make a network take clinical data as more input channels, constant over the image.
 
@@ -44,8 +49,9 @@ def add_clinical_branch(
             is a single channel that says whether there is an image.
         num_outputs: The number of the network's logits.
         first_channel: The channel at which these inputs begin.
+        is_linear: Whether the branch is a single layer.
     """
-    branch = _ClinicalBranch(widths, num_outputs, first_channel)
+    branch = _ClinicalBranch(widths, num_outputs, first_channel, is_linear)
     network.add_module(CLINICAL_PREFIX.rstrip("."), branch)
     network.register_forward_pre_hook(branch.take_columns, prepend=True)
     network.register_forward_hook(branch.add_logits)
@@ -91,12 +97,15 @@ class _ClinicalBranch(nn.Sequential):
     used, else 0. Only the other columns enter the dense layers.
     """
 
-    def __init__(self, widths: Sequence[int], num_outputs: int, first_channel: int) -> None:
+    def __init__(
+        self, widths: Sequence[int], num_outputs: int, first_channel: int, is_linear: bool
+    ) -> None:
         super().__init__(
-            nn.Linear(sum(widths) - 1, _NUM_HIDDEN_UNITS),
-            nn.ReLU(),
-            nn.Linear(_NUM_HIDDEN_UNITS, num_outputs),
+            nn.Linear(sum(widths) - 1, num_outputs if is_linear else _NUM_HIDDEN_UNITS)
         )
+        if not is_linear:
+            self.append(nn.ReLU())
+            self.append(nn.Linear(_NUM_HIDDEN_UNITS, num_outputs))
         self._widths = list(widths)
         self._first_channel = first_channel
         self._columns: Tensor | None = None
@@ -115,16 +124,16 @@ class _ClinicalBranch(nn.Sequential):
         others = torch.cat([inputs[:, :start], inputs[:, stop:]], dim=1)
         return others, inputs[:, start:stop, 0, 0, 0]
 
-    def take_columns(self, network: nn.Module, arguments: tuple[Tensor]) -> tuple[Tensor]:
+    def take_columns(self, network: nn.Module, arguments: tuple[Tensor, ...]) -> tuple[Tensor, ...]:
         """Remove the clinical channels from a network's inputs (batch, channel, z, y, x).
 
         This is a forward pre-hook of the network. It keeps the clinical data for `add_logits`; in
         training, some of them are first set to 0 at random.
         """
-        (inputs,) = arguments
+        inputs, *further_arguments = arguments
         others, columns = self.split(inputs)
         self._columns = self._drop_at_random(columns) if network.training else columns
-        return (others,)
+        return others, *further_arguments
 
     def add_logits(self, network: nn.Module, arguments: tuple[Tensor], logits: Tensor) -> Tensor:
         """Return the network's logits plus this branch's logits of the clinical data.

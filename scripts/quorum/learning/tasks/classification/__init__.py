@@ -28,7 +28,8 @@ class ClassificationConfig(ImageLevelTaskConfig):
     positive_class: str | None = None
     """Which of two classes sensitivity is measured on, such as `cancer` beside `healthy`.
 
-    Empty for the last in alphabetical order, or for the larger number.
+    Empty for the one in the folder's quorum.yaml, or else the disease if the names show it, or
+    else the last in alphabetical order.
     """
     cost: Cost = "cross_entropy"
     """The loss: the `cross_entropy` or the `squared` error of the probabilities."""
@@ -36,6 +37,11 @@ class ClassificationConfig(ImageLevelTaskConfig):
     source = "Zhou 2016, class activation maps (arXiv 1512.04150), for pooling and head"
     is_planned = True
     is_explainable = True
+
+    @property
+    def allows_linear_probe(self) -> bool:
+        """True, unless it has another loss than the cross-entropy, as subclasses do."""
+        return type(self) is ClassificationConfig and self.cost == "cross_entropy"
 
     @model_validator(mode="after")
     def _require_classes_for_a_positive_one(self) -> Self:

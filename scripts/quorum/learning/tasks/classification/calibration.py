@@ -66,19 +66,38 @@ def fit_diameter(
             slope=float(regression.coef_[0, 0]), intercept=float(regression.intercept_[0])
         )
         threshold = choose_threshold(baseline.probability(validation_mm), validation_labels)
-        baselines.append(baseline.replace(threshold=threshold))
+        baselines.append(baseline.replace(threshold=threshold or fixed_threshold(train_labels)))
     return baselines
 
 
-def choose_threshold(probabilities: FloatArray, labels: Array) -> float:
-    """Return the threshold with the highest accuracy; of several, the one nearest to 0.5.
+def choose_threshold(probabilities: FloatArray, labels: Array) -> float | None:
+    """Return the threshold with the highest sum of sensitivity and specificity.
 
-    Both arguments are (samples,); a label is true for a positive sample.
+    Unlike the accuracy, that doesn't give up on a rare class. Of several, it is the middle one.
+    Both arguments are (samples,), with nan for what is unknown; a label is 0 or 1. The result is
+    None if a class is missing, or all probabilities are equal.
+
+    Source: Youden 1950, Index for rating diagnostic tests.
     """
-    values = np.unique(probabilities)
-    midpoints = (values[1:] + values[:-1]) / 2
-    thresholds = np.array([0.0, *midpoints, 1.0])
-    accuracies = np.array([np.mean((probabilities >= value) == labels) for value in thresholds])
-    # `lexsort` sorts by its last key, the accuracy, and breaks ties with the one before.
-    best = np.lexsort((np.abs(thresholds - 0.5), -accuracies))[0]
-    return float(thresholds[best])
+    is_predicted = np.isfinite(probabilities)
+    positives = np.sort(probabilities[is_predicted & (labels == 1)])
+    negatives = np.sort(probabilities[is_predicted & (labels == 0)])
+    values = np.union1d(positives, negatives)
+    if not len(positives) or not len(negatives) or len(values) < 2:
+        return None
+    thresholds = (values[1:] + values[:-1]) / 2
+    sensitivity = 1 - np.searchsorted(positives, thresholds) / len(positives)
+    specificity = np.searchsorted(negatives, thresholds) / len(negatives)
+    sums = sensitivity + specificity
+    best = thresholds[np.isclose(sums, sums.max())]
+    return float(best[len(best) // 2])
+
+
+def fixed_threshold(training_labels: Array) -> float:
+    """Return the prevalence among labels (n,) of 0, 1 or nan, counting each class at least once.
+
+    For calibrated probabilities, that is the threshold which `choose_threshold` estimates.
+    """
+    num_positives = max(np.count_nonzero(training_labels == 1), 1)
+    num_negatives = max(np.count_nonzero(training_labels == 0), 1)
+    return float(num_positives / (num_positives + num_negatives))

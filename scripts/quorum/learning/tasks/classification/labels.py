@@ -10,6 +10,7 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.data.samples.shards import SampleSet
+from quorum.folders.class_names import class_order, positive_last
 from quorum.folders.findings import NO_FINDING, split_findings
 
 _FIX = "correct task.label"
@@ -25,17 +26,20 @@ class Labels(NamedTuple):
     negative_class: str | None = None
     """The first of two exclusive classes."""
 
-    def select(self, indices: Sequence[int], part_name: str) -> list[int]:
+    def select(
+        self, indices: Sequence[int], part_name: str, *, may_have_one_class: bool = False
+    ) -> list[int]:
         """Return the `indices` whose samples have any label. `part_name` is only for the error.
 
         Raises:
-            InputError: If they are all of one class.
+            InputError: If they are all of one class; with `may_have_one_class`, only if all
+                other samples are too, or if none of them has a label.
         """
         labelled = [index for index in indices if np.isfinite(self.target[index]).any()]
-        target = self.target[labelled]
+        target = self.target if may_have_one_class and labelled else self.target[labelled]
         has_both_values = (target == 0).any(0) & (target == 1).any(0)
         if not has_both_values.any():
-            counts = zip((target == 1).sum(0), self.classes, strict=True)
+            counts = zip((self.target[labelled] == 1).sum(0), self.classes, strict=True)
             listed = ", ".join(f"{count} {name}" for count, name in counts)
             raise InputError(
                 f"{part_name} has {len(labelled)} samples with a label, "
@@ -64,17 +68,22 @@ def read_labels(
         for name in label:
             check_name(name, columns, "label", _FIX)
         target = np.stack([samples.columns[name] for name in label], 1).astype(np.float32)
+        if others := set(target[np.isfinite(target)].tolist()) - {0, 1}:
+            what = f"the labels {', '.join(label)} include the value {min(others):g}"
+            raise InputError(what, "0, 1, or no value for a label that is unknown", _FIX)
         return Labels(list(label), target)
 
     rules = list(RULES) if "ratings" in samples.columns else []
     check_name(label, sorted({*columns, *rules}), "label", _FIX)
     if label in columns:
         names = np.array([_class_name(value) for value in samples.columns[label]])
-        classes = sorted({str(name) for name in names if name}, key=_numeric_order)
-        return _one_hot(names, _positive_last(classes, positive_class), missing="")
+        classes = sorted({str(name) for name in names if name}, key=class_order)
+        if label == "class":
+            positive_class = positive_class or samples.legend.positive_class
+        return _one_hot(names, positive_last(classes, positive_class), missing="")
     malignancy = samples.columns["ratings"][:, RATINGS.index("malignancy")]
     names = np.array([RULES[label](ratings) for ratings in malignancy])
-    classes = _positive_last([UNSUSPICIOUS, SUSPICIOUS], positive_class)
+    classes = positive_last([UNSUSPICIOUS, SUSPICIOUS], positive_class)
     return _one_hot(names, classes, missing=DROPPED)
 
 
@@ -94,23 +103,10 @@ def read_findings(samples: SampleSet, label: str | Sequence[str]) -> Labels | No
     if not combined:
         return None
     alone = {name for own in findings for name in own if not NO_FINDING.fullmatch(name)}
-    classes = sorted(combined | alone, key=_numeric_order)
+    classes = sorted(combined | alone, key=class_order)
     target = np.array([[name in own for name in classes] for own in findings], np.float32)
     target[[not own for own in findings]] = np.nan
     return Labels(classes, target)
-
-
-def _positive_last(classes: list[str], positive_class: str | None) -> list[str]:
-    """Return two classes with the positive one last; without one, the classes as they are."""
-    if positive_class is None:
-        return classes
-    if len(classes) != 2 or positive_class not in classes:
-        raise InputError(
-            f"the positive class is {positive_class}, but the classes are {', '.join(classes)}",
-            "one of exactly two classes",
-            "correct or remove task.positive_class",
-        )
-    return sorted(classes, key=lambda name: name == positive_class)
 
 
 def _one_hot(names: Array, classes: list[str], missing: str) -> Labels:
@@ -129,8 +125,3 @@ def _class_name(value: object) -> str:
     if isinstance(value, float | np.floating):
         return "" if np.isnan(value) else f"{value:g}"
     return str(value)
-
-
-def _numeric_order(name: str) -> tuple[int, str]:
-    """Return a sort key: words alphabetically, then whole numbers by their value."""
-    return (len(name) if name.isdigit() else 0, name)

@@ -15,6 +15,7 @@ from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits, cr
 from quorum.config.task import ImageLevelTaskConfig
 from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import weighted_auc
+from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
 from quorum.inference import diagnostic_measures
@@ -29,7 +30,9 @@ from quorum.learning.tasks.classification.calibration import (
     ClassificationCalibration,
     choose_threshold,
     fit_diameter,
+    fixed_threshold,
 )
+from quorum.learning.tasks.classification.feature_files import FEATURES
 from quorum.learning.tasks.classification.labels import read_findings, read_labels
 from quorum.learning.training.batches import Draw
 from quorum.learning.training.crops import center_crops, crop_batch
@@ -90,7 +93,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return the indices of the samples that have a label.
 
         It also adds the column `target` to `samples`, records the classes in `self.run`, and adds
-        any diameter to `self.columns`, for the baseline.
+        any extracted features to `self.columns`, and any diameter for the baseline.
 
         Raises:
             InputError: If the label is unknown, or the samples are all of one class.
@@ -100,9 +103,10 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         samples.columns["target"] = labels.target
         self.run = self.run.replace(classes=labels.classes, has_findings=findings is not None)
         self.negative_class = labels.negative_class
-        if "diameter_mm" in samples.columns:
-            self.columns = ("target", "diameter_mm")
-        return labels.select(indices, part_name)
+        optional_columns = [name for name in ("diameter_mm", FEATURES) if name in samples.columns]
+        self.columns = ("target", *optional_columns)
+        # A linear probe's folds are scored together, so some may lack a rare class.
+        return labels.select(indices, part_name, may_have_one_class=self.settings.is_linear_probe)
 
     def num_outputs(self) -> int:
         """Return the number of classes, or 1 for two classes."""
@@ -175,8 +179,13 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
 
     def predict_logits(self, predict: Predict, store: Store) -> Tensor:
         """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
-        batches = (self.downsample(crops.inputs) for crops in center_crops(store, self.settings))
-        return torch.cat([pool_logits(predict(inputs)).cpu() for inputs in batches])
+        logits = []
+        for crops in center_crops(store, self.settings):
+            inputs = [self.downsample(crops.inputs)]
+            if FEATURES in store.columns:
+                inputs.append(crops.part.columns[FEATURES].to(crops.inputs.device))
+            logits.append(pool_logits(predict(*inputs)).cpu())
+        return torch.cat(logits)
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the loss, and the mean AUROC over the outputs."""
@@ -194,19 +203,23 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         return ClassificationCalibration
 
     def calibrate(self, predict: Predict, stores: Stores) -> ClassificationCalibration:
-        """Choose the thresholds on the validation fold, and fit the baseline."""
+        """Choose the thresholds on the validation fold, if there is one, and fit the baseline."""
         class_weights = self.class_weights(stores.train)
         logits = self.predict_logits(predict, stores.validation)
         probabilities = self.probabilities(logits, class_weights)
         target = stores.validation.columns["target"].numpy()
-        thresholds = tuple(map(choose_threshold, probabilities.T, target.T))
+        # A network's predictions of its own training samples say nothing of new ones.
+        is_held_out = ~np.isin(stores.validation.sample_id, stores.train.sample_id)
+        target = np.where(is_held_out[:, None], target, np.nan)
+        training_target = stores.train.columns["target"].numpy()
+        thresholds = self.choose_thresholds(probabilities, target, training_target)
 
         baselines = []
         if "diameter_mm" in stores.train.columns:
             baselines = fit_diameter(
                 train_mm=stores.train.columns["diameter_mm"].numpy(),
                 validation_mm=stores.validation.columns["diameter_mm"].numpy(),
-                train_target=stores.train.columns["target"].numpy(),
+                train_target=training_target,
                 validation_target=target,
             )
         return ClassificationCalibration(
@@ -215,6 +228,32 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
             diameter=tuple(baselines),
             negative_class=self.negative_class,
         )
+
+    def choose_thresholds(
+        self, probabilities: FloatArray, target: FloatArray, training_target: FloatArray
+    ) -> tuple[float, ...]:
+        """Return each output's threshold, and warn of those that have to follow a fixed rule.
+
+        Args:
+            probabilities: Held-out predictions (n, outputs); nan where there is none.
+            target: Their labels, in the same shape.
+            training_target: The labels that the model has learned from: (m, outputs).
+        """
+        thresholds = []
+        fixed_classes = []
+        for output, name in enumerate(self.run.classes):
+            threshold = choose_threshold(probabilities[:, output], target[:, output])
+            if threshold is None:
+                threshold = fixed_threshold(training_target[:, output])
+                fixed_classes.append(name)
+            thresholds.append(threshold)
+        if fixed_classes and not self.is_exclusive:
+            LOG.warning(
+                "warning: no held-out predictions can choose a threshold for %s, so it is fixed at "
+                "the prevalence in training",
+                ", ".join(fixed_classes),
+            )
+        return tuple(thresholds)
 
     def score(
         self, predict: Predict, store: Store, calibration: ClassificationCalibration

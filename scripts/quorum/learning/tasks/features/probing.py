@@ -24,6 +24,7 @@ from quorum.core.tables import Row
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import among_first, patient_order
 from quorum.learning.networks import SelfSupervised
+from quorum.learning.tasks.classification.linear_models import LinearModel, Standardisation
 from quorum.learning.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED, LabelBudget
 from quorum.learning.training.batches import Draw
 from quorum.learning.training.crops import center_crops, crop_batch
@@ -40,18 +41,6 @@ if TYPE_CHECKING:
 NUM_DRAWS = 5
 # Keeps the draws of runs with neighbouring seeds apart.
 _SEEDS_PER_DRAW = 1000
-# No feature is divided by a spread near 0: few labels would make much of what hardly ever changes.
-_ADDED_SHARE_OF_SPREAD = 0.1
-_MIN_SPREAD = 1e-6
-
-
-class LinearModel(NamedTuple):
-    """A map from features to outputs."""
-
-    weights: FloatArray
-    """(outputs, features)."""
-    biases: FloatArray
-    """(outputs,)."""
 
 
 class Probe(Calibration):
@@ -322,12 +311,10 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         With z-scores, the regularisation doesn't depend on the features' scales. The scaling is
         then folded into the weights and biases.
         """
-        mean = features.mean(0)
-        spread = features.std(0)
-        spread += _ADDED_SHARE_OF_SPREAD * spread.mean() + _MIN_SPREAD
-        model = self.fit_probe((features - mean) / spread, labels)
-        weights = model.weights / spread
-        return LinearModel(weights, model.biases - weights @ mean)
+        standardisation = Standardisation.fit(features)
+        model = self.fit_probe(standardisation.apply(features), labels)
+        weights = model.weights / standardisation.spread
+        return LinearModel(weights, model.biases - weights @ standardisation.mean)
 
     def _summarize_probe(self, scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
         """Return rows of `probe_summary` for one number of labels: each kind, and the gain."""

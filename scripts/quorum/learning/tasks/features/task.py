@@ -6,17 +6,15 @@ import pandas as pd
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.tasks.classification.labels import read_labels
+from quorum.learning.tasks.classification.linear_models import LinearModel, fit_logistic
 from quorum.learning.tasks.features import DEFAULT_LABEL, FeaturesConfig
-from quorum.learning.tasks.features.probing import LinearModel, ProbingTask
+from quorum.learning.tasks.features.probing import ProbingTask
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store
 from quorum.learning.training.task import AnyTask
 
 # ASSUME: a penalty of 10 keeps a hundred labels from being learned by heart (choice).
 _PENALTY = 10
-_MAX_ITERATIONS = 1000
-# The bias of a class that no labelled sample has: it is never predicted.
-_UNSEEN_CLASS_BIAS = -1e6
 
 
 class FeaturesTask(ProbingTask):
@@ -59,27 +57,8 @@ class FeaturesTask(ProbingTask):
         return len(np.unique(labels)) > 1
 
     def fit_probe(self, features: FloatArray, labels: Array) -> LinearModel:
-        """Return a logistic regression from features (n, features) to class numbers (n,).
-
-        It has an output even for the classes that the labels lack.
-        """
-        from sklearn.linear_model import LogisticRegression
-
-        regression = LogisticRegression(C=1 / _PENALTY, max_iter=_MAX_ITERATIONS)
-        regression.fit(features, labels)
-        if self.num_outputs() == 1:
-            return LinearModel(regression.coef_, regression.intercept_)
-
-        weights = np.zeros((self.num_outputs(), features.shape[1]))
-        biases = np.full(self.num_outputs(), _UNSEEN_CLASS_BIAS)
-        fitted_classes = regression.classes_
-        if len(fitted_classes) == 2:
-            # Of two classes, scikit-learn fits only the second; the first has the logit 0.
-            biases[fitted_classes[0]] = 0.0
-            fitted_classes = fitted_classes[1:]
-        weights[fitted_classes] = regression.coef_
-        biases[fitted_classes] = regression.intercept_
-        return LinearModel(weights, biases)
+        """Return a logistic regression from features (n, features) to class numbers (n,)."""
+        return fit_logistic(features, labels, max(self.num_outputs(), 2), _PENALTY)
 
     def score_probe(self, outputs: FloatArray, store: Store) -> dict[str, Array]:
         """Return whether each prediction is the right class."""

@@ -14,7 +14,8 @@ from torch import Tensor
 from quorum.chest.ordinal import SUSPICION_ROW
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.data.samples.shards import SampleSet
-from quorum.learning.tasks.features.probing import LinearModel, ProbingTask
+from quorum.learning.tasks.classification.linear_models import LinearModel
+from quorum.learning.tasks.features.probing import ProbingTask
 from quorum.learning.tasks.rating.measures import auroc_like_volume
 from quorum.learning.tasks.segmentation.targets import majority_mask
 from quorum.learning.training.run_spec import RunSpec

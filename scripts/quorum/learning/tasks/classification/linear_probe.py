@@ -1,0 +1,127 @@
+"""Fit the last layer of the network `dinov2_probe` to features that were extracted once."""
+
+import numpy as np
+import pandas as pd
+import scipy  # loads its parts on first use
+import torch
+from torch import nn
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError
+from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.classification.feature_files import FEATURES
+from quorum.learning.tasks.classification.linear_models import (
+    LinearModel,
+    Standardisation,
+    fit_calibrated,
+)
+from quorum.learning.tasks.classification.task import ClassificationTask
+from quorum.learning.training.fine_tuning import load_start
+from quorum.learning.training.fit import TrainingData, TrainingResult
+from quorum.learning.training.model_files import TrainedModel, Weights
+from quorum.learning.training.records import TrainingStatistics
+
+# ASSUME: in the training sets of COVID-CT and BUSI, 10 and 100 cross-validated alike, 1000 worse.
+_PENALTY = 100
+# ASSUME: clinical columns are scaled up, which gives them a penalty of 1. Otherwise, thousands of
+# image features would drown them (choice).
+_CLINICAL_SCALE = 10
+_MIN_STUDY_FOLDS = 3
+_NUM_INNER_FOLDS = 5
+
+
+def fit_linear_probe(
+    task: ClassificationTask, data: TrainingData, splits: pd.DataFrame
+) -> TrainingResult:
+    """Return a run's model, with calibration and thresholds from an inner cross-validation.
+
+    Args:
+        task: What to learn, from `prepare_run`.
+        data: The samples, with the column `FEATURES`. Only the training samples are read.
+        splits: Table `splits`.
+
+    Raises:
+        InputError: If the samples have no features, or the starting weights aren't DINOv2's.
+    """
+    columns = data.samples.columns
+    if FEATURES not in columns:
+        raise InputError(
+            "the linear probe has no features", "the file of extract_features", "add --features"
+        )
+    train = data.parts.train
+    target = columns["target"][train]
+    pooled = columns[FEATURES][train].reshape(len(train), -1).astype(float)
+    standardisation = Standardisation.fit(pooled)
+    features = standardisation.apply(pooled)
+    if task.run.clinical:
+        # The first column is the has-image flag.
+        features = np.hstack([features, _CLINICAL_SCALE * columns["clinical"][train, 1:]])
+    folds = _inner_folds(data.samples.patient_id[train], target, splits)
+
+    if task.is_exclusive:
+        model, logits = fit_calibrated(features, target.argmax(1), folds, target.shape[1], _PENALTY)
+        probabilities = scipy.special.softmax(logits, axis=1)
+    else:
+        model, logits = _fit_each_output(features, target, folds)
+        probabilities = scipy.special.expit(logits)
+    calibration = ClassificationCalibration(
+        class_weights=(1.0,) * task.num_outputs(),
+        thresholds=task.choose_thresholds(probabilities, target, training_target=target),
+        negative_class=task.negative_class,
+    )
+
+    network = task.build_network(task.run.seed)
+    load_start(network, task.run)
+    weights = _weights_with(network, model, standardisation)
+    statistics = TrainingStatistics(num_parameters=model.weights.size + model.biases.size)
+    return TrainingResult(TrainedModel(task.run, weights, calibration), statistics)
+
+
+def _inner_folds(patients: Array, target: FloatArray, splits: pd.DataFrame) -> Array:
+    """Return each sample's fold. The study's own are preferred: they keep duplicates together."""
+    parts: Array = splits.set_index("patient_id")["part"].loc[patients].to_numpy(str)
+    if len(set(parts)) >= _MIN_STUDY_FOLDS:
+        return parts
+    # Patients are dealt out in the order of their labels, which stratifies the folds.
+    ordered = pd.Index(patients[np.lexsort(target.T)]).unique()
+    return ordered.get_indexer(pd.Index(patients)) % _NUM_INNER_FOLDS
+
+
+def _fit_each_output(
+    features: FloatArray, target: FloatArray, folds: Array
+) -> tuple[LinearModel, FloatArray]:
+    """Return `fit_calibrated` for each column of the target, on the samples where it is known."""
+    models = []
+    logits = np.full(target.shape, np.nan)
+    for output, labels in enumerate(target.T):
+        is_known = np.isfinite(labels)
+        model, known_logits = fit_calibrated(
+            features[is_known], labels[is_known].astype(int), folds[is_known], 2, _PENALTY
+        )
+        models.append(model)
+        logits[is_known, output] = known_logits[:, 0]
+    weights = np.concatenate([model.weights for model in models])
+    biases = np.concatenate([model.biases for model in models])
+    return LinearModel(weights, biases), logits
+
+
+def _weights_with(
+    network: nn.Module, model: LinearModel, standardisation: Standardisation
+) -> Weights:
+    """Return a network's state dict with a model of z-scores and clinical data as its head."""
+    image_weights, clinical_weights = np.hsplit(model.weights, [len(standardisation.mean)])
+    fitted = {
+        "center": standardisation.mean,
+        "head.weight": image_weights / standardisation.spread,
+        "head.bias": model.biases,
+    }
+    if clinical_weights.size:
+        # The bias belongs to this branch, so that it remains if the image is left out.
+        fitted["head.bias"] = np.zeros_like(model.biases)
+        fitted[f"{CLINICAL_PREFIX}0.bias"] = model.biases
+        fitted[f"{CLINICAL_PREFIX}0.weight"] = _CLINICAL_SCALE * clinical_weights
+    weights = network.state_dict()
+    for name, values in fitted.items():
+        weights[name] = torch.tensor(values, dtype=torch.float32).reshape(weights[name].shape)
+    return weights

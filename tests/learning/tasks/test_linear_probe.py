@@ -1,0 +1,82 @@
+"""The linear probe: its regression, its network, and its runs."""
+
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+from network_factory import build
+from scipy.special import expit
+from scored_runs import CLASSIFIER, TrainedRuns, make_sized_cohort
+
+from quorum.data.samples.shards import open_shards
+from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES
+from quorum.learning.tasks.classification.calibration import choose_threshold
+from quorum.learning.tasks.classification.feature_files import write_features
+from quorum.learning.tasks.classification.linear_models import fit_calibrated, fit_logistic
+
+
+def noisy_features(labels, signal, seed):
+    """Return 200 features of noise, of which 10 are higher by `signal` for positive labels."""
+    features = np.random.default_rng(seed).normal(size=(len(labels), 200))
+    features[:, :10] += signal * labels[:, None]
+    return features
+
+
+def test_a_finding_in_one_percent_of_the_images_is_predicted():
+    labels = (np.arange(1000) < 10).astype(int)
+    folds = np.arange(1000) % 5
+    model, logits = fit_calibrated(noisy_features(labels, 1.5, 0), labels, folds, 2, penalty=100)
+    threshold = choose_threshold(expit(logits[:, 0]), labels)
+    new_labels = np.arange(400) % 2
+    is_called = expit(model.apply(noisy_features(new_labels, 1.5, 1))[:, 0]) >= threshold
+    assert is_called[new_labels == 1].mean() > 0.7
+    assert is_called[new_labels == 0].mean() < 0.2
+
+
+def test_calibration_takes_the_confidence_from_a_model_that_has_overfitted_noise():
+    labels = np.arange(100) % 2
+    features, new_features = (noisy_features(labels, 0, seed) for seed in (0, 1))
+    model, _ = fit_calibrated(features, labels, np.arange(100) % 5, 2, penalty=1)
+    assert expit(fit_logistic(features, labels, 2, penalty=1).apply(new_features)).std() > 0.25
+    assert expit(model.apply(new_features)).std() < 0.1
+
+
+def test_a_single_positive_chooses_no_threshold():
+    labels = (np.arange(20) == 0).astype(int)
+    _, logits = fit_calibrated(noisy_features(labels, 3, 0), labels, np.arange(20) % 5, 2, 1)
+    assert choose_threshold(expit(logits[:, 0]), labels) is None
+
+
+def test_a_class_without_samples_is_never_predicted():
+    labels = np.arange(40) % 2 * 2
+    model, _ = fit_calibrated(noisy_features(labels, 2, 0), labels, np.arange(40) % 5, 3, 1)
+    assert model.apply(noisy_features(labels, 2, 1)).argmax(1).tolist() == labels.tolist()
+
+
+@torch.no_grad()
+def test_padding_a_short_volume_does_not_change_its_features():
+    network = build("dinov2_probe", num_patches=[2, 2]).eval()
+    volume = torch.rand(1, 1, 3, 28, 28)
+    padded = network.pooled_features(volume[:, :, [0, 0, 0, 1, 2, 2]])
+    assert torch.allclose(padded, network.pooled_features(volume), atol=1e-4)
+
+
+@pytest.mark.slow
+def test_a_run_learns_from_clinical_data_and_nothing_from_its_scored_fold(tmp_path):
+    cohort = make_sized_cohort(tmp_path)
+    changes = {"network": {"name": "dinov2_probe"}, "has_validation_fold": False}
+    experiment = cohort.write_experiment("probe", **CLASSIFIER | changes, clinical=["diameter_mm"])
+    samples = open_shards(cohort.shards)
+    parts = pd.read_csv(cohort.splits).set_index("patient_id")["part"][samples.patient_id]
+    features = np.zeros((len(samples), 3 * NUM_FEATURES, 1, 1, 1), np.float32)
+    for name, scored_value in (("plain", 0), ("spoiled", np.nan)):
+        features[parts == "fold0"] = scored_value
+        write_features(dict(zip(samples.sample_id, features, strict=True)), tmp_path / name)
+
+    model = cohort.train(experiment, tmp_path / "run", fold=0, features=tmp_path / "spoiled")
+    runs = TrainedRuns(cohort, experiment, [model])
+    tables = runs.score(tmp_path / "tables", features=tmp_path / "plain")
+    scores = tables["classifier_scores"]
+    assert scores["is_called"].tolist() == scores["is_true"].tolist()
+    aurocs = tables["left_out"].query("measure == 'auroc'").set_index("left_out")["value"]
+    assert aurocs.to_dict() == {"nothing": 1, "image": 1, "diameter_mm": 0.5}
