@@ -101,6 +101,7 @@ nav:
       - explanations/evaluation.md
       - explanations/shards.md
       - explanations/planner.md
+      - explanations/classifiers.md
       - explanations/untrusted-folders.md
       - explanations/glossary.md
       - explanations/tested.md

@@ -122,7 +122,7 @@ class StudyConfig(Settings):
     """Whether a linear probe is scored on every fold, whichever `run_folds` other experiments get.
 
     That is the default for a folder of your own with at least 10 patients, unless you set
-    `run_folds`.
+    `run_folds`. It has no effect beside experiments that hold out no fold.
     """
     seeds: Seeds = (0,)
     """The seeds; one run each."""

@@ -1,4 +1,4 @@
-r"""Train one run of an experiment: a network, or a baseline with a few parameters.
+r"""Train one run of an experiment: a network, a linear probe, or a baseline.
 
 Example:
     python scripts/train/train_model.py \

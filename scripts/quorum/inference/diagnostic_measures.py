@@ -285,7 +285,7 @@ def _measure_confusion(scores: pd.DataFrame, bootstrap: Bootstrap) -> _Measures:
 
 def _mean_over_classes(values: FloatArray) -> FloatArray:
     """Return the means of (1 + resamples, classes), without the classes that a resample lacks."""
-    return pd.DataFrame(values).mean(axis=1).to_numpy()
+    return np.asarray(pd.DataFrame(values).mean(axis=1))
 
 
 def _counts(scores: pd.DataFrame) -> Row:

@@ -98,6 +98,6 @@ def fixed_threshold(training_labels: Array) -> float:
 
     For calibrated probabilities, that is the threshold which `choose_threshold` estimates.
     """
-    num_positives = max(np.count_nonzero(training_labels == 1), 1)
-    num_negatives = max(np.count_nonzero(training_labels == 0), 1)
-    return float(num_positives / (num_positives + num_negatives))
+    num_positives = max(int((training_labels == 1).sum()), 1)
+    num_negatives = max(int((training_labels == 0).sum()), 1)
+    return num_positives / (num_positives + num_negatives)
