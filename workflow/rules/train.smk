@@ -92,10 +92,11 @@ rule download_weights:
 rule extract_features:
     """Compute each sample's frozen features, which all folds of a linear probe share."""
     input:
-        rules.accept_samples.output.accepted,
+        DATA.samples_digest,
+        DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
         experiment=rules.plan_experiment.output.experiment,
         start=RUNS.starting_model,
-        shards=SHARD_FILES,
+        shards=DATA.ancient_if_digested(SHARD_FILES),
     output:
         features="<results>/extract_features/{experiment}.safetensors",
     log:
@@ -107,6 +108,7 @@ rule extract_features:
     threads: RESOURCES.threads
     resources:
         **ON_GPU,
+        # Measured: 0.7 GB and 2 minutes of CPU for 543 2D images.
         mem_mb=RESOURCES.for_samples(3000, bytes_per_vox=15),
         runtime=SITE.runtime(240),
     params:
