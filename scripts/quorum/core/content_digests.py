@@ -14,7 +14,14 @@ from typing import NamedTuple, Self
 from pydantic import TypeAdapter
 
 from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, list_data_files, list_files, sha256_file, sha256_text
+from quorum.core.files import (
+    ListedFile,
+    atomic_file,
+    list_data_files,
+    list_files,
+    sha256_file,
+    sha256_text,
+)
 from quorum.core.terminal import say
 
 _CACHE_FOLDER = Path(".snakemake", "content_digests")
@@ -84,7 +91,7 @@ def content_digest(folders: Sequence[Path]) -> str:
     It is the same wherever the folders are, and whatever their files' times. Hidden files don't
     count. The first folder names the `DigestCache`.
     """
-    files = {}
+    files: dict[Path, ListedFile] = {}
     for folder in folders:
         if folder.is_dir():
             files |= {folder / file.relative_path: file for file in list_data_files(folder)}
