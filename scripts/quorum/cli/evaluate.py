@@ -5,6 +5,7 @@ from pathlib import Path
 
 import tyro
 
+from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.files import check_replaceable
 from quorum.core.logs import LOG
 from quorum.core.provenance import command
@@ -75,6 +76,8 @@ def _print_results(page: ExternalTestPage, num_excluded: int) -> None:
         LOG.warning("warning: %d predictions have warnings; cases.csv lists them", num_warned)
     say("", f"{len(page.cases)} of {len(page.cases) + num_excluded} cases are scored")
     for experiment, table in page.tables().items():
-        is_printed = (table["of"] == table["of"].iloc[0]) | table["measure"].isin(_MAIN_MEASURES)
-        say("", f"{experiment}, with 95 % intervals:", is_bold=True)
+        is_printed = (table["label"] == table["label"].iloc[0]) | table["measure"].isin(
+            _MAIN_MEASURES
+        )
+        say("", f"{experiment} (95 % intervals need {MIN_PATIENTS} patients):", is_bold=True)
         say(*table[is_printed].to_string(index=False).splitlines())

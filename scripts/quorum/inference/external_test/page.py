@@ -77,7 +77,7 @@ class ExternalTestPage(ReviewPage):
         for experiment, rows in self.summary.groupby("experiment", sort=False):
             lines: dict[tuple[str, str], dict[str, str]] = {}
             for row in python_rows(rows):
-                first_cells = {"of": row["of"], "measure": self._measure_name(row["measure"])}
+                first_cells = {"label": row["of"], "measure": self._measure_name(row["measure"])}
                 cells = lines.setdefault((row["of"], row["measure"]), first_cells)
                 value = format_interval(row["value"], row["low"], row["high"], 2)
                 if row["site"]:
