@@ -25,7 +25,7 @@ NUM_READER_COLORS = 8
 # Bright enough for any grey, and the most distinct first. The first is `tone0` of contours.css.
 _STRUCTURE_COLORS = (
     *("#ffe83d", "#3cb4ff", "#ff4d4d", "#3ddc5a", "#f05cf0", "#ff9a2e", "#4ff5e6", "#9470ff"),
-    *("#ffb3cf", "#c4ff8a", "#b5763c", "#1fa392", "#c9c9ff", "#a3a818", "#e02d86", "#4466ff"),
+    *("#ffb3cf", "#c4ff8a", "#ffedcc", "#1fa392", "#c9c9ff", "#a3a818", "#e02d86", "#4466ff"),
 )
 # The golden angle, in turns, keeps the hues of further structures far apart.
 _HUE_STEP = 0.381966

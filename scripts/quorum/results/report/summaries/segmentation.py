@@ -24,6 +24,7 @@ from quorum.results.report.summary import (
 
 # The experiments that segment a nodule by a simple rule.
 _RULES = ("threshold", "ball")
+_MAX_NAMED_STRUCTURES = 3
 
 
 @SUMMARIES.register
@@ -119,7 +120,10 @@ class SegmentationSummary(Summary):
         experiment = self.inputs.main_experiment(dice["experiment"])
         model = dice[dice["experiment"] == experiment].iloc[0]
         others = other_experiments(dice, experiment)
-        structures = " and ".join(self.inputs.structure_labels) or "the images"
+        labels = self.inputs.structure_labels
+        structures = " and ".join(labels) or "the images"
+        if len(labels) > _MAX_NAMED_STRUCTURES:
+            structures = f"{len(labels)} structures"
         return MainResult(
             experiment=experiment,
             question=f"How well does a model segment {structures}?",
