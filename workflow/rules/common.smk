@@ -75,6 +75,10 @@ NEEDED_FOLDERS = list(filter(STUDY.is_from_needed_study, SOURCE.watched_folders(
 
 SHARDS = DATA.shards
 SHARD_FILES = expand("<results>/make_samples/{shard}.h5", shard=SHARDS)
+SHARD_LISTS = DATA.all_shards("<results>/plan_shards/{shard}.parquet")
+# plan_shards keeps the lists that haven't changed. Snakemake can only update files on a local disk.
+if not workflow.storage_settings.default_storage_provider:
+    SHARD_LISTS = [update(path) for path in SHARD_LISTS]
 LISTING_TABLES = [f"<results>/{path}" for path in SOURCE.listing_tables.values()]
 COHORT_TABLES = {name: f"<results>/{path}" for name, path in SOURCE.cohort_tables.items()}
 

@@ -325,7 +325,7 @@ checkpoint plan_shards:
         samples=rules.list_samples.output.samples,
         series=branch(SERIES_RULE, SERIES_INDEX),
     output:
-        shards=[update(path) for path in DATA.all_shards("<results>/plan_shards/{shard}.parquet")],
+        shards=SHARD_LISTS,
         summary="<results>/plan_shards/shards.csv",
     log:
         "<logs>/plan_shards/plan_shards.log",
