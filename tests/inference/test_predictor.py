@@ -390,6 +390,25 @@ assert not {{"torch", "monai", "h5py", "onnx", "sklearn", "skimage"}} & sys.modu
         assert (tmp_path / "predictions" / name).is_file()
 
 
+@pytest.mark.slow
+def test_an_external_test_needs_nothing_that_only_training_installs(exported, expected, tmp_path):
+    (tmp_path / "other").mkdir()
+    sitk.WriteImage(as_itk(), tmp_path / "other/ct.nii.gz")
+    sitk.WriteImage(as_itk(expected.labels), tmp_path / "other/ct_mask.nii.gz")
+    (tmp_path / "other/quorum.yaml").write_text("structures: {Left: 3, Right: 7}")
+    code = f"""
+import sys
+sys.path.insert(0, {str(ROOT / "scripts")!r})
+from quorum.cli import main
+main(["evaluate", "other", "--models", {str(exported)!r}, "--threads", "1"])
+assert not {{"torch", "monai", "h5py", "onnx", "sklearn", "statsmodels"}} & sys.modules.keys()
+"""
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=True)
+    scores = read_table(tmp_path / "external/structure_scores.csv", "evaluated_structures")
+    assert scores["dice"].tolist() == pytest.approx([1, 1], abs=0.01)
+    assert "check that these are new" in (tmp_path / "external/index.html").read_text()
+
+
 def test_on_a_gpu_the_windows_are_stitched_there(results, monkeypatch):
     to_numpy = simulated_gpu.GpuTensor.numpy
     num_copied = Counter()
