@@ -298,7 +298,7 @@ def _change_contrasts(image: Tensor, config: ChannelContrastConfig, seed: int) -
     drawn = np.random.default_rng(seed).uniform(-1, 1, (2, len(image), 1, 1, 1))
     exponents, shifts = _as_float32(drawn).to(image.device)
     brightness = (image + 1) / 2
-    changed = brightness * torch.pow(config.max_gain, exponents) + config.max_offset * shifts
+    changed: Tensor = brightness * config.max_gain**exponents + config.max_offset * shifts
     return 2 * changed.clamp(0, 1) - 1
 
 
