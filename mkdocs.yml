@@ -104,6 +104,7 @@ nav:
       - explanations/classifiers.md
       - explanations/untrusted-folders.md
       - explanations/glossary.md
+      - explanations/benchmarks.md
       - explanations/tested.md
   - Extensions:
       - extensions/network_zoo.md

@@ -1,4 +1,4 @@
-"""Remake the README's tables of public sets: accuracy and CPU time of `quorum train --data`.
+"""Remake the benchmarks' tables of public sets: accuracy and CPU time of `quorum train --data`.
 
     python tests/bench/bench_public_sets.py SETS_FOLDER --fold 2 --budget 1 --make-run-s 120
     python tests/bench/bench_public_sets.py SETS_FOLDER --fold 0 --sets acdc_3 acdc_7 acdc_scribbles
