@@ -20,3 +20,9 @@ def test_commands_and_flags_are_those_of_the_program(monkeypatch, program, comma
     error = InputError("two series", "one", "add --series-uid 1.2")
     assert ("ARGS=" in str(error)) == (program == "make")
     assert "ARGS=" not in str(InputError("no file", "one", "add it"))
+
+
+def test_the_next_command_keeps_conda(monkeypatch):
+    monkeypatch.setenv(advice.STARTED_BY, "snakemake")
+    monkeypatch.setenv(advice.DEPLOYED_BY, "conda")
+    assert advice.command("train") == "snakemake --sdm conda --cores all"

@@ -5,6 +5,8 @@ import re
 
 STARTED_BY = "QUORUM_STARTED_BY"
 """The environment variable that holds `make`, `snakemake` or `quorum`. Jobs inherit it."""
+DEPLOYED_BY = "QUORUM_DEPLOYED_BY"
+"""The one that holds the values of Snakemake's `--sdm`, such as `conda`."""
 
 _MAKE_TARGETS = {
     "clean": "clean",
@@ -22,7 +24,9 @@ def command(name: str, arguments: str = "") -> str:
     if _uses_make() and name in _MAKE_TARGETS:
         return f"make {_MAKE_TARGETS[name]} {flags(arguments)}".strip()
     if _uses_snakemake() and name == "train":
-        return f"snakemake --cores all {flags(arguments)}".strip()
+        methods = os.environ.get(DEPLOYED_BY)
+        program = f"snakemake --sdm {methods}" if methods else "snakemake"
+        return f"{program} --cores all {flags(arguments)}".strip()
     program = ".venv/bin/quorum" if _uses_make() else "quorum"
     return f"{program} {name} {arguments}".strip()
 

@@ -5,6 +5,7 @@ Like all that the Snakefile imports, it needs only Snakemake's own dependencies 
 
 import contextlib
 import gc
+import os
 import shutil
 import signal
 from pathlib import Path
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING
 import psutil
 from snakemake.shell import shell
 
+from quorum.core.advice import DEPLOYED_BY
 from quorum.core.code_digest import save_code_summaries
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import check_rule_folders
@@ -54,7 +56,9 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface") -> None:
     """Let the jobs find Python and Quorum, with or without conda."""
     with one_line_errors():
         set_job_environment()
-    if "CONDA" in _deployment_methods(workflow):
+    methods = _deployment_methods(workflow)
+    os.environ[DEPLOYED_BY] = " ".join(sorted(methods)).lower().replace("_", "-")
+    if "CONDA" in methods:
         shell.prefix(CONDA_SHELL_PREFIX)
 
 
