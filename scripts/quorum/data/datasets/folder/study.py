@@ -32,8 +32,8 @@ _BYTES_PER_SHARD = 2e9
 _BYTES_PER_OPENED_FILE = 2e5
 # ASSUME: a fold is only worth holding out if its score gets an interval (choice).
 _MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * SplitConfig().num_folds
-# ASSUME: at a budget of 6, fine-tuning was no better than the linear probe on BUSI. From this one
-# on, it trains all of DINOv2 (choice; docs/explanations/classifiers.md).
+# ASSUME: from this budget on, fine-tuning trains all of DINOv2's blocks (choice; its gain over the
+# linear probe wasn't measured).
 _FINE_TUNING_BUDGET = 20
 _COUNTS_FOLDER = Path(".snakemake", "patient_counts")
 
