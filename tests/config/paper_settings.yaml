@@ -4,6 +4,7 @@ luna16/luna16_detection:
   task: {name: detection, stage: 1, varies_crops: true, screened_crops: 4, mined_crops: 1}
   budget: null
   gpu_memory_gb: 8.0
+  fine_tuning_budget: 0
   activation: sigmoid
   max_translation: 0.0
   largest_component: []
@@ -69,6 +70,7 @@ recipe2021/recipe2021:
   task: {name: segmentation, favours_ground_glass: false, favours_hard_shapes: false}
   budget: null
   gpu_memory_gb: 8.0
+  fine_tuning_budget: 0
   activation: sigmoid
   max_translation: 0.0
   largest_component: []

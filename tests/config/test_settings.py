@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from image_folders import write
+from PIL import Image
 from pydantic import BaseModel
 from texts import CHARACTERS
 
@@ -258,7 +259,10 @@ def test_a_renamed_results_folder_is_refused(results):
 
 def test_a_later_run_may_add_a_pattern_for_patient_ids_but_not_drop_it(results):
     """Without the pattern, one patient's images could be in both training and test data."""
-    without_pattern = DATASETS.parse({"kind": "folder", "root": "."})
+    for path in (Path("data/images/p1.png"), Path("data/masks/p1.png")):
+        path.parent.mkdir(parents=True)
+        Image.new("L", (8, 8)).save(path)
+    without_pattern = DATASETS.parse({"kind": "folder", "root": "data"})
     with_pattern = without_pattern.replace(patient=r"p\d+")
     claim_results(results, without_pattern)
     refuse_other_results(results, with_pattern)  # accepted: the pattern is added

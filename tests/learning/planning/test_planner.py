@@ -322,7 +322,7 @@ def test_sagittal_slices_are_not_asked_for_their_side():
     assert "z" not in settings.flip_axes
     with pytest.raises(InputError, match="a sagittal slice doesn't show whether it has left"):
         plan(sagittal.replace(mixes_planes=True, left_right_axes=["x", "z"]))
-    assert plan(sagittal.replace(structures=[]), **CLASSES).settings.flip_axes == ("z",)
+    assert plan(sagittal.replace(structures=[]), **CLASSES).settings.flip_axes == ()
 
 
 def test_the_window_of_mr_holds_a_structure_that_is_brighter_than_the_body():

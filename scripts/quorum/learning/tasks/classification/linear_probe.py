@@ -85,7 +85,8 @@ def _inner_folds(patients: Array, target: FloatArray, splits: pd.DataFrame) -> A
         return parts
     # Patients are dealt out in the order of their labels, which stratifies the folds.
     ordered = pd.Index(patients[np.lexsort(target.T)]).unique()
-    return np.asarray(ordered.get_indexer(pd.Index(patients))) % _NUM_INNER_FOLDS
+    folds: Array = ordered.get_indexer(pd.Index(patients)) % _NUM_INNER_FOLDS
+    return folds
 
 
 def _fit_each_output(
