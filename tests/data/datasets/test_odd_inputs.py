@@ -454,8 +454,8 @@ def with_gaps(tmp_path):
     return read(tmp_path)
 
 
-def test_classes_called_none_or_na_are_not_read_as_missing(with_gaps):
-    assert [with_gaps[name].labels["class"] for name in "ab"] == ["None", "NA"]
+def test_none_is_a_class_and_na_is_missing_as_r_writes_it(with_gaps):
+    assert [with_gaps[name].labels["class"] for name in "ab"] == ["None", ""]
 
 
 def test_a_reader_keeps_the_same_bit_where_another_has_no_mask(with_gaps):
