@@ -168,8 +168,8 @@ def test_an_unfit_partition_is_an_error_only_if_the_profile_is_used(tmp_path, gp
 @pytest.mark.parametrize(
     ("cpu_limit", "gpu_limit", "level", "phrase"),
     [
-        ("infinite", "1:00:00", "error", "train_model asks for 240 minutes"),
-        ("infinite", "8:00:00", "warning", "last retry of train_model asks for 720 minutes"),
+        ("infinite", "1:00:00", "error", "predict_samples asks for 120 minutes"),
+        ("infinite", "4:00:00", "warning", "last retry of predict_samples asks for 360 minutes"),
         ("2:00:00", "infinite", "error", "check_images with make_samples asks for 140 minutes"),
         ("7:00:00", "12:00:00", "ok", "the partitions fit"),
     ],
@@ -187,6 +187,7 @@ def test_the_rules_own_times_must_fit_the_partitions(
         doctor(study="lidc", snakemake_flags=flags)
     lines = capsys.readouterr().out.splitlines()
     assert [line.split()[0] for line in lines if phrase in line] == [level], lines
+    assert not any("train_model asks" in line for line in lines), "it adapts to its partition"
     assert (lines[-1] == "ready") == (level != "error")
 
 
