@@ -2,13 +2,14 @@
 #   quorum train --data my_folder
 # Results are in results/studies, in a folder of the same name. The experiments are unet if there are
 # masks, and classes if there are classes; for others, add --config 'experiments=[segresnet]'.
-# This is a first run of minutes. For a better model, add: --config 'train_model={budget: 6}'
+# This first run takes minutes. For a better model, add: --config 'train_model={budget: 6}'
 make_samples:
   shape_vox: null
 
-# As in nnU-Net, a run trains on all folds but its own, whose score chooses nothing. There is no locked
-# test set, unless the folder has one, or you set test_fraction. Fewer than 50 patients are all trained
-# on, unless you set run_folds. A classifier is a linear probe, which is cheap to score on all folds.
+# As in nnU-Net, a run trains on all folds but one, which isn't used for model selection. There is no
+# locked test set, unless the folder has one, or you set test_fraction. With fewer than 50 patients, all
+# are used for training, unless you set run_folds.
+# A classifier is a linear probe, which is cheap to score on all folds.
 split_patients:
   test_fraction: 0
 
@@ -16,6 +17,6 @@ train_model:
   has_validation_fold: false
   budget: 1
 
-# Occlusion would take a pretrained classifier a minute. To get it too, add it to this list.
+# Occlusion maps take a minute with a pretrained classifier. To get them too, extend this list.
 explain_predictions:
   methods: [grad_cam, cam, intrinsic]

@@ -12,7 +12,7 @@
   file: scripts/quorum/data/datasets/lidc/reader_grouping.py
   old: 'if has_reader_twice or is_forbidden:'
   new: 'if is_forbidden:'
-  tests: [tests/data/datasets/test_reader_grouping.py::test_pieces_are_not_joined_when_most_others_see_two]
+  tests: [tests/data/datasets/test_reader_grouping.py::test_fragments_are_not_joined_when_most_others_see_two]
 
 - name: Nodules with exactly the smallest number of readers are dropped from the cohort
   file: scripts/quorum/data/splits/criteria.py
@@ -179,7 +179,7 @@
   file: scripts/quorum/learning/tasks/segmentation/nodules.py
   old: probability.flip(_flipped_axes(flip, first_axis=0))
   new: probability
-  tests: [tests/learning/tasks/test_segmentation_calibration.py::test_flips_are_turned_back]
+  tests: [tests/learning/tasks/test_segmentation_calibration.py::test_flips_are_undone]
 
 - name: Everything below the threshold is scored as nodule
   file: scripts/quorum/results/prediction/prediction_files.py
@@ -226,7 +226,7 @@
   old: return SeriesMask(flip_array(resampled, flips), stored_start)
   new: return SeriesMask(resampled, stored_start)
   tests:
-    - tests/cli/test_export_masks.py::test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap
+    - tests/cli/test_export_masks.py::test_phantom_masks_lie_where_the_cubes_do_rotated_or_with_a_gap
 
 # Downloads
 - name: A file damaged during the download counts as complete

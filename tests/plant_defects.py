@@ -85,7 +85,7 @@ def main(keywords: list[str]) -> None:
     """Print whether the tests catch each defect, or those with a keyword in their name."""
     defects = [Defect(**entry) for entry in load_yaml(ROOT / "tests" / "defects.yaml")]
     if keywords:
-        defects = [each for each in defects if any(word in each.name for word in keywords)]
+        defects = [defect for defect in defects if any(word in defect.name for word in keywords)]
     for defect in defects:
         count = (ROOT / defect.file).read_text().count(defect.old)
         if count != 1:

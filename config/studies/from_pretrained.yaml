@@ -1,6 +1,6 @@
-# What pretraining is worth, with about 40 nodules of one's own. The pretrained models have seen all
+# How much does pretraining help with only about 40 nodules? The pretrained models have seen all
 # patients, so this takes their run of fold 0, and the patients whom that run held out. pretrained.yaml
-# runs first, which takes hours unless its results are there.
+# runs first, which takes hours unless its results already exist.
 #   quorum train --study from_pretrained
 pathvars:
   results: results/studies/from_pretrained

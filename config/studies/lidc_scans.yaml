@@ -1,4 +1,4 @@
-# Find nodules in whole scans of LIDC-IDRI, beside the radiologists; downloaded a few shards at a time
+# Find nodules in whole scans of LIDC-IDRI, compared with the radiologists; downloaded a few shards at a time
 # (128 GB). It needs a GPU, and is sized to reach a CPM of 0.93. NOT YET RUN: that is an aim, not a result.
 #   quorum train --study lidc_scans
 # For LUNA16's scans, reference and ten folds, see luna16.yaml.

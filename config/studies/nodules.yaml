@@ -21,10 +21,10 @@ make_samples:
   spacing_mm: [1.0, 1.0, 1.0]
   shape_vox: [40, 80, 80]
 
-# Consensus: models are scored against what at least two of the four readers drew.
+# Consensus: models are scored against what at least two of the four readers labelled.
 consensus: majority
 
 train_model:
-  target: soft  # the share of the readers who drew each voxel
+  target: soft  # the fraction of readers who labelled each voxel
   max_steps: 2000
   validate_every_steps: 500

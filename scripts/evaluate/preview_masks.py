@@ -1,4 +1,4 @@
-r"""Show a model's masks on a few of the folder's images that nobody has drawn.
+r"""Show a model's masks on a few of the folder's unlabelled images.
 
 Example:
     python scripts/evaluate/preview_masks.py \

@@ -1,4 +1,4 @@
-r"""Measure a paper's results anew by its protocol, which never sees the published figures.
+r"""Measure a paper's results again by its protocol, which never sees the published figures.
 
 Example:
     python scripts/evaluate/run_paper.py \

@@ -1,4 +1,4 @@
-r"""Hash the samples and their split, so that only other contents repeat a training.
+r"""Hash the samples and their split, so that training is only repeated if they change.
 
 Example:
     python scripts/samples/digest_samples.py \

@@ -1,4 +1,4 @@
-r"""Stop the run if every case was excluded, or your own files lose much on their round trip.
+r"""Stop the run if every case was excluded, or resampling loses too much of your own data.
 
 Example:
     python scripts/samples/require_samples.py \

@@ -11,7 +11,7 @@ from PIL import Image
 
 import quorum
 from quorum.agreement.page.contours import draw_panels
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.cli import main
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder
@@ -156,7 +156,7 @@ def test_a_picture_is_the_same_however_its_volume_is_stored():
     def draw(store, direction):
         masks = {str(size): Mask.of(store(bar(size)) > 0) for size in (5, 9)}
         geometry = Geometry.regular(store(image).shape, (1, 1, 1), direction=np.array(direction))
-        return draw_panels(DrawnStructure(masks, {}, geometry), store(image)[None])
+        return draw_panels(StructureMasks(masks, {}, geometry), store(image)[None])
 
     sagittal = draw(lambda array: array.T[::-1], [[0, 0, -1], [0, 1, 0], [1, 0, 0]])
     assert sagittal == draw(lambda array: array, np.eye(3))
@@ -242,8 +242,8 @@ def test_a_models_mask_with_a_similar_name_is_not_scored(tmp_path, names, scored
 
 def test_a_label_that_a_model_invents_is_scored_but_stays_out_of_the_consensus(tmp_path):
     folder = write_cases(tmp_path / "in", {"ann": 10, "bob": 12}, 2)
-    invented = np.uint8(bar(10)) + 3 * np.uint8(bar(30) > bar(20))
-    model = write(tmp_path / "model", {"p0": invented, "p1": bar(10)})
+    with_extra_label = np.uint8(bar(10)) + 3 * np.uint8(bar(30) > bar(20))
+    model = write(tmp_path / "model", {"p0": with_extra_label, "p1": bar(10)})
     pairs = quorum.compare(folder, tmp_path / "out", models={"net": model}).pairs
     assert pairs.query("is_model and structure == 'label 3'")["dice"].tolist() == [0, 0]
     assert sorted(path.name for path in (tmp_path / "out/consensus/soft").iterdir()) == [

@@ -13,14 +13,14 @@ from scipy import ndimage, stats
 import quorum
 from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases
 from quorum.agreement.fifth_reader.judging import judge
-from quorum.agreement.fifth_reader.power import STUDY_SIZES, chance_of_passing
+from quorum.agreement.fifth_reader.power import STUDY_SIZES, estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.lesions import label_lesions, match_lesions
 from quorum.agreement.measures import HD95, GridMask, MaskPair
 from quorum.agreement.page.contours import draw_panels
 from quorum.agreement.staple import estimate_staple
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.agreement.subgroups import list_subgroups
 from quorum.agreement.votes import Votes
 from quorum.cli import main
@@ -64,18 +64,18 @@ def shifted(mask, pixels):
     return np.roll(mask, pixels, axis=2)
 
 
-def vessels(panel, num_pieces):
-    """Return a comb of thin lines, and some short pieces in random places."""
+def vessels(panel, num_fragments):
+    """Return a comb of thin lines, and some short fragments at random positions."""
     mask = EMPTY.copy()
     mask[0, 4:70:8, 4:90] = mask[0, 4:70, 4] = True
-    mask = ndimage.binary_dilation(mask) & (panel.random.random(mask.shape) > 0.03 * num_pieces)
-    for column in panel.random.choice(np.arange(4, 90, 4), num_pieces, replace=False):
+    mask = ndimage.binary_dilation(mask) & (panel.random.random(mask.shape) > 0.03 * num_fragments)
+    for column in panel.random.choice(np.arange(4, 90, 4), num_fragments, replace=False):
         mask[0, 80:88, column] = True
     return mask
 
 
 def with_vessels(panel):
-    """Return a case whose model has no short piece far from all that the readers drew."""
+    """Return a case whose model has no short fragment far from all that the readers drew."""
     readers, model = [vessels(panel, 2), vessels(panel, 2)], vessels(panel, 1)
     model[0, 80:] = readers[0][0, 80:]
     return readers, model
@@ -97,7 +97,7 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
     touched[0, 0, :10] = touched[0, 0, 20:29] = touched[0, 9, 39] = True
     masks = [two, merged, touched]
     num_lesions, num_missed = match_lesions(masks, [label_lesions(m, np.ones(3)) for m in masks])
-    assert num_lesions.tolist() == [2, 1, 2], "a stray voxel is no lesion"
+    assert num_lesions.tolist() == [2, 1, 2], "an isolated voxel is no lesion"
     assert num_missed[:, 0].tolist() == [0, 0, 1]
     assert num_missed[0].tolist() == [0, 0, 0]
 
@@ -119,7 +119,7 @@ def test_good_models_with_enough_patients_pass(make, num_cases):
     assert outcome(make, num_cases=num_cases)[0] == "not_inferior"
 
 
-def test_missed_and_invented_lesions_are_a_question_of_their_own():
+def test_missed_and_false_positive_lesions_are_a_question_of_their_own():
     rows = run(lambda p, _: with_small_lesions(p, ELSEWHERE), num_cases=30)
     assert rows["answer"].tolist() == ["not_inferior"] * 3 + ["inferior"] * 2
     counts = rows["model"] * rows["num_lesions"]
@@ -189,20 +189,20 @@ def cord(panel, noise):
 
 
 @pytest.mark.parametrize(
-    ("part", "is_drawn", "failed"),
+    ("part", "is_inside", "failed"),
     [
         (np.s_[0, 0, 0], True, set()),
         (np.s_[20, :2, :2], True, {"hausdorff"}),
         (np.s_[[10, 11, 12, 30, 31]], False, {"hd95", "hausdorff"}),
     ],
-    ids=["a stray voxel", "a detached blob", "gaps"],
+    ids=["an isolated voxel", "a detached blob", "gaps"],
 )
-def test_a_cord_is_judged_by_its_boundary(part, is_drawn, failed):
+def test_a_cord_is_judged_by_its_boundary(part, is_inside, failed):
     panel = Panel()
     cases = []
     for number in range(10):
         model = cord(panel, 0.1)
-        model[part] = is_drawn
+        model[part] = is_inside
         readers = {name: cord(panel, 0.7) for name in ("ann", "bob")}
         votes = Votes.count(readers, {"net": model}, np.array([3.0, 1, 1]))
         cases.append(CaseVotes(str(number), str(number), "cord", votes))
@@ -261,8 +261,8 @@ def test_a_model_that_invents_a_label_passes_on_no_structure(tmp_path):
     panel = Panel()
     cases = [(panel.readers(3), panel.blob(0.2)) for _ in range(12)]
     readers, models = write_folders(tmp_path / "clean", cases)
-    invented = 2 * panel.dots([(80, 80)], 9)
-    _, painting = write_folders(tmp_path, [((), model + invented) for _, model in cases])
+    extra_label = 2 * panel.dots([(80, 80)], 9)
+    _, painting = write_folders(tmp_path, [((), model + extra_label) for _, model in cases])
     tests = quorum.compare(readers, models=models | {"painting": painting["model"]}).fifth_reader
     first = tests.drop_duplicates("name").set_index("name")
     assert first["verdict"].to_dict() == {"model": "not_inferior", "painting": "inconclusive"}
@@ -274,8 +274,8 @@ def test_the_picture_shows_a_small_lesion_that_was_missed_and_all_others(num_sli
     readers, model = with_small_lesions(Panel(), ELSEWHERE)
     masks = [Mask.of(mask.repeat(num_slices, axis=0)) for mask in (*readers[:2], model)]
     geometry = Geometry.regular((num_slices, SIDE, SIDE), (1, 1, 1))
-    drawn = DrawnStructure({"ann": masks[0], "bob": masks[1]}, {"net": masks[2]}, geometry)
-    whole, detail, *_ = draw_panels(drawn, None)
+    structure = StructureMasks({"ann": masks[0], "bob": masks[1]}, {"net": masks[2]}, geometry)
+    whole, detail, *_ = draw_panels(structure, None)
     assert [whole.paths[name].count("M") for name in ("ann", "net")] == [4, 4]
     small = min(detail.paths["ann"].split("M")[1:], key=len)
     assert len(small) < len(max(whole.paths["ann"].split("M"), key=len)) / 4
@@ -320,7 +320,7 @@ def test_a_reader_who_leaves_blanks_is_named_and_lets_no_poor_model_pass(num_rea
 
     verdict, text = outcome(make)
     assert verdict != "not_inferior"
-    assert f"ann drew nothing in {num_blank} of 40" in text
+    assert f"ann has an empty mask in {num_blank} of 40" in text
 
 
 def test_a_reader_who_decides_the_result_is_named():
@@ -334,10 +334,10 @@ def test_a_reader_who_decides_the_result_is_named():
     assert outcome(make(GOOD))[0] == "not_inferior"
 
 
-def test_readers_who_never_overlap_are_no_yardstick():
-    verdict, text = outcome(lambda p, _: ([p.dots([each], 6) for each in SMALL_LESIONS], EMPTY))
+def test_readers_who_never_overlap_are_no_reference():
+    verdict, text = outcome(lambda p, _: ([p.dots([center], 6) for center in SMALL_LESIONS], EMPTY))
     assert verdict == "none"
-    assert "yardstick" in text
+    assert "too little to be a reference" in text
 
 
 def test_with_three_readers_too_large_costs_as_much_as_too_small():
@@ -531,14 +531,14 @@ def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, monkeypa
     cases = [(panel.readers(num_readers, noise=2), panel.blob(2)) for _ in range(200)]
     votes = as_votes(cases)
     criteria = for_structure(CRITERIA, votes, ["none"])
-    predicted = {row["num_patients"]: row["chance"] for row in chance_of_passing(votes, criteria)}
+    predicted = {row["num_patients"]: row["chance"] for row in estimate_power(votes, criteria)}
     scored = ScoredCases.of(votes, criteria.ties)
     # Such a model has no advantage in the population, whatever it has in these cases.
     scored.terms[..., 0] += (scored.terms[..., 1] - scored.terms[..., 0]).mean(axis=0)
     outcomes = []
-    for drawn in panel.random.integers(200, size=(100, 20)):
-        study = ScoredCases(pd.RangeIndex(20), pd.RangeIndex(20), scored.terms[drawn])
-        outcomes.append(all(each.answer == "not_inferior" for each in study.estimate(criteria)))
+    for sampled in panel.random.integers(200, size=(100, 20)):
+        study = ScoredCases(pd.RangeIndex(20), pd.RangeIndex(20), scored.terms[sampled])
+        outcomes.append(all(result.answer == "not_inferior" for result in study.estimate(criteria)))
     assert predicted[20] == pytest.approx(np.mean(outcomes), abs=0.2)
     assert predicted[10] < predicted[50] < predicted[800]
 

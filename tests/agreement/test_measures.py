@@ -264,12 +264,12 @@ def test_the_added_path_length_follows_from_simpleitks_contours_and_distances(to
         return sitk.LabelContour(image)
 
     num_pixels = 0
-    for drawn, wanted in zip(subject, reference, strict=True):
+    for subject_slice, reference_slice in zip(subject, reference, strict=True):
         distances = sitk.SignedMaurerDistanceMap(
-            contour_of(drawn), squaredDistance=False, useImageSpacing=True
+            contour_of(subject_slice), squaredDistance=False, useImageSpacing=True
         )
         is_far = sitk.GetArrayFromImage(distances) > tolerance_mm
-        num_pixels += (is_far & sitk.GetArrayFromImage(contour_of(wanted))).sum()
+        num_pixels += (is_far & sitk.GetArrayFromImage(contour_of(reference_slice))).sum()
     pair = MaskPair(GridMask(subject, SPACING_MM), GridMask(reference, SPACING_MM))
     assert num_pixels > 0
     assert added_path_length_mm(pair, tolerance_mm) == pytest.approx(0.75 * num_pixels)

@@ -28,10 +28,10 @@ from quorum.agreement.fifth_reader.endpoints import (
     advantage_of,
     case_terms,
     combine,
-    plausible_advantages,
+    resampled_advantages,
 )
 from quorum.agreement.fifth_reader.judging import judge
-from quorum.agreement.fifth_reader.power import STUDY_SIZES, chance_of_passing
+from quorum.agreement.fifth_reader.power import STUDY_SIZES, estimate_power
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.votes import Votes
 from quorum.core.bootstrap import INTERVAL
@@ -40,7 +40,7 @@ from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.datasets.lidc.xml_files import read_members
 from quorum.data.datasets.lidc.xml_parser import Session, parse_message
 from quorum.images.contours import Contour, annotation_mask, contour_box, contours_by_annotation
-from quorum.results.evaluation.reader_overlap import DrawnNodule
+from quorum.results.evaluation.reader_overlap import AnnotatedNodule
 
 READERS = ("a", "b", "c", "d")
 DEFAULTS = ComparisonConfig()
@@ -104,7 +104,9 @@ def read_nodules(data: Path) -> list[CaseVotes]:
     for row, own_ids in zip(table.itertuples(), ids, strict=True):
         z_mm = slice_z_mm[row.series_uid]
         spacing_mm = (np.median(np.diff(z_mm)), *[pixel_mm[row.series_uid]] * 2)
-        drawn = DrawnNodule(row.file, [contours[each] for each in own_ids], z_mm, spacing_mm)
+        drawn = AnnotatedNodule(
+            row.file, [contours[annotation_id] for annotation_id in own_ids], z_mm, spacing_mm
+        )
         # With a single slice, the masks would count as 2D.
         padded = np.pad(drawn.rasterize()[0], ((0, 0), (0, 1), (0, 0), (0, 0)))
         masks = dict(zip(READERS, padded, strict=True))
@@ -121,8 +123,8 @@ def read_whole_scans(data: Path) -> list[CaseVotes]:
     pixel_mm = pylidc_database.read_scans().set_index("series_uid")["pixel_spacing_mm"]
     scans = {}
     for name, content in read_members(data / "lidc-xml/tcia-lidc-xml.tar.xz").items():
-        found = re.search(rb"<SeriesInstanceUid>([\d.]+)", content)
-        if not found or (uid := found[1].decode()) not in patients:
+        uid_match = re.search(rb"<SeriesInstanceUid>([\d.]+)", content)
+        if not uid_match or (uid := uid_match[1].decode()) not in patients:
             continue
         sessions = parse_message(name, content).sessions
         if len(sessions) == len(READERS):
@@ -202,7 +204,7 @@ class Population:
         self.criteria = criteria
         self.generator = generator
         self.num_readers = num_readers
-        self.by_patient = pd.Series(cases).groupby([each.patient for each in cases]).agg(list)
+        self.by_patient = pd.Series(cases).groupby([case.patient for case in cases]).agg(list)
         roles = [
             (readers, [model])
             for readers in itertools.combinations(READERS, num_readers)
@@ -212,8 +214,8 @@ class Population:
         terms = np.array(
             [
                 case_terms([case.votes.select(*role) for role in roles], criteria.ties)
-                for own in self.by_patient
-                for case in own
+                for patient_cases in self.by_patient
+                for case in patient_cases
             ]
         )
         # Advantages and their denominators: (cases, roles, endpoints, 2)
@@ -228,12 +230,12 @@ class Population:
         intervals = []
         for endpoint in self.criteria.margins:
             sums, counts = np.moveaxis(drawn[:, :, ENDPOINTS.index(endpoint)], -1, 0).copy()
-            draws = plausible_advantages(endpoint, sums, counts, self.criteria)
+            draws = resampled_advantages(endpoint, sums, counts, self.criteria)
             intervals.append(np.percentile(draws, INTERVAL, axis=0))
         # Each is (studies, endpoints).
         low, high = np.moveaxis(intervals, 0, -1)
         margins = np.array(list(self.criteria.margins.values()))
-        is_shown = np.array([QUESTIONS[each] in questions for each in self.criteria.margins])
+        is_shown = np.array([QUESTIONS[name] in questions for name in self.criteria.margins])
         coverage = ((low <= 0) & (high >= 0)).mean(axis=0)[is_shown]
         return {
             "coverage, least": coverage.min(),
@@ -249,10 +251,10 @@ class Population:
         """Return the chances that the page would plot, from the readers of some patients."""
         pilot = [
             case.select(self.generator.permutation(READERS)[: self.num_readers].tolist())
-            for own in self.by_patient.sample(PILOT_PATIENTS, random_state=self.generator)
-            for case in own
+            for patient_cases in self.by_patient.sample(PILOT_PATIENTS, random_state=self.generator)
+            for case in patient_cases
         ]
-        return [row["chance"] for row in chance_of_passing(pilot, self.criteria)]
+        return [row["chance"] for row in estimate_power(pilot, self.criteria)]
 
     def _draw(self, num_patients: int, num_studies: int) -> np.ndarray:
         """Return the patients' summed terms: (patients, studies, endpoints, 2)."""

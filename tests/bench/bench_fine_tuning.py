@@ -35,22 +35,24 @@ def write_cases(patients: list[Path], folder: Path) -> list[Case]:
     for patient in patients:
         image, mask = (folder / kind / f"{patient.name}.nii.gz" for kind in ("images", "masks"))
         shutil.copyfile(patient / f"{patient.name}_C0.nii.gz", image)
-        drawn = nibabel.load(patient / f"{patient.name}_gd.nii.gz")
-        values = np.asarray(drawn.dataobj).round()
-        labels = sum(label * np.isin(values, own) for label, own in MYOPS_LABELS.items())
-        nibabel.save(nibabel.Nifti1Image(labels, drawn.affine, drawn.header), mask)
+        reference = nibabel.load(patient / f"{patient.name}_gd.nii.gz")
+        values = np.asarray(reference.dataobj).round()
+        labels = sum(
+            label * np.isin(values, source_labels) for label, source_labels in MYOPS_LABELS.items()
+        )
+        nibabel.save(nibabel.Nifti1Image(labels, reference.affine, reference.header), mask)
         cases.append(Case(image, [mask]))
     return cases
 
 
 def dice_by_patient(cases: list[Case], predictions: Path) -> np.ndarray:
-    """Return each patient's mean Dice over the structures that were drawn."""
+    """Return each patient's mean Dice over the structures that were labelled."""
     means = []
     for number, case in enumerate(cases):
         truth = read_truth(case)
-        found = read_prediction(predictions, number)
+        prediction = read_prediction(predictions, number)
         labels = np.unique(truth[truth > 0])
-        means.append(np.mean([dice(truth == label, found == label) for label in labels]))
+        means.append(np.mean([dice(truth == label, prediction == label) for label in labels]))
     return np.array(means)
 
 

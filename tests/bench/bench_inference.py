@@ -137,7 +137,7 @@ def compare_with_torch(
     in_torch = to_predictor([ensemble])
     scores = []
     for file in files:
-        ours, theirs = (one.predict(file, probabilities=False) for one in (predictor, in_torch))
+        ours, theirs = (model.predict(file, probabilities=False) for model in (predictor, in_torch))
         if predictor.classifier:
             scores.append(ours.classes == theirs.classes)
         else:
@@ -152,7 +152,9 @@ def compare_with_report(
 ) -> dict[str, object]:
     """Return the score of the report's predictions and of the file's. It takes a single run."""
     listed = read_listing(results / "list_samples/samples.parquet")
-    file_of = {one.sample_id: Path(one.recipe["images"][0]) for one in listed if not one.dropped}
+    file_of = {
+        entry.sample_id: Path(entry.recipe["images"][0]) for entry in listed if not entry.dropped
+    }
     if predictor.classifier:
         table = pd.read_csv(results / "score_other_tasks" / experiment / "classifier_scores.csv")
         table = table[table["sample_id"].isin(table["sample_id"].unique()[:max_cases])]
@@ -180,18 +182,20 @@ def compare_with_report(
         name = samples.sample_id[index]
         (case,) = list_images(file_of[name], model)
         image = read_new_image(case, file_of[name].parent, model)
-        weights = grid_weights(image.prepared_grid, image.upright_grid)
+        weights = grid_weights(image.prepared_grid, image.reoriented_grid)
         masks = predictor.segmenter.segment(image.prepared, (), weights=weights).masks
         native = samples.native_masks(index)
         masks = masks.without(~native.coverage)
         for number, column in enumerate(predictions.central):
             truth = native.consensus_map("majority").mask(number).to_array()
-            found = {
+            masks_by_source = {
                 "report": predictions.masks(name, column),
                 "file": masks.mask(number).to_array(),
             }
             if truth.any():
-                rows.append({key: dice(mask, truth, if_empty=1) for key, mask in found.items()})
+                rows.append(
+                    {key: dice(mask, truth, if_empty=1) for key, mask in masks_by_source.items()}
+                )
     return {"cases": len(indices), **pd.DataFrame(rows).mean().round(5).to_dict()}
 
 

@@ -34,7 +34,7 @@ def compare(truth: np.ndarray, first: np.ndarray, second: np.ndarray) -> dict[st
         "Dice of both with each other": mean_dice(first, second),
         "of the second's wrong voxels, the first shares": (first == second)[is_wrong].mean(),
         "... are in the other part": is_other_part[is_wrong].mean(),
-        "... touch the drawn surface": (is_at_surface & ~is_other_part)[is_wrong].mean(),
+        "... touch the reference surface": (is_at_surface & ~is_other_part)[is_wrong].mean(),
     }
 
 

@@ -35,7 +35,7 @@ from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
-from quorum.learning.training.batches import clip_starts, plain_draw
+from quorum.learning.training.batches import clip_starts, fixed_spec
 from quorum.learning.training.crops import read_crops
 from quorum.learning.training.store import StreamedStore
 
@@ -169,7 +169,7 @@ def crop_reading_s(folder: Path, num_labels: int) -> dict[int, float]:
         durations = []
         for batch_starts in starts:
             began = time.process_time()
-            read_crops(store, plain_draw([0, 0], batch_starts), CROP_VOX)
+            read_crops(store, fixed_spec([0, 0], batch_starts), CROP_VOX)
             durations.append(time.process_time() - began)
         seconds[count] = float(np.median(durations))
     return seconds

@@ -11,7 +11,7 @@ SETS_FOLDER has one folder per set, as its publisher gives it:
     busi         benign, malignant and normal, https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
     drive        training and test, https://drive.grand-challenge.org
 
-The sets `acdc_3` and `acdc_7` are ACDC with only so many training patients drawn. `acdc_scribbles`
+The sets `acdc_3` and `acdc_7` are ACDC with 3 and 7 labelled training patients. `acdc_scribbles`
 has Valvano's scribbles (doi 10.1109/TMI.2021.3069634) on all of them, and needs one more folder:
 
     acdc_scribbles  patient001_frame01.h5, .. of data/ACDC/ACDC_training_volumes in
@@ -24,18 +24,18 @@ in `btcv_held` and `lgg_held`, as `images` and `masks`:
     lgg   gliomas; the hospitals CS and FG are held out,
           https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
 
-With `--drawn`, Quorum gets only so many of any set's training images, and no split.
+With `--labelled`, Quorum gets only so many of any set's training images, and no split.
 
 Quorum gets no setting but the layout, the split and the budget. The held-out images then go through
 `quorum predict`, and are scored here, without Quorum's code, on the masks' own grids. A figure is
 the mean over cases of the mean Dice over structures.
 
 The hippocampus and ACDC have nnU-Net's folds. The other sets are split by nnU-Net's rule, with the
-copies of an image in one fold. Develop on fold 0, and report fold 2; for DRIVE, fold 2 stands for
+duplicates of an image in one fold. Develop on fold 0, and report fold 2; for DRIVE, fold 2 is
 its test set, which is scored against the first observer. With few labels, develop on fold 1, and
 report fold 0; Quorum gets a folder in nnU-Net's format without the held-out patients, and no split.
 
-ACDC's published headers have no direction. With `--headers`, its voxels get others, drawn for each
+ACDC's published headers have no direction. With `--headers`, they get a random one for each
 patient, and every patient's axes are stored in a random order and direction:
 
     sagittal  the slices are sagittal
@@ -66,7 +66,7 @@ from sklearn.model_selection import KFold
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
-from quorum.folders.copies import find_copies, fingerprint  # noqa: E402
+from quorum.folders.duplicates import find_duplicates, perceptual_hash  # noqa: E402
 
 NUM_FOLDS = 5
 REPORTED_FOLD = 2
@@ -79,7 +79,7 @@ ACDC_LABELS = {"background": 0, "right_ventricle": 1, "myocardium": 2, "left_ven
 WHOLE_SCANS = ("btcv", "lgg")
 SCRIBBLES = "acdc_scribbles"
 FEW_LABELS = {"acdc_3": 3, "acdc_7": 7, SCRIBBLES: ACDC_PATIENTS}
-"""How many training patients are drawn in each set with few labels."""
+"""How many training patients are labelled in each set with few labels."""
 
 
 @dataclass(frozen=True)
@@ -163,13 +163,13 @@ def acdc_patients() -> list[str]:
     return [f"{patient:03}" for patient in patients]
 
 
-def fold_with_copies(cases: list[Case], fold: int) -> list[Case]:
+def fold_with_duplicates(cases: list[Case], fold: int) -> list[Case]:
     """Return `nnunet_fold`, after each copy of an image has joined the fold of the first."""
-    fingerprints = {}
+    image_hashes = {}
     for case in cases:
         pixels = np.moveaxis(np.array(Image.open(case.image).convert("RGB")), -1, 0)[:, None]
-        fingerprints[case.name] = fingerprint(pixels, whole=pixels[0])
-    first_of = {name: group[0] for group in find_copies(fingerprints) for name in group}
+        image_hashes[case.name] = perceptual_hash(pixels, whole=pixels[0])
+    first_of = {name: group[0] for group in find_duplicates(image_hashes) for name in group}
     held_out = {case.name for case in nnunet_fold(cases, fold)}
     return [case for case in cases if first_of.get(case.name, case.name) in held_out]
 
@@ -190,8 +190,8 @@ DRIVE_LAYOUT = {"images": "{part}/images/{case}_*.tif", "masks": "{part}/1st_man
 SETS = {
     "hippocampus": PublicSet(decathlon_cases, nnunet_fold),
     "acdc": PublicSet(acdc_cases, acdc_fold),
-    "kvasir": PublicSet(kvasir_cases, fold_with_copies),
-    "busi": PublicSet(busi_cases, fold_with_copies),
+    "kvasir": PublicSet(kvasir_cases, fold_with_duplicates),
+    "busi": PublicSet(busi_cases, fold_with_duplicates),
     "drive": PublicSet(drive_cases, drive_fold, DRIVE_LAYOUT),
 }
 
@@ -248,12 +248,12 @@ def write_few_labels(name: str, sets_folder: Path, fold: int, data: Path) -> lis
     patients = sorted({case.image.parent.name for case in training}, key=acdc_patients().index)
     for case in training:
         image = nibabel.load(case.image)
-        is_drawn = case.image.parent.name in patients[: FEW_LABELS[name]]
-        images = data / ("imagesTr" if is_drawn else "imagesTs")
+        is_labelled = case.image.parent.name in patients[: FEW_LABELS[name]]
+        images = data / ("imagesTr" if is_labelled else "imagesTs")
         save_like(
             image, image.get_fdata(dtype=np.float32), images / f"patient{case.name}_0000.nii.gz"
         )
-        if is_drawn:
+        if is_labelled:
             labels = read_scribbles(case, sets_folder) if name == SCRIBBLES else read_truth(case)
             save_like(image, labels.astype(np.uint8), data / f"labelsTr/patient{case.name}.nii.gz")
     names = ACDC_LABELS | {"ignore": 4} if name == SCRIBBLES else ACDC_LABELS
@@ -262,7 +262,7 @@ def write_few_labels(name: str, sets_folder: Path, fold: int, data: Path) -> lis
     return held_out
 
 
-def write_drawn_cases(cases: Sequence[Case], data: Path) -> None:
+def write_labelled_cases(cases: Sequence[Case], data: Path) -> None:
     """Write some cases into the folders `images` and `masks`."""
     for case in cases:
         image = data / "images" / case.image.name
@@ -319,7 +319,7 @@ def predict(cases: Sequence[Case], results: Path, folder: Path) -> Path:
 
 
 def read_truth(case: Case) -> np.ndarray:
-    """Return a case's label map. Pictures have one structure, and JPEG blurs its edge."""
+    """Return a case's label map. 2D images have one structure, and JPEG blurs its edge."""
     if ".nii" in case.image.suffixes:
         return np.asarray(nibabel.load(case.masks[0]).dataobj).round()
     return np.any([np.array(Image.open(path).convert("L")) > 127 for path in case.masks], axis=0)
@@ -342,13 +342,13 @@ def score(cases: Sequence[Case], predictions: Path) -> dict[str, object]:
     is_left_empty = []
     for number, case in enumerate(cases):
         truth = read_truth(case)
-        found = read_prediction(predictions, number)
-        if found.shape != truth.shape:
-            sys.exit(f"the mask of {case.name} is {found.shape}, not {truth.shape}")
+        prediction = read_prediction(predictions, number)
+        if prediction.shape != truth.shape:
+            sys.exit(f"the mask of {case.name} is {prediction.shape}, not {truth.shape}")
         if labels := np.unique(truth[truth > 0]).tolist():
-            rows.append({label: dice(truth == label, found == label) for label in labels})
+            rows.append({label: dice(truth == label, prediction == label) for label in labels})
         else:
-            is_left_empty.append(not found.any())
+            is_left_empty.append(not prediction.any())
     table = pd.DataFrame(rows)
     scores = {"cases": len(table), "Dice": f"{table.mean(axis=1).mean():.3f}"}
     if table.shape[1] > 1:
@@ -372,8 +372,8 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     if has_other_headers:
         folder = folder.with_name(f"{folder.name}_{options.headers}")
         root = copy_with_headers(root, options.headers, folder / name)
-    if options.drawn:
-        folder = folder.with_name(f"{folder.name}_drawn{options.drawn}")
+    if options.labelled:
+        folder = folder.with_name(f"{folder.name}_labelled{options.labelled}")
     results = folder / "results" / "studies" / name
     is_resumed = results.exists()
     folder.mkdir(parents=True, exist_ok=True)
@@ -384,12 +384,14 @@ def measure(name: str, options: argparse.Namespace, work: Path) -> dict[str, obj
     elif name in WHOLE_SCANS:
         held_out = held_out_scans(sets_folder / f"{name}_held")
         settings = []
-    elif options.drawn:
+    elif options.labelled:
         cases = SETS[name].list_cases(root)
         held_out = SETS[name].hold_out(cases, options.fold)
         training = [case for case in cases if case not in held_out and not is_drive_test(case)]
         root = folder / name
-        write_drawn_cases(training[:: len(training) // options.drawn][: options.drawn], root)
+        write_labelled_cases(
+            training[:: len(training) // options.labelled][: options.labelled], root
+        )
         held_out = [replace(case, category=None) for case in held_out]
         settings = []
     else:
@@ -428,7 +430,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument(
         "--headers", choices=["own", "sagittal", "oblique", "random"], default="own", help="ACDC's"
     )
-    parser.add_argument("--drawn", type=int, help="how many training images Quorum gets")
+    parser.add_argument("--labelled", type=int, help="how many training images Quorum gets")
     parser.add_argument("--cores", default="1")
     parser.add_argument("--work", type=Path, help="keep the runs here; one that exists is resumed")
     parser.add_argument("--config", nargs="+", default=[], help="more settings, for experiments")

@@ -88,7 +88,7 @@ def default_task(**changes):
 def making_batches(task, store) -> Work:
     """Return a function that makes the first batch of the training step with a given number."""
     steps = Steps(task, store, seed=0)
-    return lambda number: task.make_batch(*steps[number].draws[0])
+    return lambda number: task.make_batch(*steps[number].specs[0])
 
 
 def with_constant_batch(task, store):

@@ -210,7 +210,7 @@ def test_the_gallery_expands_to_all_cards_and_sorts_like_the_table_by_any_column
         assert heading.get_attribute("aria-sort") == "ascending"
         assert gallery_ids(gallery) == table_ids(gallery)[:CARDS_PER_PAGE]
     # This button reverses the order.
-    gallery.locator("#gallery-turn").click()
+    gallery.locator("#gallery-reverse").click()
     wait_for_cards(gallery, CARDS_PER_PAGE)
     assert gallery_ids(gallery) == table_ids(gallery)[:CARDS_PER_PAGE]
 

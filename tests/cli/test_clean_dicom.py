@@ -53,9 +53,9 @@ def run_clean_dicom(folder, out) -> tuple[pd.DataFrame, pd.DataFrame]:
 
 def with_text(image, text: str, size: int = 16) -> np.ndarray:
     """Return an image (y, x) with white text in a corner."""
-    picture = Image.fromarray(np.zeros(image.shape, np.uint8))
-    ImageDraw.Draw(picture).text((10, 10), text, 255, font=ImageFont.load_default(size))
-    return np.where(np.array(picture) > 100, image.max() + 1, image).astype(image.dtype)
+    canvas = Image.fromarray(np.zeros(image.shape, np.uint8))
+    ImageDraw.Draw(canvas).text((10, 10), text, 255, font=ImageFont.load_default(size))
+    return np.where(np.array(canvas) > 100, image.max() + 1, image).astype(image.dtype)
 
 
 def test_a_series_is_pseudonymised_and_the_changes_are_listed(tmp_path):
@@ -174,13 +174,13 @@ def test_a_seg_still_refers_to_its_series_and_names_its_structure(tmp_path):
 @pytest.mark.parametrize("is_signed", [0, 1])
 def test_a_name_hidden_outside_the_pixel_values_is_removed(tmp_path, syntax, is_signed):
     """A name hides in the bit above the 12 stored ones, after the pixels, and in other elements."""
-    drawn = with_text(np.zeros((64, 200), np.uint8), "DOE, JANE", size=30) > 0
+    text_mask = with_text(np.zeros((64, 200), np.uint8), "DOE, JANE", size=30) > 0
     pixels = (
-        np.random.default_rng(0).integers(-2048 * is_signed, 2047, drawn.shape).astype(np.int16)
+        np.random.default_rng(0).integers(-2048 * is_signed, 2047, text_mask.shape).astype(np.int16)
     )
     bits = {"BitsStored": 12, "HighBit": 11, "PixelRepresentation": is_signed}
     low_12_bits = pixels & 0x0FFF
-    name_in_bit_12 = drawn.astype(np.int16) << 12
+    name_in_bit_12 = text_mask.astype(np.int16) << 12
     (path,) = write_series(tmp_path / "in", [0.0], [low_12_bits | name_in_bit_12])
     recode(path, syntax)
     data = pydicom.dcmread(path)
@@ -189,8 +189,8 @@ def test_a_name_hidden_outside_the_pixel_values_is_removed(tmp_path, syntax, is_
     # Only uncompressed pixel data can have trailing bytes.
     if syntax != RLELossless:
         data.PixelData += b"Doe^Jane"
-    data.add_new((0x6000, 0x0010), "US", drawn.shape[0])  # OverlayRows
-    overlay = np.packbits(drawn, bitorder="little").tobytes()
+    data.add_new((0x6000, 0x0010), "US", text_mask.shape[0])  # OverlayRows
+    overlay = np.packbits(text_mask, bitorder="little").tobytes()
     data.add_new((0x6000, 0x3000), "OW", overlay)  # OverlayData
     data.add_new((0x0018, 0x0007), "UN", b"Doe^Jane")  # not in the standard
     data.add_new((0xFFFC, 0xFFFC), "OB", b"Doe^Jane")  # DataSetTrailingPadding

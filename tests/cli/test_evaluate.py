@@ -41,7 +41,7 @@ def answer_with_brightness(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
 
 
-def picture(seed, level=GREY, side_px=32):
+def image_2d(seed, level=GREY, side_px=32):
     texture = np.random.default_rng(seed).normal(level, 10, (24, 24)).astype(np.uint8)
     return np.asarray(Image.fromarray(texture).resize((side_px, side_px)))
 
@@ -106,7 +106,7 @@ def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names
     folder, model = tmp_path / "other", save_classifier(tmp_path / "model.pt")
     levels = [BRIGHT, BRIGHT, DARK, GREY, DARK, DARK]
     columns = {"class": [names[k] for k in (1, 1, 0, 1, 0, 0)], "site": "aaabbb"}
-    save_labelled(folder, columns, lambda number: picture(number, levels[number]))
+    save_labelled(folder, columns, lambda number: image_2d(number, levels[number]))
     (folder / "images/c5.png").write_bytes(b"damaged")
     if names[0] != "Benign":
         paste_offered_line(folder, model)
@@ -120,7 +120,7 @@ def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names
 
 def test_unknown_findings_are_not_scored(tmp_path):
     columns = {"malignant": ["1", "0", "-1"], "cyst": "011"}
-    save_labelled(tmp_path / "other", columns, lambda k: picture(k, (BRIGHT, DARK, BRIGHT)[k]))
+    save_labelled(tmp_path / "other", columns, lambda k: image_2d(k, (BRIGHT, DARK, BRIGHT)[k]))
     values, reasons = score(tmp_path / "other", save_classifier(tmp_path / "model.pt"))
     assert values["all", "accuracy"] == 1
     assert reasons == {"c2": "no reference"}
@@ -145,10 +145,10 @@ def test_a_segmenters_structures_are_matched_by_name_and_not_by_label(tmp_path):
 @pytest.mark.parametrize(("side_px", "suffix"), [(32, "bmp"), (64, "jpg")])
 def test_learned_images_are_excluded_and_namesakes_only_warn(tmp_path, caplog, side_px, suffix):
     classes = {"class": ["benign", "malignant", "benign"]}
-    save_labelled(tmp_path / "data", classes, lambda number: picture(number, side_px=side_px))
+    save_labelled(tmp_path / "data", classes, lambda number: image_2d(number, side_px=side_px))
     results = save_study(tmp_path / "data", tmp_path / "results")
     for name, seed in {"benign/renamed": 0, "benign/held_out": 2, "malignant/c1": 9}.items():
-        save(tmp_path / f"other/{name}.{suffix}", picture(seed, side_px=side_px))
+        save(tmp_path / f"other/{name}.{suffix}", image_2d(seed, side_px=side_px))
     assert score(tmp_path / "other", results)[1] == {"renamed": "learned in training"}
     assert "a name from the training, such as c1" in caplog.text
     assert "can't check" not in caplog.text

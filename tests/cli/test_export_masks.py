@@ -14,7 +14,7 @@ import pytest
 import SimpleITK as sitk
 from export_inputs import (
     EXPERIMENT,
-    TURNED,
+    ROTATED,
     UNEVEN,
     check_valid,
     phantom_results,
@@ -50,7 +50,7 @@ class Export(NamedTuple):
 
 @pytest.fixture(scope="module")
 def phantom(tmp_path_factory) -> Export:
-    """Two exported phantom series: one is turned in its plane, and one has a gap between slices."""
+    """Two exported phantom series: one is rotatedin its plane, and one has a gap between slices."""
     folder = tmp_path_factory.mktemp("phantom")
     results = phantom_results(folder)
     return Export(results, export(results, folder / "dicom", format="dicom"))
@@ -168,12 +168,12 @@ def reported_numbers(report: pydicom.Dataset) -> dict[tuple[str, str], tuple[flo
 
 
 @pytest.mark.integration
-def test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap(phantom):
+def test_phantom_masks_lie_where_the_cubes_do_rotated_or_with_a_gap(phantom):
     check_segments(phantom, num_nodules=2)
 
 
-def test_the_segmentation_of_a_turned_series_keeps_its_orientation(phantom):
-    shared = read_first(phantom.dicom / TURNED, "*.seg.dcm").SharedFunctionalGroupsSequence[0]
+def test_the_segmentation_of_a_rotated_series_keeps_its_orientation(phantom):
+    shared = read_first(phantom.dicom / ROTATED, "*.seg.dcm").SharedFunctionalGroupsSequence[0]
     orientation = shared.PlaneOrientationSequence[0].ImageOrientationPatient
     assert [float(value) for value in orientation] == [-1, 0, 0, 0, -1, 0]
 
@@ -315,15 +315,15 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it(
     assert 'pip install ".[train,export]"' in message
 
 
-def test_nifti_masks_of_a_turned_series_are_on_the_grid_of_that_series(phantom, tmp_path):
-    out = export(phantom.results, tmp_path / "out", nodules=[TURNED])
+def test_nifti_masks_of_a_rotated_series_are_on_the_grid_of_that_series(phantom, tmp_path):
+    out = export(phantom.results, tmp_path / "out", nodules=[ROTATED])
     run = open_run(phantom.results)
-    check_volumes(run, out, run.select([TURNED])[0])
+    check_volumes(run, out, run.select([ROTATED])[0])
 
     path = next(out.rglob("*.consensus.nii.gz"))
     image = sitk.ReadImage(path)
     assert image.GetSize()[:2] == (512, 512)
-    assert image.GetDirection() == (-1, 0, 0, 0, -1, 0, 0, 0, 1)  # turned by 180 degrees around z
+    assert image.GetDirection() == (-1, 0, 0, 0, -1, 0, 0, 0, 1)  # rotatedby 180 degrees around z
     assert bytes(nibabel.load(path).header["descrip"]).startswith(b"PHANTOM consensus")
     table = read_table(out / "masks.csv", "exported_masks")
     assert table["num_voxels"].iloc[0] == sitk.GetArrayFromImage(image).sum()
@@ -362,9 +362,9 @@ def test_an_ensembles_masks_are_exported_as_a_runs_are(results_copy, tmp_path):
     with h5py.File(path, "a") as file:
         file.attrs.update(fold=ENSEMBLE, seed=ENSEMBLE, num_members=3)
 
-    out = export(results_copy, tmp_path / "out", ensemble=True, nodules=[TURNED])
+    out = export(results_copy, tmp_path / "out", ensemble=True, nodules=[ROTATED])
     run = open_run(results_copy, path)
-    check_volumes(run, out, run.select([TURNED])[0])
+    check_volumes(run, out, run.select([ROTATED])[0])
     subjects = set(read_table(out / "masks.csv", "exported_masks")["subject"])
     assert f"PHANTOM {EXPERIMENT}, 3 runs together" in subjects
 

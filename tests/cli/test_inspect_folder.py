@@ -1,4 +1,4 @@
-"""`quorum inspect` shows a folder's structures, and its odd cases first."""
+"""`quorum inspect` shows a folder's structures, and its unusual cases first."""
 
 import nibabel
 import numpy as np

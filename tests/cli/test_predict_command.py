@@ -293,10 +293,10 @@ def test_the_console_the_table_and_the_page_say_which_file_became_which_channel(
     legend = Legend((Channel("CT1", "8-bit"), Channel("T1", "8-bit")), has_spacing=False)
     run = photograph_run().replace(num_channels=2, legend=legend)
     out = segment(images, run, pattern=("{case}/*_{channel}.png",))
-    said = "CT1 = p1/04_CT1.png, T1 = p1/03_T1.png"
-    assert said in capsys.readouterr().out
-    assert read_table(out / "cases.csv", "predicted_cases")["channels"].tolist() == [said]
-    assert said in (out / "index.html").read_text(encoding="utf-8")
+    channel_line = "CT1 = p1/04_CT1.png, T1 = p1/03_T1.png"
+    assert channel_line in capsys.readouterr().out
+    assert read_table(out / "cases.csv", "predicted_cases")["channels"].tolist() == [channel_line]
+    assert channel_line in (out / "index.html").read_text(encoding="utf-8")
 
 
 def test_a_run_from_an_earlier_split_is_no_part_of_the_ensemble(tmp_path):
@@ -473,8 +473,10 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
     crop = grey[None, None, None, 7:23, 17:33].astype(np.float32)
     inputs = torch.from_numpy(crop) / 127.5 - 1
     with torch.no_grad():
-        classes = sum((one(inputs) - weights.log()).softmax(1) for one in classifiers).numpy() / 2
-        masks = sum(one(inputs).sigmoid() for one in segmenters).numpy() / 2
+        classes = (
+            sum((member(inputs) - weights.log()).softmax(1) for member in classifiers).numpy() / 2
+        )
+        masks = sum(member(inputs).sigmoid() for member in segmenters).numpy() / 2
 
     out = tmp_path / "out"
     main(
@@ -511,7 +513,9 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
     predict(images=images, models=[tmp_path / "onnx"], out_folder=exported, heat_maps=True)
     for name in ("classes.csv", "structures.csv", "cases.csv", "masks/x.png"):
         assert (exported / name).read_bytes() == (out / name).read_bytes()
-    heat_maps = [np.array(Image.open(one / "heat_maps/x_b.png"), int) for one in (out, exported)]
+    heat_maps = [
+        np.array(Image.open(folder / "heat_maps/x_b.png"), int) for folder in (out, exported)
+    ]
     np.testing.assert_allclose(*heat_maps, atol=2)
 
     with pytest.raises(InputError, match="twice"):

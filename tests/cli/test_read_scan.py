@@ -625,13 +625,13 @@ def test_a_nodule_is_found_again_in_an_earlier_scan(read, out, tmp_path, monkeyp
 
 
 @pytest.mark.slow
-def test_a_place_outside_the_earlier_scan_is_not_called_new(read, chest, out, monkeypatch):
+def test_a_position_outside_the_earlier_scan_is_not_reported_as_new(read, chest, out, monkeypatch):
     """The click is 50 mm above the nodule, where the earlier scan has no slices."""
     replace_network(monkeypatch, draw_cube)
     lower_part = crop_volume(write_chest(chest.with_name("before.nii.gz")), z=slice(18))
     findings = read(chest, previous=[lower_part], point_lps_mm=[(70, 0, 50)])
     assert findings["in_earlier"].tolist() == ["outside the scan"]
-    assert "The earlier scan doesn’t reach this place" in report_in(out)
+    assert "The earlier scan doesn’t reach this location" in report_in(out)
     assert "may be new" not in report_in(out)
 
 

@@ -44,7 +44,7 @@ def experiments(tmp_path, monkeypatch) -> Path:
 def test_each_bundled_study_and_its_experiments_are_valid(name):
     config = StudyConfig.parse(load_yaml(study_paths()[name]), origin=name)
     names = config.experiment_names()
-    assert [config.experiment(each).name for each in names] == names
+    assert [config.experiment(point).name for point in names] == names
 
 
 def test_each_bundled_experiment_is_valid():

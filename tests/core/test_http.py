@@ -73,8 +73,8 @@ def test_the_user_agent_is_quorum_and_its_version():
 @pytest.mark.parametrize("status", [429, 503, 403])
 @pytest.mark.parametrize("is_date", [False, True])
 def test_a_download_waits_as_it_is_told_and_says_so(status, is_date, pauses_s, caplog):
-    told = formatdate(time.time() + 600, usegmt=True) if is_date else "600"
-    with serve((status, {"Retry-After": told})) as (url, _):
+    retry_after = formatdate(time.time() + 600, usegmt=True) if is_date else "600"
+    with serve((status, {"Retry-After": retry_after})) as (url, _):
         assert read(url) == CONTENT
     assert pauses_s == [pytest.approx(600, abs=30)]
     assert caplog.messages[0].startswith("warning: ")

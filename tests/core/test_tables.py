@@ -164,8 +164,8 @@ def test_the_metadata_name_units_and_what_made_the_table(tmp_path):
     [
         (one_row().drop(columns="count"), r"lacks \['count'\]"),
         (one_row().assign(extra=1), r"unknown columns \['extra'\]"),
-        (one_row(count="three"), "column count .* is no integer"),
-        (one_row(size_mm="wide"), "column size_mm .* is no number"),
+        (one_row(count="three"), "column count .* isn't a valid integer"),
+        (one_row(size_mm="wide"), "column size_mm .* isn't a valid number"),
         (one_row(name=None), "column name .* lacks 1 values"),
     ],
 )

@@ -126,7 +126,7 @@ def undecodable(paths):
     data.save_as(paths[BAD_SLICE])
 
 
-def turn(paths):
+def rotate(paths):
     """Rotate the whole series."""
     for x_mm, path in enumerate(paths):
         edit(path, ImagePositionPatient=[x_mm, 0, 0])
@@ -163,7 +163,7 @@ FAULTS = {
         f"{SKIPPED} (its images have no",
     ),
     "no_spacing": (break_one("PixelSpacing", None), f"{SKIPPED} (its images have no"),
-    "other_orientation": (turn, "not axial"),
+    "other_orientation": (rotate, "not axial"),
     "mixed_orientation": (
         break_one("ImageOrientationPatient", [-1.0, 0.0, 0.0, 0.0, -1.0, 0.0]),
         OTHER_LAYOUT,

@@ -65,8 +65,8 @@ def rectangle(label, mask):
 
 
 def arrays_of(description, index=0):
-    drawn = read_masks(description.cases[index], description.root).drawn
-    return {name: next(iter(masks.values())).to_array()[0] for name, masks in drawn.items()}
+    by_structure = read_masks(description.cases[index], description.root).by_structure
+    return {name: next(iter(masks.values())).to_array()[0] for name, masks in by_structure.items()}
 
 
 @pytest.mark.parametrize(
@@ -80,8 +80,12 @@ def arrays_of(description, index=0):
 def test_cocos_polygons_and_runs_are_masks_and_no_annotation_is_a_negative(
     tmp_path, file, folder, named
 ):
-    drawn = [(1, ORGAN_POLYGON), (2, plain_runs(LESION[SLICE])), (3, compressed_runs(CORE[SLICE]))]
-    save_coco(tmp_path / file, {f"{named}a.png": drawn, f"{named}b.png": []})
+    segmentations = [
+        (1, ORGAN_POLYGON),
+        (2, plain_runs(LESION[SLICE])),
+        (3, compressed_runs(CORE[SLICE])),
+    ]
+    save_coco(tmp_path / file, {f"{named}a.png": segmentations, f"{named}b.png": []})
     for seed, name in enumerate("ab"):
         save(tmp_path / folder / f"{name}.png", photo(seed))
     description = describe(tmp_path)
@@ -157,12 +161,12 @@ def test_labelmes_shapes_are_painted_in_order_but_none_is_lost(tmp_path):
     assert sizes_of(description)[1] == dict.fromkeys(expected, 0)
 
 
-@pytest.mark.parametrize("given", [{}, {"images": "{case}.png", "masks": "{reader}/{case}.json"}])
-def test_labelme_files_in_a_folder_per_reader(tmp_path, given):
+@pytest.mark.parametrize("flags", [{}, {"images": "{case}.png", "masks": "{reader}/{case}.json"}])
+def test_labelme_files_in_a_folder_per_reader(tmp_path, flags):
     save(tmp_path / "a1.png", photo(0))
     for reader in ("ann", "bob"):
         save_labelme(tmp_path / reader / "a1.json", rectangle("organ", ORGAN), image="../a1.png")
-    assert describe(tmp_path, **given).readers == ("ann", "bob")
+    assert describe(tmp_path, **flags).readers == ("ann", "bob")
 
 
 @pytest.mark.parametrize(

@@ -45,7 +45,9 @@ def test_255_beside_other_labels_is_asked_about_and_can_be_ignored(tmp_path):
 def test_a_label_in_one_of_many_masks_is_a_structure(tmp_path):
     masks = [(LABELS if k == 27 else ORGAN)[SLICE] for k in range(45)]
     save_pairs(tmp_path, masks, photo, ".png")
-    assert sorted(one["label 2"] for one in sizes_in(tmp_path)) == [0] * 44 + [LESION[SLICE].sum()]
+    assert sorted(sizes["label 2"] for sizes in sizes_in(tmp_path)) == [0] * 44 + [
+        LESION[SLICE].sum()
+    ]
 
 
 def test_a_white_background_is_asked_about(tmp_path):
@@ -60,7 +62,7 @@ def test_labels_that_count_objects_are_asked_about(tmp_path):
         mask[5, 5 : 5 + count] = range(1, count + 1)
     save_pairs(tmp_path, masks, photo, ".png")
     follow_advice(tmp_path, "as if each object had its own")
-    assert [one["roi"] for one in sizes_in(tmp_path)] == [1, 2, 3, 4]
+    assert [sizes["roi"] for sizes in sizes_in(tmp_path)] == [1, 2, 3, 4]
 
 
 def test_slicers_names_count_whatever_their_labels_layers_and_extent(tmp_path):
@@ -84,7 +86,7 @@ def test_regions_are_nested_and_keep_their_order_of_classes(tmp_path):
     declare(tmp_path, {"whole": [1, 2], "core": [1]}, regions_class_order=[2, 1])
     save_pairs(tmp_path, [np.uint8(2 * ORGAN - CORE)])
     assert sizes_in(tmp_path) == [{"whole": ORGAN.sum(), "core": CORE.sum()}]
-    assert [one.label for one in describe(tmp_path).structures] == [2, 1]
+    assert [structure.label for structure in describe(tmp_path).structures] == [2, 1]
 
 
 def save_pet_ct(root, pet, names, **grid):
@@ -118,7 +120,7 @@ def test_ct_among_mr_is_asked_about(tmp_path):
 
 @pytest.mark.parametrize("suffix", [".jpg", ".png", ".tif"])
 @pytest.mark.parametrize(("orientation", "turns"), [(3, 2), (6, 1), (8, 3)])
-def test_a_photograph_is_turned_as_its_tag_says(tmp_path, orientation, turns, suffix):
+def test_a_photograph_is_rotated_as_its_tag_says(tmp_path, orientation, turns, suffix):
     exif = Image.Exif()
     exif[ExifTags.Base.Orientation] = orientation
     Image.fromarray(np.rot90(photo(0), turns)).save(made(tmp_path / f"images/c{suffix}"), exif=exif)
@@ -169,11 +171,11 @@ def test_readers_keep_their_names_and_may_skip_cases(tmp_path, image, mask):
         if image:
             save(tmp_path / f"{image.format(name)}.png", photo(seed))
         for reader in readers:
-            drawn = ORGAN if reader == "ann" else ORGAN & ~CORE
-            save(tmp_path / f"{mask.format(name, reader=reader)}.png", drawn[SLICE])
+            organ = ORGAN if reader == "ann" else ORGAN & ~CORE
+            save(tmp_path / f"{mask.format(name, reader=reader)}.png", organ[SLICE])
     cases = describe(tmp_path, needs_images=False).cases
-    found = {case.name: list(read_masks(case, tmp_path).drawn["roi"]) for case in cases}
-    assert found == readers_by_case
+    readers_of = {case.name: list(read_masks(case, tmp_path).by_structure["roi"]) for case in cases}
+    assert readers_of == readers_by_case
     assert all(bool(case.images) == bool(image) for case in cases)
 
 
@@ -192,7 +194,7 @@ def test_segments_are_readers_if_named_so(tmp_path, names, second, structures, r
     masks = np.stack([ORGAN & ~CORE, second], axis=-1).astype(np.uint8)
     make_seg(series, masks, labels=names).save_as(tmp_path / "seg.dcm")
     description = describe(tmp_path)
-    assert [one.name for one in description.structures] == structures
+    assert [structure.name for structure in description.structures] == structures
     assert description.readers == readers
 
 
@@ -212,9 +214,9 @@ def test_a_models_masks_are_one_more_reader_with_the_same_labels(tmp_path):
     save_pairs(tmp_path / "data", [LABELS] * 2)
     save(tmp_path / "model/c1.nii.gz", np.uint8(2 * CORE))
     description = add_reader(describe(tmp_path / "data"), "net", tmp_path / "model")
-    without, added = (read_masks(case, description.root).drawn for case in description.cases)
+    without, added = (read_masks(case, description.root).by_structure for case in description.cases)
     assert "net" not in without["label 2"]
-    assert [drawn["net"].num_voxels for drawn in added.values()] == [0, CORE.sum()]
+    assert [masks["net"].num_voxels for masks in added.values()] == [0, CORE.sum()]
 
 
 def test_chase_db1_has_two_observers_and_two_eyes_per_child(real_data):

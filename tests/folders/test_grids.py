@@ -65,31 +65,33 @@ UNUSABLE = {
 @pytest.mark.parametrize(("mask", "placement"), PLACED.values(), ids=PLACED)
 def test_a_true_header_places_a_mask_and_that_is_counted(tmp_path, mask, placement):
     save_case(tmp_path, mask)
-    masks, said = read(tmp_path)
-    assert np.array_equal(masks.drawn["roi"]["bob"].to_array(), ORGAN)
-    assert f"masks on other grids: 1 {placement}" in said
+    masks, summary = read(tmp_path)
+    assert np.array_equal(masks.by_structure["roi"]["bob"].to_array(), ORGAN)
+    assert f"masks on other grids: 1 {placement}" in summary
 
 
 @pytest.mark.parametrize(("mask", "reason"), UNUSABLE.values(), ids=UNUSABLE)
-def test_an_unusable_mask_is_not_drawn_and_its_case_stays(tmp_path, mask, reason):
+def test_an_unusable_mask_is_unlabelled_and_its_case_stays(tmp_path, mask, reason):
     save_case(tmp_path, mask)
-    masks, said = read(tmp_path)
-    assert list(masks.drawn["roi"]) == ["ann"]
-    assert masks.why_missing("bob", "roi").reason == reason
-    assert f"unusable masks: 1 {reason}" in said
+    masks, summary = read(tmp_path)
+    assert list(masks.by_structure["roi"]) == ["ann"]
+    assert [(file.reader, file.reason) for file in masks.unusable] == [("bob", reason)]
+    assert f"unusable masks: 1 {reason}" in summary
     assert samples_in(tmp_path)[0].num_readers == 1
 
 
-def test_a_readers_unknown_label_is_not_drawn(tmp_path):
+def test_a_readers_unknown_label_is_unlabelled(tmp_path):
     save_case(tmp_path, np.uint8(7 * ORGAN), LABELS)
     masks, _ = read(tmp_path, structures={"organ": 1, "lesion": 2})
-    assert masks.why_missing("bob", "lesion").reason == "unknown labels"
-    assert list(masks.drawn["lesion"]) == ["ann"]
+    assert {file.reason for file in masks.unusable if file.concerns("bob", "lesion")} == {
+        "unknown labels"
+    }
+    assert list(masks.by_structure["lesion"]) == ["ann"]
 
 
 def test_without_an_image_the_grid_holds_every_readers_crop(tmp_path):
     small, large = as_image(CORE)[6:11, 8:12, 2:4], as_image(ORGAN)[3:17, 4:20, 1:6]
     save_case(tmp_path, large, small, has_image=False)
-    drawn = read(tmp_path, masks="masks_{reader}/{case}.*")[0].drawn["roi"]
-    assert drawn["bob"].num_voxels == ORGAN.sum()
-    assert drawn["ann"].num_shared(drawn["bob"]) == CORE.sum()
+    by_reader = read(tmp_path, masks="masks_{reader}/{case}.*")[0].by_structure["roi"]
+    assert by_reader["bob"].num_voxels == ORGAN.sum()
+    assert by_reader["ann"].num_shared(by_reader["bob"]) == CORE.sum()

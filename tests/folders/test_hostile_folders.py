@@ -162,8 +162,10 @@ def test_the_console_and_the_page_name_files_outside_the_folder(way, tmp_path, c
     folder, private = tmp_path / "data", tmp_path / "data2"
     add_cases(folder, "abc")
     add_cases(private, ["secret"])
-    places = {"a": ".", "secret": private if way == "absolute" else "../data2"}
-    pairs = [(f"{at}/images/{case}.png", f"{at}/masks/{case}.png") for case, at in places.items()]
+    folder_of = {"a": ".", "secret": private if way == "absolute" else "../data2"}
+    pairs = [
+        (f"{at}/images/{case}.png", f"{at}/masks/{case}.png") for case, at in folder_of.items()
+    ]
     if way == "linked files":
         for name in ("images/secret.png", "masks/secret.png"):
             (folder / name).symlink_to(private / name)
@@ -175,7 +177,7 @@ def test_the_console_and_the_page_name_files_outside_the_folder(way, tmp_path, c
         entries = [{"image": image, "label": mask} for image, mask in pairs]
         (folder / "list.json").write_text(json.dumps({"training": entries}))
     else:
-        rows = [f"{one},image,{k}\n{mask},mask,{k}" for k, (one, mask) in enumerate(pairs)]
+        rows = [f"{image},image,{k}\n{mask},mask,{k}" for k, (image, mask) in enumerate(pairs)]
         (folder / "files.csv").write_text("\n".join(["path,role,case", *rows]))
     console, out_folder = inspect(folder, capsys)
     assert "warning: 2 files are outside the folder" in console

@@ -27,8 +27,8 @@ def test_several_findings_are_written_alike_in_any_order(tmp_path, separator):
         save(tmp_path / f"x{number}.png", photo(number))
     rows = [f'x{number}.png,"{name}"' for number, name in enumerate(classes)]
     (tmp_path / "labels.csv").write_text("\n".join(["image,class", *rows]))
-    found = [case.category for case in describe(tmp_path).cases]
-    assert found == ["mass", "effusion", "effusion|mass", "effusion|mass"]
+    categories = [case.category for case in describe(tmp_path).cases]
+    assert categories == ["mass", "effusion", "effusion|mass", "effusion|mass"]
 
 
 @pytest.mark.parametrize("classes", [("mass", "mass/effusion"), ("mass;effusion", "effusion;mass")])

@@ -75,13 +75,13 @@ def lowest_dice(description):
     """Return each structure's lowest Dice between the model and the reader, where either drew."""
     lowest = {}
     for index in range(len(description.cases)):
-        for name, drawn in masks_of(description, index).drawn.items():
-            if any(mask.num_voxels for mask in drawn.values()):
-                lowest[name] = min(lowest.get(name, 1), drawn["net"].dice(drawn["reader"]))
+        for name, by_reader in masks_of(description, index).by_structure.items():
+            if any(mask.num_voxels for mask in by_reader.values()):
+                lowest[name] = min(lowest.get(name, 1), by_reader["net"].dice(by_reader["reader"]))
     return lowest
 
 
-def said(description):
+def summary_of(description):
     return "\n".join(summarize(description))
 
 
@@ -100,7 +100,7 @@ def test_a_finer_grid_with_true_headers_is_resampled(tmp_path):
     save_all(tmp_path / "model", lambda k: shells(k, [1]).repeat(2, axis=2), affine=finer)
     description = with_model(tmp_path)
     assert lowest_dice(description) == {"roi": 1}
-    assert f"{NUM_CASES} resampled" in said(description)
+    assert f"{NUM_CASES} resampled" in summary_of(description)
 
 
 def test_renumbered_labels_stop_with_a_mapping_that_fits(tmp_path):
@@ -144,7 +144,7 @@ def test_a_channel_per_class_takes_the_argmax(tmp_path, two_shells, from_one_hot
         nibabel.save(image, made(tmp_path / f"model/case{k}.nii"))
     description = add_reader(two_shells, "net", tmp_path / "model")
     assert lowest_dice(description) == {"label 1": 1, "label 2": 1}
-    assert "the highest wins" in said(description)
+    assert "the highest wins" in summary_of(description)
 
 
 def test_a_sigmoid_per_region_is_cut_channel_by_channel(tmp_path):
@@ -163,9 +163,9 @@ def test_a_sigmoid_per_region_is_cut_channel_by_channel(tmp_path):
 
 
 def as_palette(levels):
-    picture = Image.fromarray(255 - levels)
-    picture.putpalette(np.arange(256, dtype=np.uint8)[::-1].repeat(3).tobytes())
-    return picture
+    image_2d = Image.fromarray(255 - levels)
+    image_2d.putpalette(np.arange(256, dtype=np.uint8)[::-1].repeat(3).tobytes())
+    return image_2d
 
 
 @pytest.mark.parametrize(
@@ -186,13 +186,15 @@ def test_unsure_probabilities_are_cut_at_half_of_their_scale(tmp_path, suffix, s
     save_all(tmp_path / "model", lambda k: store(blob(k, peaks[k])), suffix)
     description = with_model(tmp_path)
     assert lowest_dice(description) == {"roi": 1}
-    assert re.search(f"model net, graded masks: {NUM_CASES} with .*, cut at", said(description))
+    assert re.search(
+        f"model net, soft masks: {NUM_CASES} with .*, thresholded at", summary_of(description)
+    )
 
 
 def test_probabilities_in_percent_are_asked_about(tmp_path):
     save_all(tmp_path / "readers", disc, ".png")
     save_all(tmp_path / "model", lambda k: np.uint8(blob(k, 100)), ".png")
-    assert lowest_dice(follow_advice(tmp_path, "graded values from 0 to 100")) == {"roi": 1}
+    assert lowest_dice(follow_advice(tmp_path, "soft values from 0 to 100")) == {"roi": 1}
 
 
 def test_a_readers_soft_edge_is_cut_also_where_it_has_few_levels(tmp_path):
@@ -200,7 +202,9 @@ def test_a_readers_soft_edge_is_cut_also_where_it_has_few_levels(tmp_path):
     save_all(tmp_path / "readers", lambda k: np.uint8(blob(k, 999).clip(370, 625) - 370), ".png")
     save(tmp_path / "readers/case0.png", np.uint8(np.where(disc(0), 255, 24 * disc(1))))
     description = describe(tmp_path / "readers", needs_images=False, masks="{case}.png")
-    assert np.array_equal(masks_of(description, 0).drawn["roi"]["reader"].to_array()[0], disc(0))
+    assert np.array_equal(
+        masks_of(description, 0).by_structure["roi"]["reader"].to_array()[0], disc(0)
+    )
 
 
 def test_a_binary_mask_in_a_jpeg(tmp_path):
@@ -211,9 +215,9 @@ def test_a_binary_mask_in_a_jpeg(tmp_path):
 
 def test_a_palettes_indices_are_a_models_labels(tmp_path):
     def with_palette(k):
-        picture = Image.fromarray(shells(k, [1, 2])[..., 12])
-        picture.putpalette([0, 0, 0, 128, 0, 0, 0, 128, 0])
-        return picture
+        image_2d = Image.fromarray(shells(k, [1, 2])[..., 12])
+        image_2d.putpalette([0, 0, 0, 128, 0, 0, 0, 128, 0])
+        return image_2d
 
     save_all(tmp_path / "readers", lambda k: shells(k, [1, 2])[..., 12], ".png")
     save_all(tmp_path / "model", with_palette, ".png")
@@ -230,9 +234,11 @@ def test_a_label_that_no_reader_has_is_the_models_mistake(tmp_path):
     description = with_model(tmp_path)
     wrong = [name for name, dice in lowest_dice(description).items() if dice < 1]
     assert wrong == ["label 15", "label 16", "label 17", "label 18"]
-    assert [one.name for one in description.structures if one.is_invented] == ["label 18"]
-    assert not masks_of(description, 0).drawn["label 18"]
-    assert "labels that no reader has: 18" in said(description)
+    assert [structure.name for structure in description.structures if structure.is_invented] == [
+        "label 18"
+    ]
+    assert not masks_of(description, 0).by_structure["label 18"]
+    assert "labels that no reader has: 18" in summary_of(description)
 
 
 def test_a_model_cant_have_voxels_ignored(tmp_path):
@@ -248,7 +254,7 @@ def test_one_organ_among_a_models_many_is_found_by_its_overlap(tmp_path):
     save_all(tmp_path / "model", lambda _: 5 * ball(5, (8, 16, 12)) + ball(4, (24, 16, 12)))
     description = follow_advice(tmp_path, "net has 5 where")
     assert lowest_dice(description) == {"roi": 1}
-    assert "not used: 1" in said(description)
+    assert "not used: 1" in summary_of(description)
 
 
 def test_an_organ_and_its_tumour_can_be_the_readers_one_structure(tmp_path):
@@ -271,8 +277,8 @@ def save_organs(folder, *names):
     if folder.name == "readers":
         made(folder / "quorum.yaml").write_text("masks: '{case}/{structure}.nii'\n")
     for k in range(NUM_CASES):
-        for place, name in enumerate(names):
-            save(folder / f"case{k}/{name}.nii", ball(3 + k / 4, (6 + 10 * place, 16, 12)))
+        for position, name in enumerate(names):
+            save(folder / f"case{k}/{name}.nii", ball(3 + k / 4, (6 + 10 * position, 16, 12)))
 
 
 def test_names_match_in_any_word_order_and_the_rest_is_named(tmp_path):
@@ -280,8 +286,8 @@ def test_names_match_in_any_word_order_and_the_rest_is_named(tmp_path):
     save_organs(tmp_path / "model", "liver", "kidney_left", "spleen")
     description = with_model(tmp_path)
     assert lowest_dice(description) == {"liver": 1, "left_kidney": 1}
-    assert "left_kidney = kidney_left" in said(description)
-    assert "not used: spleen" in said(description)
+    assert "left_kidney = kidney_left" in summary_of(description)
+    assert "not used: spleen" in summary_of(description)
 
 
 def test_another_name_stops_with_a_mapping_that_fits(tmp_path):
@@ -294,8 +300,10 @@ def test_a_structure_that_a_model_lacks_is_missing(tmp_path):
     save_organs(tmp_path / "readers", "liver", "left_kidney")
     save_organs(tmp_path / "model", "liver")
     description = with_model(tmp_path)
-    assert masks_of(description, 0).why_missing("net", "left_kidney").reason == "no mask"
-    assert "not scored: left_kidney" in said(description)
+    masks = masks_of(description, 0)
+    assert "net" not in masks.by_structure["left_kidney"]
+    assert not masks.unusable
+    assert "not scored: left_kidney" in summary_of(description)
 
 
 def test_unusable_files_are_missing_with_their_reasons_and_the_rest_is_scored(tmp_path):
@@ -307,9 +315,11 @@ def test_unusable_files_are_missing_with_their_reasons_and_the_rest_is_scored(tm
     save(tmp_path / "model/case2.nii", shells(2, [1]), np.eye(4))
     description = with_model(tmp_path)
     masks = [masks_of(description, k) for k in range(NUM_CASES)]
-    reasons = [one.why_missing("net", "roi").reason for one in masks[:3]]
+    reasons = [
+        file.reason for case in masks[:3] for file in case.unusable if file.concerns("net", "roi")
+    ]
     assert reasons == ["truncated", "other size", "other position"]
-    scored = ["net" in one.drawn["roi"] for one in masks]
+    scored = ["net" in case.by_structure["roi"] for case in masks]
     assert scored == [False] * 3 + [True] * 3
 
 
@@ -320,16 +330,20 @@ def test_twenty_thin_labels_without_images_are_twenty_structures(tmp_path):
             for n in range(20):
                 labels[2 * n + 2 : 2 * n + 4, 5 : 15 + k, 5 + reader : 10 + reader] = n + 1
             save(tmp_path / f"reader{reader}/case{k}.nii", labels)
-    drawn = masks_of(describe(tmp_path, needs_images=False), 0).drawn
-    assert [one["reader1"].dice(one["reader2"]) for one in drawn.values()] == [0.8] * 20
+    by_structure = masks_of(describe(tmp_path, needs_images=False), 0).by_structure
+    assert [masks["reader1"].dice(masks["reader2"]) for masks in by_structure.values()] == [
+        0.8
+    ] * 20
 
 
 def test_a_readers_labels_can_be_mapped_too(tmp_path):
     save_all(tmp_path / "reader1", lambda k: shells(k, [1, 2]))
     save_all(tmp_path / "reader2", lambda k: shells(k, [7, 1]))
     rules = {"reader2": {"label 1": 7, "label 2": 1}}
-    drawn = masks_of(describe(tmp_path, needs_images=False, structures_of=rules), 0).drawn
-    assert [one["reader1"].dice(one["reader2"]) for one in drawn.values()] == [1, 1]
+    by_structure = masks_of(
+        describe(tmp_path, needs_images=False, structures_of=rules), 0
+    ).by_structure
+    assert [masks["reader1"].dice(masks["reader2"]) for masks in by_structure.values()] == [1, 1]
 
 
 def test_numpy_arrays_are_refused_by_name(tmp_path):

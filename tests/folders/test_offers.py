@@ -231,7 +231,7 @@ def test_annotations_that_nothing_read_stop_a_guess(tmp_path):
 
 def test_masks_that_no_pattern_matches_are_a_warning(tmp_path):
     save_cases(tmp_path, {"images/{}.nii": None, "masks_ann/{}.nii": ORGAN, "new/{}.nii": ORGAN})
-    assert "3 files that look like masks" in describe(tmp_path, **PAIRS).warnings[0]
+    assert "3 unused files look like masks" in describe(tmp_path, **PAIRS).warnings[0]
 
 
 def test_segments_that_are_only_named_like_readers_stop_the_guess(tmp_path):
@@ -258,7 +258,7 @@ def test_results_and_hidden_files_are_no_part_of_a_folder(tmp_path):
     assert len(describe(tmp_path).files.rows) == 4
 
 
-def test_two_phases_of_a_heart_are_one_patients_and_no_copies(tmp_path):
+def test_two_phases_of_a_heart_are_one_patients_and_not_duplicates(tmp_path):
     image = np.random.default_rng(0).integers(0, 1000, (8, 64, 64), np.int16)
     for number, phase in enumerate(("ED", "ES")):
         for patient, values in (("001", image), ("002", image[::-1] // 3 % 97)):
@@ -271,5 +271,5 @@ def test_two_phases_of_a_heart_are_one_patients_and_no_copies(tmp_path):
             )
     description = describe(tmp_path)
     assert [case.patient for case in description.cases] == ["001", "001", "002", "002"]
-    assert description.copies == ()
-    assert len(describe(tmp_path, patient=".*").copies) == 2
+    assert description.duplicates == ()
+    assert len(describe(tmp_path, patient=".*").duplicates) == 2

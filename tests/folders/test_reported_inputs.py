@@ -32,7 +32,7 @@ from labelled_folders import (
 from scipy import ndimage
 
 from quorum.core.errors import InputError
-from quorum.data.samples.grid import turn
+from quorum.data.samples.grid import reorient
 from quorum.folders.description import describe_folder
 from quorum.images.orientation import find_orientation
 
@@ -150,7 +150,7 @@ def test_a_nifti_in_colour(root):
     assert np.array_equal(samples_in(root)[0].image, np.moveaxis(colours, -1, 0))
 
 
-def test_rois_without_contours_or_with_a_point_are_not_drawn(root):
+def test_rois_without_contours_or_with_a_point_are_unlabelled(root):
     """platipy 143, rt-utils 67, dcmrtstruct2nii 4."""
     save_contours(root, brain=None, cord=[], iso=[[0, -20, 2.4]], gtv=[square(5, 15)])
     assert sizes_in(root) == [{"gtv": 100}]
@@ -356,8 +356,10 @@ def test_kits_folders_with_slices_on_the_first_axis(root):
             path = made(root / f"case_0000{number}/{name}.nii.gz")
             nibabel.save(nibabel.Nifti1Image(array, affine), path)
     planes = describe(root).legend.planes
-    turned = [turn(one, find_orientation(one.grid, planes), ()) for one in samples_in(root)]
-    assert [sample.spacing_mm for sample in turned] == [(3, 1, 1)] * 3
+    reoriented = [
+        reorient(sample, find_orientation(sample.grid, planes), ()) for sample in samples_in(root)
+    ]
+    assert [sample.spacing_mm for sample in reoriented] == [(3, 1, 1)] * 3
 
 
 def test_a_dataset_json_that_lists_other_masks(root):
@@ -443,7 +445,7 @@ def test_a_tiff_whose_fourth_channel_is_data(root):
     assert len(samples_in(root)[0].image) == 4
 
 
-def test_grey_and_colour_pictures_with_and_without_alpha(root):
+def test_grey_and_colour_images_with_and_without_alpha(root):
     """nnU-Net 1847 and 2942."""
     save_pairs(
         root, [ORGAN[SLICE]] * 3, lambda k: np.dstack([photo(k)] * (1, 3, 4)[k]).squeeze(), ".png"
@@ -633,12 +635,12 @@ def test_classes_inside_parts_with_several_images_per_person(root):
     assert len({case.patient for case in cases}) == 6
 
 
-def test_copies_that_were_mirrored_or_turned(root):
+def test_duplicates_that_were_mirrored_or_rotated(root):
     """lung_colon_image_set 5."""
     images = [photo(0), photo(0)[:, ::-1], np.rot90(photo(0)), photo(1)]
     for number, image in enumerate(images):
         save(root / "ab"[number // 2] / f"x{number}.png", image)
-    assert describe(root).copies == (("x0", "x1", "x2"),)
+    assert describe(root).duplicates == (("x0", "x1", "x2"),)
 
 
 def test_a_file_for_each_nucleus(root):
@@ -677,4 +679,4 @@ def test_images_as_tiff_with_a_png_for_each_structure(root):
         save(root / f"{stem}.tif", photo(number))
         for name, mask in (("axon", CORE), ("myelin", ORGAN & ~CORE)):
             save(root / f"derivatives/labels/{stem}_seg-{name}-manual.png", mask[SLICE])
-    assert [sorted(one.values()) for one in sizes_in(root)] == [[20, 204]] * 3
+    assert [sorted(sizes.values()) for sizes in sizes_in(root)] == [[20, 204]] * 3

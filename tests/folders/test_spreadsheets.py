@@ -200,5 +200,5 @@ def test_a_damaged_or_huge_workbook_only_warns(tmp_path, caplog):
 def test_the_conflicting_labels_of_duplicates_are_named(tmp_path, columns, named):
     save_labelled(tmp_path, columns, image=lambda number: photo(number % 2))
     description = describe_folder(tmp_path)
-    assert list(description.contradictions) == [("c0", "c2")]
+    assert list(description.label_conflicts) == [("c0", "c2")]
     assert named in to_yaml(description)

@@ -25,7 +25,7 @@ from scipy import ndimage
 
 from quorum.core.errors import Dropped, InputError
 from quorum.folders.added_reader import add_reader
-from quorum.folders.channels import require_like
+from quorum.folders.channels import require_same_unit
 from quorum.folders.description import describe_folder
 from quorum.folders.survey import ChannelValues
 from quorum.images.legend import RELATIVE, Channel
@@ -69,8 +69,8 @@ def test_a_table_gives_patients_and_parts_however_it_names_the_files(tmp_path, h
     rows = [f"{cells.format(k)},{rest}" for k, rest in enumerate(["07,train", "07,val", "08,Test"])]
     (tmp_path / "meta.csv").write_text("\n".join([f"{header},Patient ID,split", *rows]))
     description = describe(tmp_path)
-    found = [(case.patient, case.published_part) for case in description.cases]
-    assert found == [("07", "train"), ("07", "train"), ("08", "test")]
+    assignments = [(case.patient, case.published_part) for case in description.cases]
+    assert assignments == [("07", "train"), ("07", "train"), ("08", "test")]
     assert sizes_of(description) == [{"roi": FLAT.sum()}] * 3
 
 
@@ -153,7 +153,7 @@ def test_the_labels_in_a_structures_file_are_not_merged_unasked(tmp_path):
 
 
 def test_one_inverted_mask_is_named(tmp_path):
-    save_pairs(tmp_path, [np.uint8(255) * one for one in (FLAT, FLAT, ~FLAT)], photo, ".png")
+    save_pairs(tmp_path, [np.uint8(255) * mask for mask in (FLAT, FLAT, ~FLAT)], photo, ".png")
     with pytest.raises(InputError, match=r"c2\.png"):
         describe(tmp_path)
 
@@ -231,7 +231,7 @@ def test_detached_nrrd_headers(tmp_path):
 
 
 @pytest.mark.parametrize("suffix", [".bmp", ".pgm"])
-def test_uncompressed_pictures(tmp_path, suffix):
+def test_uncompressed_raster_images(tmp_path, suffix):
     save_pairs(tmp_path, [FLAT], photo, suffix)
     assert sizes_in(tmp_path) == [{"roi": FLAT.sum()}]
 
@@ -242,11 +242,11 @@ def test_a_format_that_is_not_read_is_named(tmp_path):
         describe(tmp_path)
 
 
-def test_a_cropped_copy_is_a_copy(tmp_path):
+def test_a_cropped_copy_is_a_duplicate(tmp_path):
     save_pairs(tmp_path, [ORGAN] * 2)
     save(tmp_path / "images/c2.nii", ct(0)[:6, 3:, :30])
     save(tmp_path / "masks/c2.nii", ORGAN[:6, 3:, :30])
-    assert describe(tmp_path).copies == (("c0", "c2"),)
+    assert describe(tmp_path).duplicates == (("c0", "c2"),)
 
 
 def resampled_mr() -> np.ndarray:
@@ -267,13 +267,13 @@ def test_a_resampled_mr_among_cts_is_asked_about(tmp_path):
 def test_a_resampled_mr_is_unlike_cts_with_or_without_air(tmp_path, lowest_hu):
     save_pairs(tmp_path, [ORGAN] * 2, lambda seed: ct(seed).clip(lowest_hu))
     (channel,) = describe(tmp_path, channels={"CT": "HU"}).channels
-    require_like(channel, ChannelValues.of(ct(5).clip(-150)))
+    require_same_unit(channel, ChannelValues.of(ct(5).clip(-150)))
     with pytest.raises(Dropped, match="trained on: HU"):
-        require_like(channel, ChannelValues.of(resampled_mr()))
+        require_same_unit(channel, ChannelValues.of(resampled_mr()))
 
 
 def test_a_pet_series_is_unlike_mr_series():
     values = ChannelValues.of(resampled_mr())
-    require_like(Channel("MR", RELATIVE), values, "MR")
+    require_same_unit(Channel("MR", RELATIVE), values, "MR")
     with pytest.raises(Dropped, match="it is PT, but the model was trained on MR"):
-        require_like(Channel("MR", RELATIVE), values, "PT")
+        require_same_unit(Channel("MR", RELATIVE), values, "PT")

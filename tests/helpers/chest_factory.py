@@ -32,7 +32,7 @@ def write_chest(
         shift_mm: How far to the left the patient lies.
         scale: Enlarges everything.
     """
-    # The voxels' places [mm], with the body's centre at 0. Divisors below are semi-axes [mm].
+    # The voxels' positions [mm], with the body's centre at 0. Divisors below are semi-axes [mm].
     z, y, x = (index * _VOXEL_MM for index in np.ogrid[-20:21, -30:31, -35:36])
     hu = np.full((z.size, y.size, x.size), _AIR_HU, np.int16)
     is_body = (x / 150) ** 2 + (y / 105) ** 2 < 1

@@ -47,7 +47,7 @@ PositionLps = tuple[float, float, float]
 
 
 def field_hu(x_mm, y_mm, z_mm):
-    """Return the HU at places in LPS. They are linear, so interpolation reproduces them exactly."""
+    """Return the HU at LPS positions. They are linear, so interpolation reproduces them exactly."""
     return -700 + 1.5 * x_mm - 2.5 * y_mm + 3.5 * z_mm
 
 

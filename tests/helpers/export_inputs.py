@@ -1,7 +1,7 @@
 """Results folders with all that exports need: checked series, cubes, and one run's predictions.
 
 Example:
-    results = phantom_results(tmp_path)  # two phantom series: turned in plane, and with a gap
+    results = phantom_results(tmp_path)  # two phantom series: rotated in plane, and with a gap
 """
 
 import shutil
@@ -24,7 +24,7 @@ from quorum.steps.download.find_images import find_images
 from quorum.steps.download.simulate_images import simulate_images
 from quorum.steps.filter.select_nodules import select_nodules
 
-TURNED = "LIDC-IDRI-0262"
+ROTATED = "LIDC-IDRI-0262"
 """A patient whose rows and columns run backwards."""
 UNEVEN = "LIDC-IDRI-0002"
 """A patient whose slices have a gap outside the nodule."""
@@ -32,7 +32,7 @@ EXPERIMENT = "moved"
 
 _PHANTOM_SCANS = [
     {
-        "patient_id": TURNED,
+        "patient_id": ROTATED,
         "pixel_mm": 0.7,
         "thickness_mm": 2.5,
         "z_mm": np.arange(-340, -100, 2.5),

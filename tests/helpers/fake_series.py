@@ -21,7 +21,7 @@ MARGIN_MM = 10.0
 
 
 def write_slabs(folder: Path, series: pd.DataFrame, tables: dict[str, Path]) -> dict[str, Path]:
-    """Write DICOM slices with a ramp of values, at their real places around the contours.
+    """Write DICOM slices with a ramp of values, at their real positions around the contours.
 
     Args:
         folder: Gets a folder for each series.

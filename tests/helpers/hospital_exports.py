@@ -1,4 +1,4 @@
-"""One small chest in all the ways that hospitals and converters export it, with the right answers.
+"""One small chest in all the ways that hospitals and converters export it, with known results.
 
 The chest is a function of the place in the patient, so it can be sliced in any direction.
 """
@@ -216,7 +216,7 @@ def write_multi_frame(path: Path) -> Path:
     return path
 
 
-def _turned(degrees: float, start: FloatArray, towards: FloatArray) -> FloatArray:
+def _rotated(degrees: float, start: FloatArray, towards: FloatArray) -> FloatArray:
     """Return the unit vector `start` (3,), rotated towards a perpendicular one."""
     return np.cos(np.radians(degrees)) * start + np.sin(np.radians(degrees)) * towards
 
@@ -556,8 +556,8 @@ def decubitus(folder):
 
 
 @read()
-def turned_by_45_degrees(folder):
-    write_slices(folder, right=_turned(45, LEFT, BACK), down=_turned(45, BACK, -LEFT))
+def rotated_by_45_degrees(folder):
+    write_slices(folder, right=_rotated(45, LEFT, BACK), down=_rotated(45, BACK, -LEFT))
 
 
 @read("aren't axial")
@@ -572,7 +572,7 @@ def sagittal_series(folder):
 
 @read("shifted upright")
 def gantry_tilt(folder):
-    write_slices(folder, down=_turned(15, BACK, HEAD))
+    write_slices(folder, down=_rotated(15, BACK, HEAD))
 
 
 @read("2.5 to 5 mm apart, and were interpolated")
@@ -712,7 +712,7 @@ def slice_spacing_lost(folder):
     return save(nifti(affine=affine), folder)
 
 
-@refused("its geometry can't be true: voxels of 0.005 x 0.005 x 0.005 mm")
+@refused("its geometry is impossible: voxels of 0.005 x 0.005 x 0.005 mm")
 def metres_called_millimetres(folder):
     return save(nifti(affine=np.diag([0.001, 0.001, 0.001, 1]) @ true_affine()), folder)
 

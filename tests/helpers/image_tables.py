@@ -13,7 +13,7 @@ from dicom_factory import SERIES_UID
 from quorum.core.table_schemas import Column, column_names, load_schema
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.listing import write_listing
-from quorum.data.samples.sample import ListedSample, Place
+from quorum.data.samples.sample import ListedSample, Position
 from quorum.images.settings import ImageChecksConfig
 
 PIXEL_SPACING_MM = 0.7
@@ -85,7 +85,7 @@ def listed_nodule(
     sample_id: str, low_z_mm: float, high_z_mm: float, series_uid: str = SERIES_UID
 ) -> ListedSample:
     """Return a nodule in rows and columns 3 to 6 of a series, between two z."""
-    place = Place(
+    position = Position(
         center_z_mm=(low_z_mm + high_z_mm) / 2,
         min_z_mm=low_z_mm,
         max_z_mm=high_z_mm,
@@ -94,7 +94,7 @@ def listed_nodule(
         min_column=3,
         max_column=6,
     )
-    return ListedSample(sample_id, "P1", series_uids=(series_uid,), place=place)
+    return ListedSample(sample_id, "P1", series_uids=(series_uid,), position=position)
 
 
 def run_check(

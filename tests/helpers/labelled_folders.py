@@ -142,7 +142,7 @@ def sizes_of(description) -> list[dict[str, int]]:
     return [
         {
             name: sum(mask.num_voxels for mask in drawn.values())
-            for name, drawn in read_masks(case, description.root).drawn.items()
+            for name, drawn in read_masks(case, description.root).by_structure.items()
             if drawn
         }
         for case in description.cases

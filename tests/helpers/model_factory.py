@@ -21,7 +21,7 @@ from quorum.config.augmentation import PROBABILITY_KEYS
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
-from quorum.data.samples.grid import PLACES, marked_places
+from quorum.data.samples.grid import FOREGROUND_LOCATIONS, foreground_locations
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.images.geometry import Geometry
@@ -250,7 +250,11 @@ def _write_images(
     patients = [f"p{number}" for number in range(NUM_FOLDS)]
     structures = ["liver", "tumour"]
     with ShardWriter(
-        path, spacing_mm=spacing_mm, shape_vox=shape, structures=structures, fields=(PLACES,)
+        path,
+        spacing_mm=spacing_mm,
+        shape_vox=shape,
+        structures=structures,
+        fields=(FOREGROUND_LOCATIONS,),
     ) as writer:
         for number, patient in enumerate(patients):
             readers = _liver_and_tumour(shape, number)
@@ -264,7 +268,7 @@ def _write_images(
                 masks=LabelMap.from_readers(readers),
                 num_readers=2,
                 geometry=Geometry.regular(shape, spacing_mm),
-                labels={"places": marked_places(LabelMap.from_readers(readers))},
+                labels={"places": foreground_locations(LabelMap.from_readers(readers))},
             )
             writer.add(sample)
     parts = [f"fold{number}" for number in range(NUM_FOLDS)]

@@ -65,22 +65,22 @@ def disc(radius_px: int) -> np.ndarray:
     return np.hypot(y, x) < radius_px
 
 
-def kohl_pictures(part: str, num_patients: int) -> dict[str, np.ndarray]:
-    """Return the pictures (y, x) of one part by their paths. Each patient has two crops."""
-    pictures = {}
+def kohl_images(part: str, num_patients: int) -> dict[str, np.ndarray]:
+    """Return the images (y, x) of one part by their paths. Each patient has two crops."""
+    images = {}
     for number in range(num_patients):
         for crop in ("z-105.0_c0", "z-107.5_c1"):
             name = f"LIDC-IDRI-{number:04d}/{crop}"
-            pictures[f"{part}/images/{name}.png"] = np.uint8(255) * disc(LESION_RADII_PX[0])
+            images[f"{part}/images/{name}.png"] = np.uint8(255) * disc(LESION_RADII_PX[0])
             for reader, radius_px in enumerate(LESION_RADII_PX):
-                pictures[f"{part}/gt/{name}_l{reader}.png"] = np.uint8(255) * disc(radius_px)
-    return pictures
+                images[f"{part}/gt/{name}_l{reader}.png"] = np.uint8(255) * disc(radius_px)
+    return images
 
 
-def write_png_archive(path: Path, pictures: dict[str, np.ndarray]) -> None:
-    """Write pictures by their paths into a tar archive, compressed if its name ends in `.gz`."""
+def write_png_archive(path: Path, images: dict[str, np.ndarray]) -> None:
+    """Write images by their paths into a tar archive, compressed if its name ends in `.gz`."""
     with tarfile.open(path, "w:gz" if path.suffix == ".gz" else "w") as archive:
-        for name, pixels in pictures.items():
+        for name, pixels in images.items():
             stream = io.BytesIO()
             Image.fromarray(pixels).save(stream, "PNG")
             member = tarfile.TarInfo(name)

@@ -67,7 +67,8 @@ def make_scans(count: int) -> MemoryStore:
     """Return `count` scans of 40³ voxels of lung, each with one ball at a random place.
 
     As in a detection data set, `label_map` is the mask of the lungs: here, all voxels. The columns
-    are `DETECTION_FIELDS`, `PLACES` and the common ones. A box is z0 y0 x0 z1 y1 x1 [voxels].
+    are `DETECTION_FIELDS`, `FOREGROUND_LOCATIONS` and the common ones.
+    A box is z0 y0 x0 z1 y1 x1 [voxels].
     """
     rng = np.random.default_rng(0)
     shape = (_SCAN_SIDE,) * 3

@@ -73,10 +73,10 @@ def test_flipping_keeps_every_voxel_where_it_is():
     # `FLIPPED` reverses x and y; the flips are listed as z, y, x.
     assert geometry.canonical_flips() == (False, True, True)
     array = generator.integers(0, 1000, geometry.shape)
-    turned = flip_array(array, geometry.canonical_flips())
+    flipped = flip_array(array, geometry.canonical_flips())
     for index in [(0, 0, 0), (4, 5, 6), (2, 1, 3)]:
         new_index = np.round(canonical.lps_to_index(geometry.index_to_lps(index))).astype(int)
-        assert turned[tuple(new_index)] == array[index]
+        assert flipped[tuple(new_index)] == array[index]
 
 
 def test_flipping_twice_restores_the_geometry():

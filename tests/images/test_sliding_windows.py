@@ -64,7 +64,7 @@ def test_the_result_is_monais():
         IMAGE[None, :1], window_vox, 1, network, overlap=0.25, roi_weight_map=weights
     )
     in_numpy = stitch_volume(
-        lambda one: one[0] * one.mean() ** 4, IMAGE[0].numpy(), window_vox, 0.25
+        lambda crop: crop[0] * crop.mean() ** 4, IMAGE[0].numpy(), window_vox, 0.25
     )
     np.testing.assert_allclose(in_numpy, expected[0, 0], atol=1e-6)
 

@@ -61,13 +61,13 @@ def test_a_weight_of_two_counts_like_a_repeated_nodule():
     """The first row of weights is the data as they are; the second counts nodule 1 twice."""
     is_true = np.array([False, False, True, True])
     probability = np.array([0.1, 0.6, 0.4, 0.9])
-    is_called = probability >= 0.5
+    is_predicted = probability >= 0.5
     weights = np.array([[1, 1, 1, 1], [1, 2, 1, 1]])
-    measures = measure_class(is_true, probability, is_called, weights)
+    measures = measure_class(is_true, probability, is_predicted, weights)
     assert np.isnan(measures.pop("calibration_error")).all(), "no bin has two nodules"
 
     rows = [0, 1, 1, 2, 3]
-    repeated = measure_class(is_true[rows], probability[rows], is_called[rows], np.ones((1, 5)))
+    repeated = measure_class(is_true[rows], probability[rows], is_predicted[rows], np.ones((1, 5)))
     for name, (_, weighted) in measures.items():
         assert weighted == pytest.approx(repeated[name][0]), name
 
@@ -162,10 +162,10 @@ def test_the_confusion_matrix_counts_a_missed_nodule():
     assert matrix.loc[("suspicious", "not suspicious"), "num_scores"] == 1
 
 
-def pooled_summary(classes, target, probabilities, is_called, *, is_exclusive):
+def pooled_summary(classes, target, probabilities, is_predicted, *, is_exclusive):
     """Return the pooled rows by class and measure, for one patient per sample."""
     names = [f"case{number}" for number in range(len(target))]
-    scores = score_table(names, classes, target, probabilities, is_called)
+    scores = score_table(names, classes, target, probabilities, is_predicted)
     scores = scores.assign(patient_id=scores["sample_id"], fold=0, seed=0)
     summary = summarize(scores, resamples=100, seed=0, is_exclusive=is_exclusive)
     return summary[summary["fold"].isna()].set_index(["class", "measure"])
@@ -177,19 +177,21 @@ def test_the_measures_of_grades_are_those_of_scikit_learn_and_have_intervals():
     truth = generator.choice(grades, 80)
     target = (truth[:, None] == grades).astype(float)
     probabilities = 0.2 * target + 0.8 * generator.dirichlet(np.ones(4), 80)
-    called = grades[probabilities.argmax(1)]
-    is_called = called[:, None] == grades
-    rows = pooled_summary(grades.astype(str), target, probabilities, is_called, is_exclusive=True)
+    predicted = grades[probabilities.argmax(1)]
+    is_predicted = predicted[:, None] == grades
+    rows = pooled_summary(
+        grades.astype(str), target, probabilities, is_predicted, is_exclusive=True
+    )
     expected = {
-        ("all", "accuracy"): metrics.accuracy_score(truth, called),
-        ("all", "balanced_accuracy"): metrics.balanced_accuracy_score(truth, called),
-        ("all", "weighted_kappa"): metrics.cohen_kappa_score(truth, called, weights="quadratic"),
+        ("all", "accuracy"): metrics.accuracy_score(truth, predicted),
+        ("all", "balanced_accuracy"): metrics.balanced_accuracy_score(truth, predicted),
+        ("all", "weighted_kappa"): metrics.cohen_kappa_score(truth, predicted, weights="quadratic"),
         ("all", "auroc"): metrics.roc_auc_score(target, probabilities),
-        ("7", "sensitivity"): metrics.recall_score(truth == 7, called == 7),
-        ("7", "specificity"): metrics.recall_score(truth != 7, called != 7),
-        ("7", "ppv"): metrics.precision_score(truth == 7, called == 7),
-        ("7", "npv"): metrics.precision_score(truth != 7, called != 7),
-        ("7", "balanced_accuracy"): metrics.balanced_accuracy_score(truth == 7, called == 7),
+        ("7", "sensitivity"): metrics.recall_score(truth == 7, predicted == 7),
+        ("7", "specificity"): metrics.recall_score(truth != 7, predicted != 7),
+        ("7", "ppv"): metrics.precision_score(truth == 7, predicted == 7),
+        ("7", "npv"): metrics.precision_score(truth != 7, predicted != 7),
+        ("7", "balanced_accuracy"): metrics.balanced_accuracy_score(truth == 7, predicted == 7),
         ("7", "calibration_in_the_large"): probabilities[:, 1].mean() - (truth == 7).mean(),
     }
     for key, value in expected.items():

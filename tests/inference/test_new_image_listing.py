@@ -18,7 +18,7 @@ from quorum.inference.preparation import with_channels
 
 
 def write(root, *paths):
-    """Write noisy pictures, or masks if they are called seg or liver."""
+    """Write noisy 2D images, or masks if they are called seg or liver."""
     for path in paths:
         pixels = np.random.default_rng(list(path.encode())).integers(1, 255, (24, 24), np.uint8)
         if "seg" in path or "liver" in path:
@@ -55,10 +55,14 @@ def files_by_case(root, model, patterns=()):
 def test_named_channels_are_found_although_one_name_holds_another(tmp_path, layout, name):
     channels = ["T1", "CT1", "T1_post"]
     for case in ("p1", "p2"):
-        write(tmp_path, *(layout.format(case=case, channel=one.lower()) for one in channels))
-    found = files_by_case(tmp_path, model_of(*channels))
-    assert len(found) == 2
-    assert found[name] == [layout.format(case="p1", channel=one.lower()) for one in channels]
+        write(
+            tmp_path, *(layout.format(case=case, channel=channel.lower()) for channel in channels)
+        )
+    listed_files = files_by_case(tmp_path, model_of(*channels))
+    assert len(listed_files) == 2
+    assert listed_files[name] == [
+        layout.format(case="p1", channel=channel.lower()) for channel in channels
+    ]
 
 
 def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_path, caplog):
@@ -74,8 +78,8 @@ def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_pa
 
     caplog.clear()
     (tmp_path / "quorum.yaml").write_text("channels: {T1: relative, CT1: relative}")
-    found = files_by_case(tmp_path, model)
-    assert found["t1_first"] == ["t1_first_0001.png", "t1_first_0000.png"]
+    listed_files = files_by_case(tmp_path, model)
+    assert listed_files["t1_first"] == ["t1_first_0001.png", "t1_first_0000.png"]
     assert not caplog.text
 
 
@@ -203,8 +207,8 @@ def test_a_series_that_the_pattern_of_training_misses_is_listed_as_excluded(tmp_
     for number, folder in enumerate(["p1/t2", "p2/T2_tse"]):
         write_series(tmp_path / folder, range(3), Modality="MR", SeriesInstanceUID=f"1.2.{number}")
     legend = Legend((Channel("MR", "relative"),), image_patterns={"{case}/t2/*": ""})
-    found, missed = list_images(tmp_path, model_of(legend=legend))
-    assert (found.name, found.dropped) == ("p1", None)
+    matched, missed = list_images(tmp_path, model_of(legend=legend))
+    assert (matched.name, matched.dropped) == ("p1", None)
     assert missed.name.startswith("p2/T2_tse/")
     assert "--pattern" in missed.dropped.detail
 
@@ -229,7 +233,7 @@ def test_one_file_with_another_order_of_channels_is_excluded_in_any_letter_case(
     assert "its one file has t1, t2" in case.dropped.detail
 
 
-def test_a_new_image_gets_the_grid_of_the_channel_that_was_drawn_on(tmp_path):
+def test_a_new_image_gets_the_grid_of_the_channel_that_was_labelled(tmp_path):
     rng = np.random.default_rng(0)
     mask = np.pad(np.ones((2, 8, 8), np.uint8), [(1, 1), (6, 6), (6, 6)])
     for case in ("old/p1", "old/p2", "new/p3"):

@@ -42,7 +42,7 @@ from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import MemoryStore
@@ -124,7 +124,7 @@ def test_a_crop_is_that_of_training():
     arrays = {"image": torch.from_numpy(HU)[None, None], "coverage": torch.tensor(coverage[None])}
     store = MemoryStore(["a"], arrays, {"coverage_box": torch.tensor([[1, 3, 0, 7, 25, 15]])})
     start = (-2, 1, 9)
-    trained_on = crop_batch(store, plain_draw([0], [start]), (8, 16, 16), RUN.settings).inputs
+    trained_on = crop_batch(store, fixed_spec([0], [start]), (8, 16, 16), RUN.settings).inputs
     crop = NetworkImage(HU[None], coverage).crop(start, (8, 16, 16))
     np.testing.assert_allclose(
         np.interp(crop, RUN.settings.intensity_window, (-1, 1)), trained_on[0], atol=1e-6
@@ -243,7 +243,7 @@ def cut_short(proto):
 
 
 def flip_a_weight(proto):
-    weight = max(proto.graph.initializer, key=lambda one: len(one.raw_data))
+    weight = max(proto.graph.initializer, key=lambda tensor: len(tensor.raw_data))
     weight.raw_data = bytes([weight.raw_data[0] ^ 1]) + weight.raw_data[1:]
     return proto.SerializeToString()
 
@@ -437,10 +437,10 @@ def test_models_with_another_order_of_channels_are_not_applied_together():
         Predictor(ensemble("T1", "T2"), ensemble("T2", "T1"), ())
 
 
-def test_an_array_with_one_channel_last_is_a_picture():
-    given = from_array(HU[0, :, :, None], None, num_channels=1)
-    assert given.axes.is_2d
-    assert np.array_equal(given.values, HU[None, :1])
+def test_an_array_with_one_channel_last_is_a_2d_image():
+    in_memory = from_array(HU[0, :, :, None], None, num_channels=1)
+    assert in_memory.axes.is_2d
+    assert np.array_equal(in_memory.values, HU[None, :1])
 
 
 def test_an_ensemble_knows_the_images_of_all_its_runs():

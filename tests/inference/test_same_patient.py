@@ -38,7 +38,7 @@ STORED_AXES = st.tuples(st.permutations([0, 1, 2]), st.tuples(*[st.booleans()] *
 AS_IT_IS = ((0, 1, 2), (False, False, False))
 
 
-def turned(direction, axes: str, *angles_deg):
+def rotated(direction, axes: str, *angles_deg):
     return Rotation.from_euler(axes, angles_deg, degrees=True).as_matrix() @ direction
 
 
@@ -77,7 +77,7 @@ def make_samples(folder: Path, directions, spacing_mm=THICK_MM, grid_mm=None):
 
 
 class ShiftingNetwork(Networks):
-    """Finds what is bright, but moves it, so that a turned or mirrored input gives other masks."""
+    """Finds what is bright, but moves it, so that a rotated or mirrored input gives other masks."""
 
     def predict(self, crops):
         moved = ndimage.shift(crops, (0, 0, 0, 1, 3), order=0)
@@ -112,7 +112,7 @@ PLANES = {
     "axial": (AXIAL, THICK_MM),
     "sagittal": (SAGITTAL, THICK_MM),
     # At 45 degrees to the patient's axes both across the slices and within them.
-    "oblique": (turned(SAGITTAL, "xz", 45, 45), THICK_MM),
+    "oblique": (rotated(SAGITTAL, "xz", 45, 45), THICK_MM),
 }
 
 
@@ -123,7 +123,7 @@ def samples_of(tmp_path_factory):
     @functools.cache
     def make(plane):
         direction, spacing_mm = PLANES[plane]
-        directions = [turned(direction, "xyz", tilt, -tilt, tilt) for tilt in (-3, 0, 3)]
+        directions = [rotated(direction, "xyz", tilt, -tilt, tilt) for tilt in (-3, 0, 3)]
         grid_mm = (spacing_mm[0], 1.5, 1.5)
         return make_samples(tmp_path_factory.mktemp("study"), directions, spacing_mm, grid_mm)
 
@@ -174,7 +174,7 @@ def test_the_masks_are_the_same(
 
     margins = [(0, 0), (border, 0), (border, border)]
     changed = np.pad(values * np.float32(gain), margins)
-    image = as_image(changed, turned(direction, "xyz", *tilts_deg), spacing_mm, stored_axes)
+    image = as_image(changed, rotated(direction, "xyz", *tilts_deg), spacing_mm, stored_axes)
     labels, warnings = predict_file(predictor, image, folder / name, stored_axes)
     np.testing.assert_array_equal(labels, np.pad(plain_labels, margins))
     assert not warnings
@@ -196,8 +196,10 @@ def test_a_series_gives_the_masks_of_its_volume(study, tmp_path):
         ).save_as(made(tmp_path / "series" / f"{name}.dcm"))
     (written,) = predictor.predict(tmp_path / "series").write(tmp_path, "new", dicom="none")
     image = as_image(values, direction, spacing_mm)
-    found = sitk.Resample(sitk.ReadImage(written), image, interpolator=sitk.sitkNearestNeighbor)
-    np.testing.assert_array_equal(sitk.GetArrayFromImage(found), predictor.predict(image).labels)
+    resampled = sitk.Resample(sitk.ReadImage(written), image, interpolator=sitk.sitkNearestNeighbor)
+    np.testing.assert_array_equal(
+        sitk.GetArrayFromImage(resampled), predictor.predict(image).labels
+    )
 
 
 def test_more_air_or_less_of_the_body_hardly_changes_the_probabilities(study):
@@ -238,11 +240,11 @@ def test_training_and_prediction_see_all_patients_alike(study, tmp_path):
     ],
 )
 def test_an_unusual_image_gets_a_warning(study, change, warning):
-    (found,) = study[0].predict(change(patient(100)[0])).warnings
-    assert warning in found
+    (message,) = study[0].predict(change(patient(100)[0])).warnings
+    assert warning in message
 
 
-def test_a_stray_training_image_does_not_widen_what_is_usual():
+def test_an_outlying_training_image_does_not_widen_what_is_usual():
     grids = [Geometry.regular((depth, 36, 42), THICK_MM) for depth in range(6, 15)]
     images = [[Intensities(0, median, 1000)] for median in range(300, 390, 10)]
     usual = TrainingDomain.of(grids, images, Legend())
@@ -261,7 +263,7 @@ def test_a_case_warns_of_what_was_assumed_about_its_files(study, tmp_path):
 
 
 def test_slices_on_either_side_of_45_degrees_keep_their_pixels(tmp_path):
-    directions = [turned(SAGITTAL, "xz", *angles) for angles in [(43, 47), (47, 43)] * 2]
+    directions = [rotated(SAGITTAL, "xz", *angles) for angles in [(43, 47), (47, 43)] * 2]
     samples = make_samples(tmp_path, directions)
     assert samples.spacing_zyx_mm == THICK_MM
     assert all(np.array_equal(samples.readers(k), samples.readers(0)) for k in range(4))

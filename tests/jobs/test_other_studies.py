@@ -24,12 +24,14 @@ def call_of(*settings: str, study: str | None = None) -> SnakemakeCall:
 def sources_of(*settings: str, study: str | None = None) -> dict:
     """Return the source of each other study, by the name of its results folder."""
     studies = call_of(*settings, study=study).load_study().other_studies()
-    return {each.config.results.name: each.config.source for each in studies}
+    return {needed.config.results.name: needed.config.source for needed in studies}
 
 
 def needed_calls(*flags: str, study: str) -> dict[str, SnakemakeCall]:
     call = SnakemakeCall.build(flags, study=study)
-    return {each.config.results.name: first for each, first in call.needed_calls(call.load_study())}
+    return {
+        needed.config.results.name: first for needed, first in call.needed_calls(call.load_study())
+    }
 
 
 def test_needed_studies_run_in_order_and_only_as_far_as_they_are_needed():
@@ -56,7 +58,9 @@ def test_a_mirror_serves_needed_studies_and_those_of_papers():
     source = f"source={{endpoint: '{MIRROR}', index: other.parquet}}"
     sources = sources_of(source, "papers=[recipe2021]", study="pretrained_lungs")
     assert list(sources) == ["pretrained_detector", "recipe2021"]
-    assert {(each.endpoint, each.index) for each in sources.values()} == {(MIRROR, "other.parquet")}
+    assert {(source.endpoint, source.index) for source in sources.values()} == {
+        (MIRROR, "other.parquet")
+    }
 
 
 @pytest.mark.parametrize("kind", ["tcia", "medmnist"])

@@ -59,15 +59,17 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
         paths = write_series(tmp_path / "made" / uid, [0.0, 1.0, 2.0], **tags)
         masks.mkdir()
         if is_new:
-            drawn = make_seg(paths, MASK, masks.name, StudyInstanceUID=f"{uid}.1")
+            mask_dataset = make_seg(paths, MASK, masks.name, StudyInstanceUID=f"{uid}.1")
         else:
             # 20 x 10 pixels in the slice at z = 1 mm, as many as MASK has. Pixels are 0.7 mm wide,
             # and the first one lies at (-20, -30) mm.
             corners_px = np.array([(4.5, 9.5), (24.5, 9.5), (24.5, 19.5), (4.5, 19.5)])
             corners_mm = corners_px * 0.7 - (20, 30)
-            drawn = make_rtstruct(uid, corners_mm.round(2).tolist(), 1.0, "GTV-1")
-            drawn.update(tags | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"})
-        drawn.save_as(masks / "masks.dcm", enforce_file_format=True)
+            mask_dataset = make_rtstruct(uid, corners_mm.round(2).tolist(), 1.0, "GTV-1")
+            mask_dataset.update(
+                tags | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"}
+            )
+        mask_dataset.save_as(masks / "masks.dcm", enforce_file_format=True)
     collection = ENTRY["collection"] if is_new else "nsclc_radiomics"
     with public_collection(tmp_path / "made", collection) as source:
         if is_new:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from publisher import kohl_pictures, serve_folder, write_medmnist, write_png_archive
+from publisher import kohl_images, serve_folder, write_medmnist, write_png_archive
 from workflow_copy import (
     ON_SIMULATED_GPU,
     change,
@@ -74,7 +74,7 @@ def test_the_probabilistic_unet_runs_from_its_download_to_its_figures(project, t
     """With the whole network, for one step of one crop."""
     published = tmp_path_factory.mktemp("published")
     for part in ("train", "val", "test"):
-        write_png_archive(published / f"{part}.tar.gz", kohl_pictures(part, num_patients=1))
+        write_png_archive(published / f"{part}.tar.gz", kohl_images(part, num_patients=1))
     path = project / "config/papers/kohl2019.yaml"
     change(path, {"protocol": {"num_steps": 1, "batch_size": 1}})
     with serve_folder(published) as url:

@@ -15,7 +15,7 @@ from quorum.results.new_images.predictors import load_predictor
 
 
 @pytest.mark.parametrize(
-    ("given", "is_probe", "folds", "num_final"),
+    ("overrides", "is_probe", "folds", "num_final"),
     [
         ({}, True, (0, 1, 2, 3, 4), 1),
         ({"train_model": {"start_from": {"weights": "my.safetensors"}}}, True, (0, 1, 2, 3, 4), 1),
@@ -26,12 +26,12 @@ from quorum.results.new_images.predictors import load_predictor
     ],
 )
 def test_a_cross_validated_probe_is_the_default(
-    tmp_path, monkeypatch, given, is_probe, folds, num_final
+    tmp_path, monkeypatch, overrides, is_probe, folds, num_final
 ):
     monkeypatch.chdir(tmp_path)
     folder_per_class(tmp_path / "mine")
     source = {"kind": "folder", "root": "mine"}
-    study = Study.from_config({"source": source, "experiments": ["classes"], **given})
+    study = Study.from_config({"source": source, "experiments": ["classes"], **overrides})
     assert study.experiment("classes").settings.is_linear_probe == is_probe
     assert study.folds_of("classes") == folds
     assert len(RunInputs(study).final_probes()) == num_final

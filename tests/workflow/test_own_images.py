@@ -60,7 +60,7 @@ def test_the_study_full_trains_both_masks_and_classes_with_its_budget(tmp_path):
     table_of_two_readers(tmp_path)
     full = load_yaml(ROOT / "config/studies/full.yaml")
     study = Study.from_config(full | {"source": {"kind": "folder", "root": str(tmp_path)}})
-    budgets = {each.name: each.settings.budget for each in study.experiments()}
+    budgets = {experiment.name: experiment.settings.budget for experiment in study.experiments()}
     assert budgets == dict.fromkeys(("unet", "classes"), full["train_model"]["budget"])
 
 

@@ -34,8 +34,8 @@ def test_a_second_round_learns_from_a_predicted_mask_and_from_skipped_slices(pro
         save(data / f"masks/c{number}.nii.gz", LABELS)
 
     printed = train(project, data)
-    assert f"masks of undrawn images: {results / 'preview_masks/index.html'}" in printed
-    assert "once 10 images are drawn" in printed
+    assert f"masks of unlabelled images: {results / 'preview_masks/index.html'}" in printed
+    assert "once 10 images are labelled" in printed
     assert "--config 'run_folds=[0, 1, 2, 3, 4]'" in printed
     assert "every image (3)" in printed
     assert "Dice" not in printed
@@ -44,8 +44,8 @@ def test_a_second_round_learns_from_a_predicted_mask_and_from_skipped_slices(pro
 
     run(project, "predict", data / "images", "--models", results, "--out-folder", "predictions")
     shutil.copy(project / "predictions/masks/c3.nii.gz", data / "masks")
-    is_drawn = np.arange(len(LABELS))[:, None, None] % 2
-    save(data / "masks/c4.nii.gz", (LABELS * is_drawn).astype(np.uint8))
+    is_labelled = np.arange(len(LABELS))[:, None, None] % 2
+    save(data / "masks/c4.nii.gz", (LABELS * is_labelled).astype(np.uint8))
     (data / "quorum.yaml").write_text("empty_slices: not_drawn")
 
     printed = train(project, data)

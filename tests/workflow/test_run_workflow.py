@@ -31,14 +31,14 @@ import sys
 sys.path.insert(0, "scripts")
 from pathlib import Path
 from quorum.jobs.hooks import end_on_sigterm
-from quorum.jobs.locks import sign_in
+from quorum.jobs.locks import register_run
 
 
 configfile: "config/config.yaml"
 
 
 onstart:
-    sign_in([Path("other" if "pathvars" in config else "results")])
+    register_run([Path("other" if "pathvars" in config else "results")])
     end_on_sigterm()
 
 

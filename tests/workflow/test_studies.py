@@ -91,9 +91,9 @@ def test_a_study_plans_the_training_of_the_study_that_it_needs(project, name):
     provide_empty_data(project)
     result = quorum(project, "train", "-n", "--configfile", study_file(project, name))
     assert result.returncode == 0, result.stdout
-    needed, _, own = result.stdout.partition("this study: ")
+    needed, _, study_plan = result.stdout.partition("this study: ")
     assert "rule train_model:" in needed
-    assert "rule train_model:" in own
+    assert "rule train_model:" in study_plan
 
 
 @pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", "full"}))

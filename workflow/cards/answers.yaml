@@ -69,8 +69,8 @@ preprocessing:
 subsets:
   section: training
   text: >-
-    {% for each in facts.networks %}
-    {{ each.name }}: crops of {{ each.settings|crops }}.
+    {% for experiment in facts.networks %}
+    {{ experiment.name }}: crops of {{ experiment.settings|crops }}.
     {% endfor %}
 
 anonymous:
@@ -148,8 +148,8 @@ sample_size:
 model:
   section: training
   text: >-
-    {% for each in facts.experiments %}
-    {{ each.name }}: {{ 'network' if each.is_network else 'baseline' }} {{ each.model_label }}.
+    {% for experiment in facts.experiments %}
+    {{ experiment.name }}: {{ 'network' if experiment.is_network else 'baseline' }} {{ experiment.model_label }}.
     {% endfor %}
 
 software:
@@ -160,18 +160,18 @@ software:
 initialization:
   section: training
   text: >-
-    {% for each in facts.main_networks %}{{ each.name }}: {{ each.settings|start }}. {% endfor %}
+    {% for experiment in facts.main_networks %}{{ experiment.name }}: {{ experiment.settings|start }}. {% endfor %}
     Seeds: {{ facts.seeds|join(', ') }}.
 
 training:
   section: training
   text: >-
-    {% for each in facts.main_networks %}{{ each.name }}: {{ each.settings|training }} {% endfor %}
+    {% for experiment in facts.main_networks %}{{ experiment.name }}: {{ experiment.settings|training }} {% endfor %}
 
 selection:
   section: training
   text: >-
-    {% for each in facts.main_networks %}{{ each.name }}: {{ each.settings|choice }} {% endfor %}
+    {% for experiment in facts.main_networks %}{{ experiment.name }}: {{ experiment.settings|choice }} {% endfor %}
 
 ensemble:
   section: answer
@@ -230,8 +230,8 @@ internal:
     Of {{ study.split_patients.num_folds }} folds, {{ facts.folds|length }}
     {{ 'was held out' if facts.folds|length == 1 else 'were held out in turn' }}, with
     {{ facts.seeds|length|counted('seed') }}.
-    {% for each in facts.experiments if each.folds != facts.folds %}
-    For {{ each.name }}, all folds were held out in turn.
+    {% for experiment in facts.experiments if experiment.folds != facts.folds %}
+    For {{ experiment.name }}, all folds were held out in turn.
     {% endfor %}
 
 external:
@@ -250,9 +250,9 @@ demographics:
 performance:
   section: answer
   text: >-
-    {% for each in facts.results %}
-    {{ each.table.caption }}{{ ', on %s' % each.counts if each.counts }}:
-    {% for row in each.table.rows %}
+    {% for answer in facts.results %}
+    {{ answer.table.caption }}{{ ', on %s' % answer.counts if answer.counts }}:
+    {% for row in answer.table.rows %}
     {{ row.name }} {{ row|mean }}{{ '.' if loop.last else ';' }}
     {% endfor %}
     {% endfor %}
@@ -268,8 +268,8 @@ precision:
 failures:
   section: failures
   text: >-
-    {% for each in facts.segmentations if each.percent_missed is not none %}
-    {{ each.name }} missed {{ each.percent_missed|percent }} of the {{ terms.samples }} (IoU with
+    {% for experiment in facts.segmentations if experiment.percent_missed is not none %}
+    {{ experiment.name }} missed {{ experiment.percent_missed|percent }} of the {{ terms.samples }} (IoU with
     the reference below 0.1).
     {% endfor %}
   gap: describe the kinds of errors
@@ -309,8 +309,8 @@ involvement:
 predictors:
   section: samples
   text: >-
-    {% for each in facts.experiments %}
-    {{ each.name }}: {{ ([each.settings.inputs] + each.settings.clinical|list)|join(', ') }}.
+    {% for experiment in facts.experiments %}
+    {{ experiment.name }}: {{ ([experiment.settings.inputs] + experiment.settings.clinical|list)|join(', ') }}.
     {% endfor %}
 
 predictor_assessors:
@@ -325,8 +325,8 @@ updating:
 imbalance:
   section: training
   text: >-
-    {% for each in facts.main_networks if each in facts.segmentations %}
-    The loss of {{ each.name }} is {{ each.settings|losses }}.
+    {% for experiment in facts.main_networks if experiment in facts.segmentations %}
+    The loss of {{ experiment.name }} is {{ experiment.settings|losses }}.
     {% endfor %}
 
 fairness:
@@ -364,24 +364,24 @@ meta:
 parameters:
   section: training
   text: >-
-    {% for each in facts.experiments %}
-    {{ each.name }}: {{ each.num_parameters|counted('parameter') }}.
+    {% for experiment in facts.experiments %}
+    {{ experiment.name }}: {{ experiment.num_parameters|counted('parameter') }}.
     {% endfor %}
 
 regularization:
   section: training
   text: >-
-    {% for each in facts.main_networks %}
-    Augmentation and regularisation of {{ each.name }}:
-    {{ each.settings|regularization(samples.image_unit) }}.
+    {% for experiment in facts.main_networks %}
+    Augmentation and regularisation of {{ experiment.name }}:
+    {{ experiment.settings|regularization(samples.image_unit) }}.
     {% endfor %}
 
 execution:
   section: provenance
   text: >-
-    {% for each in facts.experiments %}
-    {{ each.name }}: {{ each.records|sum('total_duration_s')|number(0) }} s of training on
-    {{ each.records[0].hardware.gpu or each.records[0].hardware.processor }}.
+    {% for experiment in facts.experiments %}
+    {{ experiment.name }}: {{ experiment.records|sum('total_duration_s')|number(0) }} s of training on
+    {{ experiment.records[0].hardware.gpu or experiment.records[0].hardware.processor }}.
     {% endfor %}
 
 evaluation_files:

@@ -68,7 +68,7 @@ sample_size:
   text: >-
     All nodules that met the criteria were used
     {%- if study.select_nodules.num_patients %}, of {{ study.select_nodules.num_patients }}
-    patients drawn at random{% endif %}.
+    patients sampled at random{% endif %}.
 
 robustness:
   section: measures

@@ -63,7 +63,7 @@ codes:
     readers: Dice with each single reader
     volume: relative error of the volume
     missed: share of lesions missed
-    invented: share of lesions invented
+    invented: share of false-positive lesions
     hd95: HD95 with single readers
     hausdorff: Hausdorff distance to single readers
   verdict:

@@ -375,7 +375,7 @@ function setUpGallery(cards, table) {
     chosenHeading().removeAttribute("aria-sort");
     sortTable(table, chosenHeading());
   });
-  query("#gallery-turn", HTMLElement).addEventListener("click", () =>
+  query("#gallery-reverse", HTMLElement).addEventListener("click", () =>
     sortTable(table, chosenHeading()),
   );
   moreButton.addEventListener("click", showNextPage);
@@ -401,9 +401,9 @@ class SampleDialog {
   /** @param {HTMLDialogElement} dialog */
   constructor(dialog) {
     this.#dialog = dialog;
-    this.#stepButtons = queryAll("[data-turn]", HTMLButtonElement, dialog);
+    this.#stepButtons = queryAll("[data-step]", HTMLButtonElement, dialog);
     for (const button of this.#stepButtons) {
-      button.addEventListener("click", () => this.#step(Number(button.dataset.turn)));
+      button.addEventListener("click", () => this.#step(Number(button.dataset.step)));
     }
     query("[data-close]", HTMLElement, dialog).addEventListener("click", () => dialog.close());
     dialog.addEventListener("keydown", (event) => {
@@ -424,7 +424,7 @@ class SampleDialog {
     this.#position = Math.max(0, sampleIds.indexOf(sampleId));
     await showCardCopies(query("#dialog-card", HTMLElement), [sampleId]);
     for (const button of this.#stepButtons) {
-      button.disabled = !this.#neighbour(Number(button.dataset.turn));
+      button.disabled = !this.#neighbour(Number(button.dataset.step));
     }
     if (!this.#dialog.open) this.#dialog.showModal();
   }

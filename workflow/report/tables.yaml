@@ -35,8 +35,8 @@ by-group:
     num_samples:
     num_patients:
     consensus_dice consensus_low consensus_high: Dice with the consensus (95 % CI)
-    model_dice: model beside the others
-    reader_dice: '{reader} beside the others'
+    model_dice: model versus the other readers
+    reader_dice: '{reader} versus the other readers'
     difference low high: difference (95 % CI)
     hit_rate: hit rate
 
@@ -65,7 +65,7 @@ checks:
     detail:
 
 classifiers:
-  caption: Each class against all others
+  caption: Each class versus the rest
   meanings_from: classifier_summary
   columns:
     experiment: model
@@ -177,7 +177,7 @@ external-measures:
     num_samples:
 
 external-test:
-  caption: Models from elsewhere and {reader}
+  caption: External models and {reader}
   columns:
     experiment: model
     endpoint: measure
@@ -222,7 +222,7 @@ fifth_reader_sensitivity:
     endpoint: measure
     difference low high: advantage of the model (95 % CI)
     margin: [margin, 2]
-    answer: the interval says
+    answer: result
     num_patients:
 
 issues:
@@ -387,7 +387,7 @@ radiomics-stability:
   columns:
     feature:
     icc low high: [ICC (95 % CI), 2]
-    num_folds: used by the models of so many folds
+    num_folds: folds that use it
 
 rankings:
   caption: Rankings of the test cases
@@ -395,7 +395,7 @@ rankings:
     experiment: model
     ranking:
     aurc: AURC
-    gain low high: over that of agreement (95 % CI)
+    gain low high: AURC minus that of agreement (95 % CI)
     num_worst: worst tenth
     num_worst_found: ['of these, in the first fifth', 1]
     num_cases: '{samples}'
@@ -534,22 +534,22 @@ spread:
     largest:
 
 round-trip:
-  caption: Masks put back on the grids of their files
+  caption: Masks resampled back to their original grids
   columns:
     structure:
     num_samples: '{samples}'
     mean_dice: mean Dice with the file
     min_dice: lowest
     volume_change: ['change of size, %', 1]
-    num_lost_parts: lost parts
+    num_lost_parts: lost components
 
 round-trip-losses:
-  caption: Masks that lost a part, or merged with another structure
+  caption: Masks that lost a connected component, or merged with another structure
   columns:
     sample_id:
     structure:
     round_trip_dice: Dice with the file
-    num_lost_parts: lost parts
+    num_lost_parts: lost components
     merged_with: merged with
 
 reader-pairs:
@@ -648,9 +648,9 @@ worst:
     diameter_mm: ['diameter, {length}', 1]
 
 wrong:
-  caption: Wrong answers of {model}
+  caption: Wrong predictions of {model}
   columns:
     sample_id:
     'true': true class
-    answer:
+    answer: predicted class
     confidence: [probability, 2]

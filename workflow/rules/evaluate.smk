@@ -519,7 +519,7 @@ rule explain_predictions:
 
 
 rule preview_masks:
-    """Show the masks of a model without a score on a few undrawn images."""
+    """Show the masks of a model without a score on a few unlabelled images."""
     input:
         models=RUNS.previewed_models(),
     output:

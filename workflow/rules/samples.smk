@@ -53,7 +53,7 @@ rule make_samples:
 
 
 rule require_samples:
-    """Check that there are samples, and that they keep what their files hold."""
+    """Check that there are samples, and that resampling has preserved their content."""
     input:
         description=rules.list_samples.output.description,
         structure_agreement=DATA.all_shards(
@@ -172,7 +172,7 @@ rule accept_samples:
 
 
 checkpoint digest_samples:
-    """Hash the samples and their split, so that only other contents repeat a training."""
+    """Hash the samples and their split, so that training is only repeated if they change."""
     input:
         rules.accept_samples.output.accepted,
         splits="<results>/split_patients/splits.csv",

@@ -114,7 +114,7 @@ rule extract_features:
     params:
         script=script("extract_features"),
         code=step_code("extract_features"),
-        weights=RUNS.digest_of_own_weights,
+        weights=RUNS.local_weights_digest,
         optional=optional_inputs("start"),
         python=python,
     shell:
@@ -163,7 +163,7 @@ rule train_model:
     params:
         script=script("train_model"),
         code=step_code("train_model"),
-        weights=RUNS.digest_of_own_weights,
+        weights=RUNS.local_weights_digest,
         optional=optional_inputs("slices", "features", "start"),
         plugins=RUNS.plugins_code,
         python=python,

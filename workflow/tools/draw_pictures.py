@@ -129,7 +129,7 @@ def draw_pictures(
     if "report" in shots:
         held_out = _read_held_out(ResultsFolder(runs / _NODULES))
         _draw_gallery(held_out).savefig(out_folder / "nodules.png")
-        example = min(held_out, key=lambda each: abs(each.diameter_mm - _EXAMPLE_DIAMETER_MM))
+        example = min(held_out, key=lambda nodule: abs(nodule.diameter_mm - _EXAMPLE_DIAMETER_MM))
         _draw_fifth_reader(example).savefig(out_folder / "fifth_reader.png")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))

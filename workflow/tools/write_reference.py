@@ -116,7 +116,9 @@ def config_schema() -> JsonSchema:
                 properties[name] = _or_auto(properties[name])
 
     for base, registry in _REGISTRY_BY_BASE.items():
-        by_name = {name: references[each, "validation"] for name, each in registry.all().items()}
+        by_name = {
+            name: references[plugin, "validation"] for name, plugin in registry.all().items()
+        }
         _select_plugin_by_name(definitions[base.__name__], registry.key, by_name)
 
     study = definitions.pop(StudyConfig.__name__)
@@ -254,8 +256,10 @@ def _setting_rows(
         if base := _plugin_base(model, name):
             title = _TITLE_BY_BASE[base]
             link = f"see [{title}](#{title.lower().replace(' ', '-')})"
-            given = default.model_dump(exclude_unset=True) if isinstance(default, base) else None
-            yield key, _as_code(given), link, meaning
+            overrides = (
+                default.model_dump(exclude_unset=True) if isinstance(default, base) else None
+            )
+            yield key, _as_code(overrides), link, meaning
         elif isinstance(default, Settings):
             inner = type(default)
             yield from _setting_rows(inner, inner.model_fields, dict(default), f"{prefix}{name}.")

@@ -1,2 +1,2 @@
-# The classes of any data set, predicted from the image. The study's budget plans the rest.
+# The classes of any data set, predicted from the image. The planner chooses the other settings.
 task: {name: classification, label: class}

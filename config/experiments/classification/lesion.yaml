@@ -1,3 +1,3 @@
-# Diagnosis of a skin lesion, with clinical data. The study's budget plans the rest.
+# Diagnosis of a skin lesion, with clinical data. The planner chooses the other settings.
 task: {name: classification, label: class}
 clinical: [age, sex, place]

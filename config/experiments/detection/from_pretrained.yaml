@@ -7,7 +7,7 @@ flip_axes: [z, y, x]
 target: majority
 batch_size: 4
 has_validation_fold: false
-# Smaller steps and less decay than the network's recipe, which would erase what it starts from.
+# A lower learning rate and weight decay than the network's recipe, to preserve the pretrained weights.
 optimizer: {name: muon, learning_rate: 0.003, weight_decay: 0.01}
 # Batch normalisation tracks the current weights, not their average.
 ema_decay: 0.0

@@ -1,4 +1,4 @@
-# nnU-Net's augmentations, each as often as it changes an image of one channel there.
+# nnU-Net's augmentations, each with its effective probability for a single-channel image.
 rotation: {probability: 0.2}
 scaling: {probability: 0.2}
 blur: {probability: 0.1}

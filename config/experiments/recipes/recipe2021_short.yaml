@@ -1,4 +1,4 @@
-# recipe2021 for a CPU, once with each of its two truths: 1,500 steps of 2 crops, not 20,000 of 8.
+# recipe2021 for a CPU, once with each ground truth: 1,500 steps of 2 crops, not 20,000 of 8.
 sweep: {target: [majority, staple]}
 network: {name: strided_unet, channels: [32, 64, 128, 256], strides: [2, 2, 2], num_res_units: 2, norm: instance}
 crop_vox: [32, 64, 64]

@@ -21,8 +21,8 @@ def hausdorff_distances(
 
     Args:
         masks: With a single slice, they are 2D.
-        lesions: Each mask's `label_lesions`. The maximum ignores what is outside them, so that a
-            stray voxel doesn't decide it.
+        lesions: Each mask's `label_lesions`. The maximum ignores what is outside them, so that an
+            isolated voxel doesn't decide it.
         spacing_mm: Along z, y, x.
         coverage: The voxels that count, as in `GridMask`. Where they end, a mask has no surface.
 

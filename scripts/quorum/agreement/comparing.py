@@ -36,7 +36,7 @@ def compare(
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
         subgroups: A CSV file with the column `case`. Each other column, such as the site, divides
             the cases into subgroups.
-        description: What the folder's files leave open, with the keys of its quorum.yaml.
+        description: What can't be inferred from the files, with the keys of quorum.yaml.
         **settings: As the flags of `quorum compare`, such as `ties` and `margin_dice`.
 
     Returns:
@@ -50,7 +50,7 @@ def compare(
         raise InputError("no folder of readers' masks was named", "masks or ratings", "add one")
     model_folders = {name: Path(path) for name, path in (models or {}).items()}
     _check_folders([Path(folder), *model_folders.values()] if folder else [], out_folder)
-    given_ratings = read_ratings(Path(ratings)) if ratings else None
+    rating_table = read_ratings(Path(ratings)) if ratings else None
     case_columns = read_case_columns(Path(subgroups)) if subgroups else None
 
     source = None
@@ -71,7 +71,7 @@ def compare(
             tables = source.measure(config, out / "consensus" if out else None)
         else:
             tables = as_tables(dict.fromkeys(CASE_TABLES, ()))
-        comparison = summarize(tables, list(model_folders), given_ratings, case_columns, config)
+        comparison = summarize(tables, list(model_folders), rating_table, case_columns, config)
         if out:
             comparison.write(out)
             write_page(comparison, source, config, out)

@@ -31,7 +31,7 @@ _ROUNDING = 1e-6
 
 
 def majority_of_votes(votes: IntArray, num_readers: int, ties: Ties = "inside") -> BoolArray:
-    """Return the majority's mask, from the number of readers who drew each voxel."""
+    """Return the majority's mask, from the number of readers who segmented each voxel."""
     half = num_readers / 2
     return votes >= half if ties == "inside" else votes > half
 
@@ -132,18 +132,18 @@ def consensus_mask(
 
 
 def consensus_table(
-    table: ReaderBits, drawn_by: ReaderBits, staple: FloatArray | None, consensus: float | str
+    table: ReaderBits, labelled_by: ReaderBits, staple: FloatArray | None, consensus: float | str
 ) -> BoolArray:
     """Return the `consensus_mask` for each row of a label map's table: (value, structure).
 
     Args:
         table: The `LabelMap.table`.
-        drawn_by: The bits of those who annotated each structure. If nobody did, it is empty.
+        labelled_by: The bits of those who annotated each structure. If nobody did, it is empty.
         staple: The `staple_table`, if that is the consensus.
         consensus: As in `consensus_mask`.
     """
     is_inside = np.zeros(table.shape, bool)
-    for structure, bits in enumerate(drawn_by.tolist()):
+    for structure, bits in enumerate(labelled_by.tolist()):
         if bits:
             probability = None if staple is None else staple[:, structure]
             is_inside[:, structure] = consensus_mask(
@@ -185,19 +185,19 @@ def count_patterns(readers: ReaderBits) -> tuple[IntArray, IntArray]:
     return np.insert(patterns, 0, 0), np.insert(counts, 0, readers.size - counts.sum())
 
 
-def staple_table(masks: LabelMap, drawn_by: ReaderBits, coverage: Array) -> FloatArray:
-    """Estimate STAPLE in the same boxes as `quorum compare` does. Where nobody drew, it is 0.
+def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> FloatArray:
+    """Estimate STAPLE in the same boxes as `quorum compare` does. It is 0 outside all masks.
 
     Args:
         masks: An image's masks.
-        drawn_by: The bits of those who annotated each structure, even with an empty mask.
+        labelled_by: The bits of those who annotated each structure, even with an empty mask.
         coverage: The voxels that count, (z, y, x).
 
     Returns:
         The probability for each row of the masks' table: float32 (value, structure).
     """
     probabilities = np.zeros(masks.table.shape, np.float32)
-    for structure, bits in enumerate(drawn_by.tolist()):
+    for structure, bits in enumerate(labelled_by.tolist()):
         patterns = masks.table[:, structure]
         # A pattern that only uncovered voxels have keeps this share.
         probabilities[:, structure] = share_of_readers(patterns, max(bits.bit_count(), 1))

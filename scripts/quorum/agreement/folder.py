@@ -15,7 +15,7 @@ from pydantic import TypeAdapter
 from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.settings import MeasuringConfig, ReaderNames
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, as_tables
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError, reading
@@ -79,8 +79,8 @@ class ComparedFolder:
         people = (repeats[name][0] if name in repeats else name for name in description.readers)
         readers = [name for name in dict.fromkeys(people) if name not in models]
         if not readers or not any(map(_has_pair, description.cases)):
-            found = [fact for fact in facts if fact.topic in ("readers", "structures")]
-            summary = "; ".join(f"{fact.topic}: {fact.value}" for fact in found) or "no masks"
+            relevant = [fact for fact in facts if fact.topic in ("readers", "structures")]
+            summary = "; ".join(f"{fact.topic}: {fact.value}" for fact in relevant) or "no masks"
             raise InputError(
                 f"no case in {root} has two masks of one structure ({summary})",
                 "two readers, or a reader and a model",
@@ -109,7 +109,7 @@ class ComparedFolder:
         write_text(path, TypeAdapter(ComparedFolder).dump_json(self).decode())
 
     def shard(self, index: int, num_shards: int) -> "ComparedFolder":
-        """Return one of so many consecutive parts of the cases, counted from 0."""
+        """Return one of `num_shards` consecutive parts of the cases, counted from 0."""
         start, stop = (len(self.cases) * end // num_shards for end in (index, index + 1))
         return replace(self, cases=self.cases[start:stop])
 
@@ -132,7 +132,7 @@ class ComparedFolder:
 
     def read_with_images(
         self, wanted: Iterable[tuple[str, str]]
-    ) -> Iterator[tuple[DrawnStructure, Array | None]]:
+    ) -> Iterator[tuple[StructureMasks, Array | None]]:
         """Yield the masks of each (case, structure), and its image (channel, z, y, x) if any."""
         case_by_name = {case.name: case for case in self.cases if not case.dropped}
 
@@ -161,7 +161,7 @@ class ComparedFolder:
             raise Dropped("no mask", "no reader annotated it")
         masks = read_masks(case, self.root)
         if masks.without(self.models).is_sparse:
-            raise Dropped("sparse masks", "on the drawn voxels alone, any two masks seem to agree")
+            raise Dropped("sparse masks", "any two masks seem to agree on the labelled voxels")
         for file in masks.unusable:
             detail = None if self.letters else file.detail
             yield "skipped", {"name": case.name, "reason": file.reason, "detail": detail}
@@ -176,38 +176,40 @@ class ComparedFolder:
         majority = []
         staple = []
         for structure in case.legend.structures:
-            if not masks.drawn.get(structure.name, {}).keys() - self.models:
+            if not masks.by_structure.get(structure.name, {}).keys() - self.models:
                 continue
-            drawn = self._structure(case, masks, structure.name)
-            for table, rows in measure_structure(drawn, config).items():
+            compared = self._structure(case, masks, structure.name)
+            for table, rows in measure_structure(compared, config).items():
                 yield from ((table, {**row, **key, "structure": structure.name}) for row in rows)
             if structure.is_invented:
                 continue
             majority.append(
-                NewMask(structure, drawn.majority(config.ties), drawn.soft, drawn.start)
+                NewMask(structure, compared.majority(config.ties), compared.soft, compared.start)
             )
-            is_inside = drawn.staple >= STAPLE_THRESHOLD
-            staple.append(NewMask(structure, is_inside, drawn.staple, drawn.start))
+            is_inside = compared.staple >= STAPLE_THRESHOLD
+            staple.append(NewMask(structure, is_inside, compared.staple, compared.start))
 
         has_several_readers = len(case.legend.readers) - len(self.models) > 1
         if consensus and majority and has_several_readers:
-            structures = tuple(one for one in case.legend.structures if not one.is_invented)
+            structures = tuple(
+                structure for structure in case.legend.structures if not structure.is_invented
+            )
             legend = replace(case.legend, structures=structures)
             writer = MaskWriter(case.name, legend, masks.geometry, masks.file_format, masks.scan)
             writer.write_masks(consensus / "majority", majority, f"majority, ties {config.ties}")
             writer.write_masks(consensus / "staple", staple, "STAPLE")
             writer.write_probabilities(consensus / "soft", majority, "share of readers")
 
-    def _structure(self, case: Case, masks: CaseMasks, structure: str) -> DrawnStructure:
-        drawn = masks.drawn[structure]
+    def _structure(self, case: Case, masks: CaseMasks, structure: str) -> StructureMasks:
+        by_reader = masks.by_structure[structure]
         readings = defaultdict(list)
-        for name in sorted(drawn.keys() - self.models, key=natural_order):
+        for name in sorted(by_reader.keys() - self.models, key=natural_order):
             reader = case.legend.repeats[name][0] if name in case.legend.repeats else name
-            readings[self.letters.get(reader, reader)].append(drawn[name])
-        return DrawnStructure(
+            readings[self.letters.get(reader, reader)].append(by_reader[name])
+        return StructureMasks(
             readers={name: readings[name][0] for name in sorted(readings, key=natural_order)},
             repeats={name: later for name, (_, *later) in readings.items()},
-            models={name: drawn[name] for name in self.models if name in drawn},
+            models={name: by_reader[name] for name in self.models if name in by_reader},
             geometry=masks.geometry,
             has_spacing=self.has_spacing,
             coverage=None if masks.ignored is None else ~masks.ignored,

@@ -50,7 +50,7 @@ def match_lesions(
 
     Returns:
         Each mask's number of lesions, (masks,); and at [a, b] of (masks, masks), how many of b's
-        lesions a misses. Seen from a, these are the lesions that b invents.
+        lesions a misses. Seen from a, these are the false positives of b.
     """
     num_lesions = np.zeros(len(masks), int)
     num_missed = np.zeros((len(masks), len(masks)), int)

@@ -149,7 +149,7 @@ class GridMask:
 
     @functools.cached_property
     def surface_elements(self) -> "_SurfaceElements":
-        """The pieces of its surface, or of its contour in 2D, at the corners between voxels."""
+        """The elements of its surface, or of its contour in 2D, at the corners between voxels."""
         # Where nothing is known beyond the only slice, there is only a contour too.
         is_flat = self.is_2d or (self.coverage is not None and len(self.mask) == 1)
         plane = 0 if is_flat else slice(None)
@@ -310,9 +310,9 @@ def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
     surfaces = (pair.subject.surface_elements, pair.reference.surface_elements)
     reach_mm = tolerance_mm + _ROUNDING_MM
     near_mm2 = 0.0
-    for own, other in (surfaces, surfaces[::-1]):
-        distances_mm = own.corners.distances_mm(other.corners, reach_mm)
-        near_mm2 += own.areas_mm2[np.isfinite(distances_mm)].sum()
+    for source, other in (surfaces, surfaces[::-1]):
+        distances_mm = source.corners.distances_mm(other.corners, reach_mm)
+        near_mm2 += source.areas_mm2[np.isfinite(distances_mm)].sum()
     total_mm2 = sum(surface.areas_mm2.sum() for surface in surfaces)
     return float(near_mm2 / total_mm2) if total_mm2 else np.nan
 
@@ -329,9 +329,9 @@ def added_path_length_mm(pair: MaskPair, tolerance_mm: float) -> float:
     pixel_mm = pair.reference.spacing_mm[1:]
     # With the slices farther apart than the tolerance, one search serves all of them.
     spacing_mm = np.array([reach_mm + 1, *pixel_mm])
-    drawn = GridPoints(pair.subject.contour, spacing_mm)
-    wanted = GridPoints(pair.reference.contour, spacing_mm)
-    return float(np.isinf(wanted.distances_mm(drawn, reach_mm)).sum() * pixel_mm.mean())
+    subject = GridPoints(pair.subject.contour, spacing_mm)
+    reference = GridPoints(pair.reference.contour, spacing_mm)
+    return float(np.isinf(reference.distances_mm(subject, reach_mm)).sum() * pixel_mm.mean())
 
 
 def _corner_codes(mask: BoolArray) -> Array:

@@ -10,7 +10,7 @@ from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.lesions import MIN_COVERED_SHARE, label_lesions
 from quorum.agreement.measures import COMMON_MEASURES, MaskPair, added_path_length_mm, surface_dice
 from quorum.agreement.settings import MeasuringConfig
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
@@ -22,70 +22,73 @@ _PATIENT_SIDES = ("right", "left", "anterior", "posterior", "inferior", "superio
 _IMAGE_SIDES = ("left", "right", "top", "bottom", "first slices", "last slices")
 
 
-def measure_structure(drawn: DrawnStructure, config: MeasuringConfig) -> dict[str, list[Row]]:
+def measure_structure(structure: StructureMasks, config: MeasuringConfig) -> dict[str, list[Row]]:
     """Return rows by the table's name, without the columns that name the case and the structure."""
     readers, models = (
-        {name: each.mask for name, each in masks.items()} for masks in (drawn.readers, drawn.models)
+        {name: grid_mask.mask for name, grid_mask in masks.items()}
+        for masks in (structure.readers, structure.models)
     )
-    votes = Votes.count(readers, models, drawn.spacing_mm, config.min_lesion_mm, drawn.coverage)
-    lesions = _Lesions(drawn, config.min_lesion_mm)
+    votes = Votes.count(
+        readers, models, structure.spacing_mm, config.min_lesion_mm, structure.coverage
+    )
+    lesions = _Lesions(structure, config.min_lesion_mm)
     return {
-        "pairs": _pair_rows(drawn, config),
-        "repeats": _repeat_rows(drawn, config),
+        "pairs": _pair_rows(structure, config),
+        "repeats": _repeat_rows(structure, config),
         "votes": [votes.as_row()],
         "masks": _mask_rows(votes),
         "lesions": lesions.rows(),
-        "sides": _side_rows(drawn, lesions),
-        "cases": [_case_row(drawn, config)],
+        "sides": _side_rows(structure, lesions),
+        "cases": [_case_row(structure, config)],
     }
 
 
-def _pair_rows(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
+def _pair_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row]:
     return [
-        {"reader_a": a, "reader_b": b, "is_model": a in drawn.models, **_mean(pairs, config)}
-        for (a, b), pairs in drawn.pairs.items()
+        {"reader_a": a, "reader_b": b, "is_model": a in structure.models, **_mean(pairs, config)}
+        for (a, b), pairs in structure.pairs.items()
     ]
 
 
 class _Lesions:
     """The components of the readers' union, and who found any reader's lesion in each."""
 
-    def __init__(self, drawn: DrawnStructure, min_lesion_mm: float) -> None:
-        self.drawn = drawn
-        self.sizes_vox, self.centers_vox = _sizes_and_centers(drawn.lesions)
+    def __init__(self, structure: StructureMasks, min_lesion_mm: float) -> None:
+        self.structure = structure
+        self.sizes_vox, self.centers_vox = _sizes_and_centers(structure.lesions)
         covered_vox = {
-            name: np.bincount(drawn.lesions[mask.mask], minlength=len(self.sizes_vox) + 1)[1:]
-            for name, mask in (drawn.readers | drawn.models).items()
+            name: np.bincount(structure.lesions[mask.mask], minlength=len(self.sizes_vox) + 1)[1:]
+            for name, mask in (structure.readers | structure.models).items()
         }
-        drawn_vox = np.zeros((len(drawn.readers), len(self.sizes_vox)), int)
-        for row, reader in zip(drawn_vox, drawn.readers.values(), strict=True):
-            is_lesion = label_lesions(reader.mask, drawn.spacing_mm, min_lesion_mm) > 0
-            row[:] = np.bincount(drawn.lesions[is_lesion], minlength=len(row) + 1)[1:]
+        lesion_vox = np.zeros((len(structure.readers), len(self.sizes_vox)), int)
+        for row, reader in zip(lesion_vox, structure.readers.values(), strict=True):
+            is_lesion = label_lesions(reader.mask, structure.spacing_mm, min_lesion_mm) > 0
+            row[:] = np.bincount(structure.lesions[is_lesion], minlength=len(row) + 1)[1:]
         # A component that has only specks is no lesion here, as in the fifth-reader test.
-        self.is_lesion: BoolArray = drawn_vox.sum(axis=0) > 0
-        smallest_vox = np.where(drawn_vox > 0, drawn_vox, self.sizes_vox).min(axis=0)
+        self.is_lesion: BoolArray = lesion_vox.sum(axis=0) > 0
+        smallest_vox = np.where(lesion_vox > 0, lesion_vox, self.sizes_vox).min(axis=0)
         self.is_marked_by: dict[str, BoolArray] = {
             name: covered >= MIN_COVERED_SHARE * smallest_vox
             for name, covered in covered_vox.items()
         }
-        self.num_marking = np.sum([self.is_marked_by[name] for name in drawn.readers], axis=0)
+        self.num_marking = np.sum([self.is_marked_by[name] for name in structure.readers], axis=0)
 
     def rows(self) -> list[Row]:
         """Return a row per lesion, the largest first."""
-        drawn = self.drawn
+        structure = self.structure
         rows: list[Row] = []
         order = np.argsort(-self.sizes_vox, kind="stable")
         for number, index in enumerate(order[self.is_lesion[order]], start=1):
             marking = [name for name, is_marked in self.is_marked_by.items() if is_marked[index]]
-            center_mm = drawn.geometry.index_to_lps(drawn.start + self.centers_vox[index])
+            center_mm = structure.geometry.index_to_lps(structure.start + self.centers_vox[index])
             rows.append(
                 {
                     "lesion": number,
                     "marked_by": "; ".join(marking),
                     "missed_by": "; ".join(sorted(self.is_marked_by.keys() - marking)),
                     "num_marking": self.num_marking[index],
-                    "num_readers": len(drawn.readers),
-                    "volume_any_mm3": self.sizes_vox[index] * drawn.spacing_mm.prod(),
+                    "num_readers": len(structure.readers),
+                    "volume_any_mm3": self.sizes_vox[index] * structure.spacing_mm.prod(),
                     "center_lps_mm": center_mm.round(1).tolist(),
                 }
             )
@@ -109,15 +112,14 @@ def _measure(pair: MaskPair, config: MeasuringConfig) -> Row:
     }
 
 
-def _repeat_rows(drawn: DrawnStructure, config: MeasuringConfig) -> list[Row]:
-    """Compare each reader's readings with each other."""
+def _repeat_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row]:
     return [
         {
             "reader": name,
             "num_readings": len(masks),
-            **_mean([MaskPair(*two) for two in combinations(masks, 2)], config),
+            **_mean([MaskPair(*pair) for pair in combinations(masks, 2)], config),
         }
-        for name, masks in drawn.readings.items()
+        for name, masks in structure.readings.items()
         if len(masks) > 1
     ]
 
@@ -139,50 +141,52 @@ def _mask_rows(votes: Votes) -> list[Row]:
             row["num_lesions_missed"] = num_missed
             row["num_lesions_extra"] = votes.num_missed[others, index].mean()
             row["volume_bias"] = size / mean_size - 1 if mean_size else np.nan
-        # What only a model drew doesn't change the readers' results.
+        # What only a model segmented doesn't change the readers' results.
         if dice is not None and (mean_size or (is_model and size)):
             row["dice_others"] = dice[index].mean() if is_model else dice[index, index]
         rows.append(row)
     return rows
 
 
-def _case_row(drawn: DrawnStructure, config: MeasuringConfig) -> Row:
-    num_readers = len(drawn.readers)
-    votes = drawn.votes[drawn.votes > 0].astype(np.int64)
+def _case_row(structure: StructureMasks, config: MeasuringConfig) -> Row:
+    num_readers = len(structure.readers)
+    votes = structure.votes[structure.votes > 0].astype(np.int64)
     # Summed over all pairs of readers.
     intersections = (votes * (votes - 1) // 2).sum()
     unions = intersections + (votes * (num_readers - votes)).sum()
-    voxel_mm3 = drawn.spacing_mm.prod()
+    voxel_mm3 = structure.spacing_mm.prod()
     return {
         "num_readers": num_readers,
-        "is_2d": drawn.is_2d,
+        "is_2d": structure.is_2d,
         "conformity_index": intersections / unions if unions else np.nan,
         "volume_any_mm3": len(votes) * voxel_mm3,
-        "volume_majority_mm3": drawn.majority(config.ties).sum() * voxel_mm3,
-        "volume_staple_mm3": (drawn.staple >= STAPLE_THRESHOLD).sum() * voxel_mm3,
+        "volume_majority_mm3": structure.majority(config.ties).sum() * voxel_mm3,
+        "volume_staple_mm3": (structure.staple >= STAPLE_THRESHOLD).sum() * voxel_mm3,
         "volume_all_mm3": (votes == num_readers).sum() * voxel_mm3,
     }
 
 
-def _side_rows(drawn: DrawnStructure, lesions: _Lesions) -> list[Row]:
+def _side_rows(structure: StructureMasks, lesions: _Lesions) -> list[Row]:
     """Return the mean distance between readers' surfaces on each side of their lesions.
 
     A surface voxel belongs to the side towards which it is farthest from its lesion's centre.
     Only lesions that both readers of a pair marked count.
     """
-    is_anatomical = drawn.has_spacing and not drawn.is_2d
-    direction = drawn.geometry.direction if is_anatomical else np.eye(3)
+    is_anatomical = structure.has_spacing and not structure.is_2d
+    direction = structure.geometry.direction if is_anatomical else np.eye(3)
     names = _PATIENT_SIDES if is_anatomical else _IMAGE_SIDES
     sums_mm = np.zeros(len(names))
     counts = np.zeros(len(names))
-    for (a, b), (pair, *_) in drawn.pairs.items():
-        if a in drawn.models or not pair.has_surfaces:
+    for (a, b), (pair, *_) in structure.pairs.items():
+        if a in structure.models or not pair.has_surfaces:
             continue
         is_shared = lesions.is_marked_by[a] & lesions.is_marked_by[b]
         masks = (pair.subject, pair.reference)
         for mask, distances_mm in zip(masks, pair.distances_mm, strict=True):
-            lesion = drawn.lesions[mask.surface] - 1
-            offsets_zyx = mask.surface_points_mm - lesions.centers_vox[lesion] * drawn.spacing_mm
+            lesion = structure.lesions[mask.surface] - 1
+            offsets_zyx = (
+                mask.surface_points_mm - lesions.centers_vox[lesion] * structure.spacing_mm
+            )
             offsets = offsets_zyx[:, ::-1] @ direction.T
             side = np.stack([-offsets, offsets], axis=-1).reshape(len(offsets), -1).argmax(axis=1)
             sums_mm += np.bincount(side, distances_mm * is_shared[lesion], len(names))

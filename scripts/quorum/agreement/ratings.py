@@ -103,15 +103,15 @@ def compare_ratings(
             ("between", label): between[between.index.isin(cases, level="case")]
             for label, cases in subgroups.items()
         }
-        own_rows = [
+        rating_rows = [
             row | {"rating": rating, "readers": readers, "subgroup": subgroup}
-            for (readers, subgroup), given in parts.items()
-            for row in _estimates(given, scale, bootstrap)
+            for (readers, subgroup), ratings in parts.items()
+            for row in _estimates(ratings, scale, bootstrap)
         ]
-        if not own_rows:
+        if not rating_rows:
             what = f"the column {rating} of the ratings has no case with two values"
             raise InputError(what, "two readers", "remove it")
-        rows += own_rows
+        rows += rating_rows
     return rows
 
 
@@ -128,12 +128,12 @@ def icc_statistics(values: FloatArray) -> Iterator[Statistic]:
         )
 
 
-def _estimates(given: pd.DataFrame, scale: Scale, bootstrap: Bootstrap) -> Iterator[Row]:
+def _estimates(ratings: pd.DataFrame, scale: Scale, bootstrap: Bootstrap) -> Iterator[Row]:
     """Yield a row per statistic of the `Scale.values` (cases, readers or readings)."""
-    given = given.dropna(thresh=2).dropna(axis="columns", how="all")
-    if given.empty:
+    ratings = ratings.dropna(thresh=2).dropna(axis="columns", how="all")
+    if ratings.empty:
         return
-    values = given.to_numpy(float)
+    values = ratings.to_numpy(float)
     statistics = list(_class_statistics(values, scale)) if scale.classes else []
     if scale.is_numeric:
         terms = reliability.interval_alpha_terms(values)
@@ -143,9 +143,9 @@ def _estimates(given: pd.DataFrame, scale: Scale, bootstrap: Bootstrap) -> Itera
         yield {
             "scale": scale.describe(),
             "statistic": statistic.name,
-            **statistic.estimate(given.index.get_level_values("patient"), bootstrap).as_row(),
-            "num_cases": given.index.get_level_values("case").nunique(),
-            "num_readers": given.shape[1],
+            **statistic.estimate(ratings.index.get_level_values("patient"), bootstrap).as_row(),
+            "num_cases": ratings.index.get_level_values("case").nunique(),
+            "num_readers": ratings.shape[1],
         }
 
 

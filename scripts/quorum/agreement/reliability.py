@@ -48,7 +48,7 @@ def value_counts(ratings: Sequence[Sequence[float]], scale: Sequence[int]) -> In
         ratings: The readers' ratings of each case. Those that aren't on the scale are left out.
         scale: The possible values.
     """
-    counts = [given.count(value) for given in ratings for value in scale]
+    counts = [case_ratings.count(value) for case_ratings in ratings for value in scale]
     return np.array(counts, int).reshape(len(ratings), len(scale))
 
 
@@ -101,9 +101,9 @@ def icc_terms(measurements: Sequence[ArrayLike]) -> FloatArray:
         deviations from the mean. All are 0 for fewer than two values, which say nothing about
         agreement.
     """
-    given = [np.asarray(values, float) for values in measurements]
-    terms = np.zeros((len(given), _NUM_ICC_TERMS))
-    known = [values[np.isfinite(values)] for values in given]
+    arrays = [np.asarray(values, float) for values in measurements]
+    terms = np.zeros((len(arrays), _NUM_ICC_TERMS))
+    known = [values[np.isfinite(values)] for values in arrays]
     counts = np.array([len(values) for values in known])
     for count in np.unique(counts[counts >= 2]):
         rows = np.flatnonzero(counts == count)
@@ -262,7 +262,7 @@ def marking_pairs(num_marking: ArrayLike, num_readers: ArrayLike) -> FloatArray:
 def share_both_marked(sums: FloatArray) -> FloatArray:
     """Return in what share of summed `marking_pairs`, (..., 2), both readers marked the lesion.
 
-    The places that nobody marked are unknown, so kappa and alpha can't be computed.
+    The number of true negatives is unknown, so kappa and alpha can't be computed.
     """
     share: FloatArray = sums[..., 0] / sums[..., 1]
     return share

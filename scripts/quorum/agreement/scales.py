@@ -17,9 +17,9 @@ Kind = Literal["nominal", "ordinal", "interval"]
 _KINDS = ("nominal", "ordinal", "interval")
 _GROUP = "group"
 # How R, pandas and databases write a missing value.
-_GAPS = ("na", "n/a", "#n/a", "nan", "null")
-# These are gaps for some, and classes for others.
-_DOUBTFUL_GAPS = ("-", "?", ".")
+_MISSING = ("na", "n/a", "#n/a", "nan", "null")
+# These may be missing values or classes.
+_MAYBE_MISSING = ("-", "?", ".")
 # Such as Lung-RADS 3, 4A and 4B.
 _GRADE = re.compile(r"\d+[a-z]?")
 # Such as `<3`, `4,5` and `7 mm`.
@@ -39,20 +39,20 @@ class Scale:
         values: Each cell's number, or its class's position; nan if it wasn't rated.
         classes: Each class's position, in order; empty for measurements.
         is_numeric: Whether distances between its values have a meaning.
-        num_gaps: How many cells such as `NA` were taken as not rated.
+        num_missing: How many cells such as `NA` were taken as not rated.
     """
 
     kind: Kind
     values: pd.Series
     classes: dict[str, float]
     is_numeric: bool
-    num_gaps: int
+    num_missing: int
 
     def describe(self) -> str:
         """Return it in words, such as `ordinal: 2 < 3 < 4A`."""
         classes = (" < " if self.kind == "ordinal" else ", ").join(self.classes)
         text = f"{self.kind}: {classes}" if classes else self.kind
-        return f"{text}; not rated (NA): {self.num_gaps}" if self.num_gaps else text
+        return f"{text}; not rated (NA): {self.num_missing}" if self.num_missing else text
 
 
 def read_scales(
@@ -79,16 +79,16 @@ def read_scales(
 
 def _read_scale(texts: pd.Series, readers: pd.Series, stated: str | None) -> Scale:
     keys = texts.dropna().map(_key)
-    is_gap = keys.isin(_GAPS)
-    keys = keys[~is_gap]
+    is_missing = keys.isin(_MISSING)
+    keys = keys[~is_missing]
     numbers = pd.to_numeric(keys, errors="coerce").astype(float).replace([np.inf, -np.inf], np.nan)
     words = texts[numbers.index[numbers.isna()]]
     choice = stated or _infer_kind(keys, numbers.dropna(), words, readers)
 
     if choice == "interval":
         if len(words):
-            raise _unclear(texts, f"has {words.iloc[0]!r}, which is no number")
-        return Scale("interval", numbers, {}, is_numeric=True, num_gaps=is_gap.sum())
+            raise _unclear(texts, f"has {words.iloc[0]!r}, which isn't a number")
+        return Scale("interval", numbers, {}, is_numeric=True, num_missing=is_missing.sum())
     # A class is shown as it was first spelled.
     spellings = texts[keys.index].groupby(keys).first().to_dict()
     is_numeric = choice == "ordinal" and words.empty
@@ -107,7 +107,7 @@ def _read_scale(texts: pd.Series, readers: pd.Series, stated: str | None) -> Sca
     positions = {key: float(key if is_numeric else rank) for rank, key in enumerate(spellings)}
     classes = {spellings[key]: position for key, position in positions.items()}
     kind = cast(Kind, choice) if choice in _KINDS else "ordinal"
-    return Scale(kind, keys.map(positions), classes, is_numeric, is_gap.sum())
+    return Scale(kind, keys.map(positions), classes, is_numeric, is_missing.sum())
 
 
 def _infer_kind(keys: pd.Series, numbers: pd.Series, words: pd.Series, readers: pd.Series) -> Kind:
@@ -119,11 +119,11 @@ def _infer_kind(keys: pd.Series, numbers: pd.Series, words: pd.Series, readers: 
         return "ordinal"
     if len(numbers) or keys.str.fullmatch(_ALMOST_A_NUMBER).all():
         raise _unclear(keys, f"has {words.iloc[0]!r} among numbers")
-    if doubtful := sorted(set(keys) & set(_DOUBTFUL_GAPS)):
-        raise _unclear(keys, f"has {doubtful[0]!r}, which may be a class or a gap")
+    if doubtful := sorted(set(keys) & set(_MAYBE_MISSING)):
+        raise _unclear(keys, f"has {doubtful[0]!r}, which may be a class or a missing value")
     used = keys.groupby(readers).agg(frozenset)
-    for (first, own), (second, other) in combinations(used.items(), 2):
-        if min(len(own), len(other)) > 1 and own.isdisjoint(other):
+    for (first, classes), (second, others) in combinations(used.items(), 2):
+        if min(len(classes), len(others)) > 1 and classes.isdisjoint(others):
             raise _unclear(keys, f"has no class that both {first} and {second} use")
     return "nominal"
 
@@ -138,7 +138,7 @@ def _unclear(column: pd.Series, what: str) -> InputError:
     name = column.name
     return InputError(
         f"the column {name} of the ratings {what}",
-        "numbers, or classes that all readers spell alike, and empty cells for gaps",
+        "numbers, or classes that all readers spell alike, and empty cells for missing values",
         f"correct those cells, or state its scale: --scale {name}=nominal, or its classes in "
         f"order, as in --scale {name}=low,medium,high",
     )

@@ -30,7 +30,7 @@ class MeasuringConfig(Settings):
     tolerance_mm: NonNegativeFloat = 1.0
     """Tolerance of the surface Dice and the added path length [mm; pixels without a spacing]."""
     min_lesion_mm: NonNegativeFloat = MIN_LESION_MM
-    """A lesion's least size: the diameter of a ball, in 2D a disc [mm; pixels without a spacing].
+    """Minimum lesion size: the diameter of a ball, in 2D a disc [mm; pixels without a spacing].
 
     Smaller components count as lesions neither in the tables nor in the fifth-reader test.
     """
@@ -50,7 +50,7 @@ class ComparisonConfig(MeasuringConfig):
     Source: as for `margin_dice`.
     """
     margin_lesions: float = Field(default=0.05, gt=0, lt=1)
-    """How many more lesions a model may miss, and invent, as a share of those that a reader marks.
+    """The margin for missed and for false-positive lesions, as a share of a reader's lesions.
 
     Source: the margin for sensitivity in McKinney 2020, doi 10.1038/s41586-019-1799-6.
     """
@@ -62,8 +62,8 @@ class ComparisonConfig(MeasuringConfig):
     lesions: tuple[str, ...] = ("auto",)
     """The structures that are lesions: names, `all`, `none`, or `auto` to tell by the masks.
 
-    They are tested for missed and invented lesions, and all others for their boundary. Choose
-    `none` for organs, and if the model was told where to look.
+    They are tested for missed and false-positive lesions, and all others for their boundary.
+    Choose `none` for organs, and if the model was told where to look.
     """
     scale: tuple[str, ...] = ()
     """The scales of the ratings, each as `COLUMN=SCALE`; by default they follow from the values.
@@ -85,7 +85,7 @@ class MaskListConfig(Settings):
     collection: str | None = None
     """Without a folder: an entry of config/datasets.yaml to download."""
     description: FolderSettings = FolderSettings()
-    """What the files leave open, as in a folder's quorum.yaml."""
+    """What can't be inferred from the files, as in a folder's quorum.yaml."""
     models: dict[str, str] = Field(default_factory=dict)
     """By a model's name, the folder of its masks."""
     ratings: str | None = None

@@ -17,7 +17,7 @@ from quorum.images.geometry import Geometry, tight_box
 from quorum.images.mask import Mask
 
 
-class DrawnStructure:
+class StructureMasks:
     """The masks of readers and models, cropped to their common box. All arrays are (z, y, x).
 
     Args:

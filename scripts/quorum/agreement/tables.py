@@ -12,8 +12,8 @@ import pandas as pd
 from quorum.agreement import reliability
 from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, readers_only
 from quorum.agreement.fifth_reader.judging import judge
-from quorum.agreement.fifth_reader.power import chance_of_passing
-from quorum.agreement.fifth_reader.safeguards import for_structure, invented_structures
+from quorum.agreement.fifth_reader.power import estimate_power
+from quorum.agreement.fifth_reader.safeguards import false_positive_structures, for_structure
 from quorum.agreement.measuring import PAIR_MEASURES
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
@@ -96,7 +96,7 @@ class Comparison:
 
 def as_tables(rows: Mapping[str, Sequence[Row]]) -> dict[str, pd.DataFrame]:
     """Return rows as tables with the columns of their schemas, by the names of `Comparison`."""
-    return {name: make_table(its_rows, f"compared_{name}") for name, its_rows in rows.items()}
+    return {name: make_table(records, f"compared_{name}") for name, records in rows.items()}
 
 
 def summarize(
@@ -141,7 +141,7 @@ def summarize(
     rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
     by_structure = [_StructureTables(name, tables) for name in structures]
     votes = [case for structure in by_structure for case in structure.votes]
-    objections = {model: invented_structures(votes, model) for model in models}
+    objections = {model: false_positive_structures(votes, model) for model in models}
     for structure in by_structure:
         rows["structures"].append(structure.summary())
         rows["readers"] += map(structure.reader_summary, structure.names())
@@ -277,7 +277,7 @@ class _StructureTables:
         margins = (config.margin_dice, config.margin_volume, config.margin_lesions)
         criteria = Criteria(*margins, BOOTSTRAP, margin_boundary=config.margin_boundary)
         pilot = readers_only(self.votes)
-        power = chance_of_passing(pilot, for_structure(criteria, pilot, config.lesions))
+        power = estimate_power(pilot, for_structure(criteria, pilot, config.lesions))
         yield from (("power", row) for row in power)
         for model, objection in objections.items():
             cases = [case.select(case.votes.readers, [model]) for case in self.votes]

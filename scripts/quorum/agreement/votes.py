@@ -1,4 +1,4 @@
-"""Who drew what in a case, in a few numbers. That is all the fifth-reader test needs of masks.
+"""A compact summary of a case's masks, with everything that the fifth-reader test needs.
 
 Voxels that the same readers and models drew share a pattern of votes. The patterns' sizes give each
 Dice and volume exactly, against the majority of any readers. So the test can be repeated without a
@@ -69,8 +69,8 @@ class Votes:
         If only the voxels of `coverage` count, the masks must be empty elsewhere.
         """
         masks = [*readers.values(), *models.values()]
-        is_drawn = np.logical_or.reduce(masks)
-        patterns, numbers = find_patterns([mask[is_drawn] for mask in masks])
+        union = np.logical_or.reduce(masks)
+        patterns, numbers = find_patterns([mask[union] for mask in masks])
         lesions = [label_lesions(mask, spacing_mm, min_lesion_mm) for mask in masks]
         return cls(
             tuple(readers),
@@ -167,12 +167,14 @@ class Votes:
             The Dice, and the difference in size over the mean of both sizes. Each is (masks,
             readers), where the column is the reader left out.
         """
-        drawn = self.patterns[:, : len(self.readers)]
+        by_reader = self.patterns[:, : len(self.readers)]
         # (patterns, rules × readers)
-        majorities = np.concatenate([majorities_of_others(drawn.T, rule) for rule in ties]).T
-        own, theirs = self.sizes[:, None], self.num_voxels @ majorities
+        majorities = np.concatenate([majorities_of_others(by_reader.T, rule) for rule in ties]).T
+        mask_sizes, majority_sizes = self.sizes[:, None], self.num_voxels @ majorities
         # Over the mean of both sizes, too little costs as much as too much.
-        size_error = 2 * np.abs(own - theirs) / np.maximum(own + theirs, 1)
+        size_error = (
+            2 * np.abs(mask_sizes - majority_sizes) / np.maximum(mask_sizes + majority_sizes, 1)
+        )
         by_rule = (len(self.sizes), len(ties), len(self.readers))
         dice = self.dice_with(majorities)
         return dice.reshape(by_rule).mean(axis=1), size_error.reshape(by_rule).mean(axis=1)

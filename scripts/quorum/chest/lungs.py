@@ -156,7 +156,7 @@ def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | No
         raise InputError(
             f"no lungs were found (the largest region like lung has {largest_mm3 / 1e3:.0f} ml)",
             "a CT scan of the chest in HU",
-            "choose another series, or give a nodule's place with --point-lps-mm",
+            "choose another series, or give a nodule's position with --point-lps-mm",
         )
     lungs = _without_bowel(_select_lungs(labels, sizes, open_air), image_hu, spacing_mm)
     areas = lungs.sum(axis=(1, 2))

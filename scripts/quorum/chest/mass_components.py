@@ -18,7 +18,7 @@ MIN_LUNG_SHARE = 0.3
 
 
 class Component(NamedTuple):
-    """A connected part of a scan in which the network sees a mass."""
+    """A connected component of a scan in which the network sees a mass."""
 
     box: tuple[slice, ...]
     """Where it is in the scan, along z, y and x."""
@@ -27,7 +27,7 @@ class Component(NamedTuple):
 
 
 def mass_components(probability: Array, lungs: BoolArray, spacing_mm: float) -> list[Component]:
-    """Return the parts of a map that are large enough for a mass, and are in the lungs.
+    """Return the components of a map that are large enough for a mass, and are in the lungs.
 
     Args:
         probability: The network's map, (z, y, x).

@@ -16,7 +16,7 @@ from quorum.chest.rating_scales import MIDDLE, RATINGS, SCALES
 from quorum.core.arrays import FloatArray
 
 STEPS = [(row, level) for row, name in enumerate(RATINGS) for level in SCALES[name][:-1]]
-"""The network's outputs: the rating's place in `RATINGS`, and the level that it exceeds."""
+"""The network's outputs: the rating's index in `RATINGS`, and the level that it exceeds."""
 SUSPICION_ROW = RATINGS.index("malignancy")
 SUSPICIOUS_STEP = STEPS.index((SUSPICION_ROW, MIDDLE))
 """The output that holds the share of the readers who suspect malignancy."""

@@ -40,7 +40,7 @@ def clean_dicom(
 
     Only what is known to be safe is kept: geometry, technical numbers, and known words in a few
     texts, such as the kernel. Dates and all other elements are removed, and UIDs are replaced.
-    Pixels are stored anew: uncompressed, and without unused bits, which can hold a drawn name.
+    Pixels are stored anew: uncompressed, and without unused bits, which can hold a hidden name.
 
     Files without an image, and images with text in their pixels, are held back: look at them
     yourself. Only white, horizontal text is found, so ultrasound images and secondary captures are

@@ -38,7 +38,7 @@ def evaluate(
 
     The folder is read as in training, and predicted as by `quorum predict`. The measures are the
     study's, at the model's own thresholds, over all cases and by site. If the command is
-    interrupted, run it again: it goes on where it was.
+    interrupted, run it again: it resumes.
 
     Args:
         folder: Images with classes or masks, in any layout that training takes.
@@ -49,7 +49,7 @@ def evaluate(
             for more patterns.
         masks: A pattern of the masks' paths, such as `masks/{case}.png`; likewise.
         description: A file like the folder's quorum.yaml, which overrides that.
-        max_cases: Most images to show pictures of.
+        max_cases: Maximum number of images to show on the page.
         threads: Number of threads.
 
     Raises:

@@ -22,7 +22,7 @@ from quorum.images.image_files import write_volume
 from quorum.results.export.case_masks import (
     export_cases,
     export_stored,
-    has_own_files,
+    has_local_files,
     require_even_slices,
 )
 from quorum.results.export.results_folder import ResultsFolder
@@ -96,7 +96,9 @@ def export_masks(
         predictions, open_shards(results_folder.shards("make_samples", ".h5")), consensus
     )
     listing = results / "list_samples"
-    if run.cubes.is_whole and has_own_files(read_description(listing / "description.json").source):
+    if run.cubes.is_whole and has_local_files(
+        read_description(listing / "description.json").source
+    ):
         if (format, grid) != ("nifti", "series"):
             what = "whole images are exported on the grid and in the format of their masks"
             raise InputError(what, "neither --format nor --grid", "omit them")
@@ -161,7 +163,6 @@ def _write_dicom(
 
 
 def _write_nifti(run: RunMasks, nodules: Sequence[NoduleMasks], grid: Grid, folder: Path) -> None:
-    """Write each nodule's volumes as files, on its cube's grid or on that of its series."""
     for nodule in nodules:
         if grid == "cube":
             geometry = run.cubes.geometry(run.index_of[nodule.name])

@@ -10,7 +10,7 @@ from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import RunRecord, load_record
 from quorum.results.export.bundle import write_bundle
 from quorum.results.export.results_folder import ResultsFolder
-from quorum.results.export.screening_models import refuse_unfit
+from quorum.results.export.screening_models import require_suitable
 
 
 def export_model(
@@ -45,7 +45,7 @@ def export_model(
     """
     run_folder = ResultsFolder(results).trained_run(experiment, fold, seed)
     model = load_model(run_folder / "model.pt", task="segmentation")
-    refuse_unfit(model)
+    require_suitable(model)
     if model.run.encoder is not None:
         raise InputError(
             f"{experiment} also sees an encoder's features",
@@ -62,7 +62,6 @@ def export_model(
 
 
 def _require_same_code(record: RunRecord) -> None:
-    """Raise an InputError if the code of train_model has changed since the run was trained."""
     trained_digest = record.made_by.get("code_digest")
     current_digest = code_digest("quorum.steps.train.train_model")
     if trained_digest != current_digest:

@@ -9,7 +9,11 @@ from quorum.core.logs import LOG
 from quorum.core.terminal import say
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
-from quorum.results.export.screening_models import export_screening_model, metadata_class, why_unfit
+from quorum.results.export.screening_models import (
+    export_screening_model,
+    metadata_class,
+    why_unsuitable,
+)
 from quorum.results.prediction.ensembles import (
     group_runs,
     is_same_experiment,
@@ -40,12 +44,14 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     by_role: dict[str, TrainedModel] = {}
     members = []
     for location in models:
-        found = _newest_first(location) if location.is_dir() else [(location, load_model(location))]
-        for path, model in found:
+        candidates = (
+            _newest_first(location) if location.is_dir() else [(location, load_model(location))]
+        )
+        for path, model in candidates:
             is_applicable = why_not_applicable(model) is None
             if is_applicable and _may_lack_role(model):
                 members.append((path, model))
-                reason = "needs a CRF" if needs_crf(model) else why_unfit(model, is_whole=True)
+                reason = "needs a CRF" if needs_crf(model) else why_unsuitable(model, is_whole=True)
                 if reason:
                     if is_for_ct_reader(model):
                         LOG.warning("warning: quorum read can't use %s: it %s", path, reason)
@@ -75,7 +81,7 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
 def _may_lack_role(model: TrainedModel) -> bool:
     """Return whether the CT reader may be unable to use some runs of a model's experiment."""
     tries_crf = "crf" in model.settings.postprocess
-    return not is_for_ct_reader(model) or tries_crf or why_unfit(model) is not None
+    return not is_for_ct_reader(model) or tries_crf or why_unsuitable(model) is not None
 
 
 def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
@@ -87,7 +93,7 @@ def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
         except InputError as error:
             LOG.warning("skipped: %s", error.what)
             continue
-        reason = why_unfit(model, is_whole=metadata_class(model) is WholeImageMetadata)
+        reason = why_unsuitable(model, is_whole=metadata_class(model) is WholeImageMetadata)
         if reason and why_not_applicable(model):
             LOG.info("skipped %s: it %s", path, reason)
         elif SWEEP_SEPARATOR in model.run.experiment.name or model.settings.training_patients:

@@ -12,7 +12,7 @@ from quorum.core.terminal import say
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import TABLE_NAME, to_csv
 from quorum.folders.names import plain_name
-from quorum.folders.preview.oddities import find_oddities, measure_masks
+from quorum.folders.preview.outliers import find_outliers, measure_masks
 from quorum.folders.preview.page import render_page
 from quorum.folders.settings import SETTINGS_FILE, settings_from_flags
 from quorum.folders.summary import final_rows, summarize, to_yaml
@@ -32,7 +32,7 @@ def inspect_folder(
     """Show how a folder of images and masks is understood, before anything is trained on it.
 
     The page has the description, each structure's counts and sizes, and images under their masks,
-    the odd cases first.
+    the unusual cases first.
 
     Args:
         folder: The images and masks.
@@ -42,11 +42,11 @@ def inspect_folder(
             for more patterns.
         masks: A pattern of the masks' paths, such as `{part}/{reader}/{case}.png`; likewise.
         description: A file like the folder's quorum.yaml, which overrides that.
-        max_cases: Most odd cases to show pictures of, and most ordinary ones.
+        max_cases: Most unusual cases to show pictures of, and most ordinary ones.
         threads: Number of cases to read at a time.
 
     Raises:
-        InputError: If the files leave something open, or no case is usable.
+        InputError: If the layout is ambiguous, or no case is usable.
     """
     out_folder = out_folder or Path("results", "inspect", plain_name(folder.resolve().name))
     check_replaceable(out_folder)
@@ -54,15 +54,15 @@ def inspect_folder(
     log = io.StringIO()
     with recording_libraries(log):
         described = describe_folder(folder, settings, needs_images=None, threads=max(threads, 1))
-        described, drawings = measure_masks(described, max(threads, 1))
-        oddities = find_oddities(described, drawings)
-        page = render_page(described, drawings, oddities, max(max_cases, 1))
+        described, statistics_of = measure_masks(described, max(threads, 1))
+        outliers = find_outliers(described, statistics_of)
+        page = render_page(described, statistics_of, outliers, max(max_cases, 1))
     with atomic_folder(out_folder, kind="inspect") as temporary:
         write_text(temporary / "index.html", page)
         write_text(temporary / SETTINGS_FILE, to_yaml(described))
         write_text(temporary / TABLE_NAME, to_csv(final_rows(described)))
         if log.getvalue():
             write_text(temporary / "log.txt", log.getvalue())
-    say(*summarize(described), f"odd cases: {len(oddities)}")
+    say(*summarize(described), f"unusual cases: {len(outliers)}")
     say("", f"Open {out_folder / 'index.html'}")
     described.require_cases()

@@ -45,8 +45,8 @@ def predict(
     """Predict masks, classes, ratings or boxes for new images, with the models that you trained.
 
     Each image is prepared as in training. All folds and seeds of an experiment form an ensemble,
-    and a page shows the most doubtful results first. If the command is interrupted,
-    run it again: it goes on where it was.
+    and a page shows the most uncertain results first. If the command is interrupted,
+    run it again: it resumes.
 
     Models for nodules take chest CTs. If none of yours finds or segments nodules, a pretrained one
     does.
@@ -65,7 +65,7 @@ def predict(
         heat_maps: Also write a classifier's heat maps.
         dicom: How the masks of DICOM series are written besides NIfTI.
         point_lps_mm: A click on a nodule in a single scan: x y z. It can be repeated.
-        max_cases: Most images to show pictures of.
+        max_cases: Maximum number of images to show on the page.
         threads: Number of threads.
 
     Raises:

@@ -23,7 +23,7 @@ from quorum.screening.points import Point
 from quorum.screening.settings import ReadingConfig
 
 _PUBLIC_SERIES = Path("results", "public_series")
-_NOTHING_KNOWN = RiskFactors()
+_NO_RISK_FACTORS = RiskFactors()
 
 
 @step
@@ -33,7 +33,7 @@ def read_scan(
     series_uid: str = "",
     previous: Annotated[Sequence[Path], tyro.conf.UseAppendAction] = (),
     same_patient: bool = False,
-    patient: RiskFactors = _NOTHING_KNOWN,
+    patient: RiskFactors = _NO_RISK_FACTORS,
     point_lps_mm: Annotated[Sequence[Point], tyro.conf.UseAppendAction] = (),
     box_lps_mm: Annotated[Sequence[Corners], tyro.conf.UseAppendAction] = (),
     whole_scan: bool = False,
@@ -50,7 +50,7 @@ def read_scan(
 
     The series is checked and resampled like the training data. The detector finds candidates in the
     lungs, and a network segments the crop around each candidate or click. No candidate is lost:
-    where no whole nodule can be segmented, it is listed with its place alone.
+    where no whole nodule can be segmented, it is listed with only its position.
 
     Without a CT of your own, name a series of the Imaging Data Commons by its SeriesInstanceUID. It
     is downloaded to results/public_series, which needs `pip install ".[public]"`.

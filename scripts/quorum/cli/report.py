@@ -17,7 +17,7 @@ from quorum.screening.worklist.patients import join_patients
 from quorum.screening.worklist.results import ShardResults
 from quorum.screening.worklist.shards import ListedScan, ShardAssignment, read_shard
 
-_NOTHING_KNOWN = RiskFactors()
+_NO_RISK_FACTORS = RiskFactors()
 
 
 def report(
@@ -27,7 +27,7 @@ def report(
     series_uid: str = "",
     compare: bool = True,
     same_patient: bool = False,
-    risk_factors: RiskFactors = _NOTHING_KNOWN,
+    risk_factors: RiskFactors = _NO_RISK_FACTORS,
     index: Path | None = None,
     endpoint: str | None = None,
     threads: int = os.cpu_count() or 1,

@@ -102,7 +102,9 @@ def _read_entry(path: Path, cube: Geometry) -> BoolArray:
     """Read a submitted mask (z, y, x), and check that it is binary and on the cube's grid."""
     mask, geometry = _read_axial_mask(path)
     corners = [(0, 0, 0), tuple(side - 1 for side in cube.shape)]
-    deviations_mm = [geometry.index_to_lps(each) - cube.index_to_lps(each) for each in corners]
+    deviations_mm = [
+        geometry.index_to_lps(corner) - cube.index_to_lps(corner) for corner in corners
+    ]
     if geometry.shape != cube.shape or np.abs(deviations_mm).max() > _MAX_DEVIATION_MM:
         expected = "the size, spacing and position of the nodule's image"
         raise InputError(f"{path} has another grid", expected, "write it with that image's header")

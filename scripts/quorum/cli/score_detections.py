@@ -1,4 +1,4 @@
-"""The step of the command `quorum score-detections`."""
+"""The step of the command `quorum score detections`."""
 
 import dataclasses
 from pathlib import Path

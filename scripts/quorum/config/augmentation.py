@@ -1,6 +1,6 @@
 """The settings of all augmentations.
 
-To add one that changes some of the crops, give it a class and a field of `AugmentationSettings`
+To add a random transform, give it a class and a field of `AugmentationSettings`
 here, and a function in `quorum.learning.training.augmentation`. Tasks, the planner and the report
 then know it.
 
@@ -85,8 +85,8 @@ class ElasticConfig(AugmentationConfig):
         return [f"elastic deformation of up to {limit_vox:g} voxels"] if limit_vox else []
 
 
-class OccasionalConfig(AugmentationConfig):
-    """An augmentation that changes some of the crops. It is off until it gets a probability."""
+class RandomTransformConfig(AugmentationConfig):
+    """An augmentation that is applied to each crop with some probability; by default, never."""
 
     phrase: ClassVar[str]
     """Its description, which "20% of the crops" completes."""
@@ -101,7 +101,7 @@ class OccasionalConfig(AugmentationConfig):
         return [f"{self.phrase} {self.probability:.0%} of the crops"] if self.probability else []
 
 
-class RotationConfig(OccasionalConfig):
+class RotationConfig(RandomTransformConfig):
     """Rotation of image and masks about the crop's centre."""
 
     kind = "rotation"
@@ -112,7 +112,7 @@ class RotationConfig(OccasionalConfig):
     """Largest angle about z, y and x [degrees]. 2D images and thick slices stay in their plane."""
 
 
-class ScalingConfig(OccasionalConfig):
+class ScalingConfig(RandomTransformConfig):
     """Scaling of image and masks about the crop's centre, by one factor for all axes."""
 
     kind = "resizing"
@@ -123,7 +123,7 @@ class ScalingConfig(OccasionalConfig):
     """Range of the crop's relative field of view. Above 1, structures look smaller."""
 
 
-class BlurConfig(OccasionalConfig):
+class BlurConfig(RandomTransformConfig):
     """Gaussian blur of the image."""
 
     kind = "degradation"
@@ -131,10 +131,10 @@ class BlurConfig(OccasionalConfig):
     stream = 9
 
     sigma_vox: _Range = (0.5, 1.0)
-    """Range of the standard deviation, drawn for each axis [voxels]."""
+    """Range of the standard deviation, sampled for each axis [voxels]."""
 
 
-class LowResolutionConfig(OccasionalConfig):
+class LowResolutionConfig(RandomTransformConfig):
     """Simulation of a lower resolution: the image is downsampled, and upsampled again."""
 
     kind = "degradation"
@@ -145,7 +145,7 @@ class LowResolutionConfig(OccasionalConfig):
     """Range of the share of voxels that is kept along each axis."""
 
 
-class GammaConfig(OccasionalConfig):
+class GammaConfig(RandomTransformConfig):
     """Gamma correction of the image, which keeps its mean and standard deviation."""
 
     kind = "degradation"
@@ -158,7 +158,7 @@ class GammaConfig(OccasionalConfig):
     """Share of the changed crops whose inverted image is corrected instead."""
 
 
-class BiasFieldConfig(OccasionalConfig):
+class BiasFieldConfig(RandomTransformConfig):
     """MR's bias field: the image is multiplied by a smooth random field.
 
     Source: Billot 2023, SynthSeg (doi 10.1016/j.media.2023.102789).
@@ -172,7 +172,7 @@ class BiasFieldConfig(OccasionalConfig):
     """Standard deviation of the field's logarithm, at four points along each axis of the crop."""
 
 
-class ChannelContrastConfig(OccasionalConfig):
+class ChannelContrastConfig(RandomTransformConfig):
     """Another scanner's contrasts: each channel gets a gain and an offset of its own."""
 
     kind = "degradation"
@@ -185,7 +185,7 @@ class ChannelContrastConfig(OccasionalConfig):
     """Largest shift, as a share of the intensity window."""
 
 
-class ChannelDropoutConfig(OccasionalConfig):
+class ChannelDropoutConfig(RandomTransformConfig):
     """Missing sequences: one channel takes the place of others, as hospitals fill such gaps.
 
     Source: after Neverova 2016, ModDrop (arXiv 1501.00102), which fills them with zeros.
@@ -231,9 +231,9 @@ class AugmentationSettings(Settings):
     channel_contrast: ChannelContrastConfig = ChannelContrastConfig()
     """Augmentation by another contrast in each channel."""
 
-    def occasional_augmentations(self) -> list[OccasionalConfig]:
+    def random_transforms(self) -> list[RandomTransformConfig]:
         """Return the augmentations that have a probability above 0."""
-        blocks = (value for _, value in self if isinstance(value, OccasionalConfig))
+        blocks = (value for _, value in self if isinstance(value, RandomTransformConfig))
         return [block for block in blocks if block.probability]
 
     def unsuited_keys(self, kinds: Collection[AugmentationKind]) -> list[str]:
@@ -271,6 +271,6 @@ _PLAIN_SETTINGS: dict[str, tuple[AugmentationKind, str]] = {
 PROBABILITY_KEYS = tuple(
     f"{key}.probability"
     for key, field in AugmentationSettings.model_fields.items()
-    if isinstance(field.default, OccasionalConfig)
+    if isinstance(field.default, RandomTransformConfig)
 )
-"""The settings that turn on the augmentations which change some of the crops."""
+"""The settings that turn on the random transforms."""

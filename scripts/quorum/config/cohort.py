@@ -62,23 +62,23 @@ class CohortConfig(Settings):
     """The inclusion criteria for LIDC-IDRI's nodules."""
 
     min_annotations: PositiveInt = 4
-    """Least number of annotations per nodule.
+    """Minimum number of annotations per nodule.
 
     Source: four readers marked each scan (Armato 2011, doi 10.1118/1.3528204).
     """
     max_annotations: PositiveInt = 4
-    """Largest number of annotations per nodule."""
+    """Maximum number of annotations per nodule."""
     min_diameter_mm: NonNegativeFloat | None = None
-    """Least mean diameter over the annotations [mm]; empty for no limit."""
+    """Minimum mean diameter over the annotations [mm]; empty for no limit."""
     max_diameter_mm: NonNegativeFloat | None = None
-    """Largest mean diameter over the annotations [mm]; empty for no limit."""
+    """Maximum mean diameter over the annotations [mm]; empty for no limit."""
     max_slice_thickness_mm: PositiveFloat | None = None
-    """Largest slice thickness of the series [mm]; empty for no limit.
+    """Maximum slice thickness of the series [mm]; empty for no limit.
 
     Source: LUNA16 keeps up to 2.5 mm (Setio 2017, doi 10.1016/j.media.2017.06.015).
     """
     num_patients: PositiveInt | None = 60
-    """Number of patients to draw at random; empty for all.
+    """Number of patients to sample at random; empty for all.
 
     The default keeps a first run to a few minutes on two cores.
     """
@@ -87,7 +87,7 @@ class CohortConfig(Settings):
     held_out_in: str | None = None
     """Another study's `splits.csv`: use only its fold 0, which that fold's models haven't seen."""
     seed: NonNegativeInt = 0
-    """Seed for drawing patients."""
+    """Seed for sampling patients."""
 
     @model_validator(mode="after")
     def _require_ordered_bounds(self) -> Self:
@@ -99,7 +99,7 @@ class CohortConfig(Settings):
 class SplitConfig(Settings):
     """How patients are divided into a locked test set and cross-validation folds.
 
-    Patients keep their parts from run to run. Another seed or number of folds draws the folds
+    Patients keep their parts from run to run. Another seed or number of folds assigns the folds
     again, but the test set stays, and only new patients ever join it.
     """
 

@@ -120,8 +120,8 @@ def experiment_paths() -> dict[str, Path]:
     They are Quorum's own, the extensions', and those in `config/experiments` below the working
     directory. Of two files of the same name, the later one counts, and one outside a group wins.
     """
-    own_folder = Path("config", "experiments").resolve()
-    paths = [*_bundled_paths(), *sorted(own_folder.glob("*/*.yaml")), *own_folder.glob("*.yaml")]
+    user_folder = Path("config", "experiments").resolve()
+    paths = [*_bundled_paths(), *sorted(user_folder.glob("*/*.yaml")), *user_folder.glob("*.yaml")]
     paths_by_name = {path.stem: path for path in paths}
     return dict(sorted(paths_by_name.items()))
 

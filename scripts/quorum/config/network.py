@@ -105,7 +105,7 @@ class NetworkConfig(Settings):
 
     @property
     def num_sampled_masks(self) -> int:
-        """The number of masks that `SamplesMasks.sample` draws; 0 for none."""
+        """The number of masks that `SamplesMasks.sample` returns; 0 for none."""
         return 0
 
     def display_name(self, dimensions: Dimensions | None = None) -> str:

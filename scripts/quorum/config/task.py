@@ -64,7 +64,7 @@ class TaskConfig(Settings):
 
 
 class ImageLevelTaskConfig(TaskConfig):
-    """A task with one answer per image. With `crop_vox: auto`, its crop is the whole image."""
+    """A task with one prediction per image. With `crop_vox: auto`, its crop is the whole image."""
 
     downsampling: Shape = (1, 1, 1)
     """How many voxels along z, y and x are averaged into one input of the network.

@@ -75,7 +75,7 @@ AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
 """The settings that may be `auto`: the planner then chooses them from the samples."""
 
 MIN_GPU_MEMORY_GB = 2
-"""The least that the planner can fill [GB]."""
+"""The smallest GPU memory that the planner supports [GB]."""
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe."""
 DEFAULT_NETWORK = "compact_unet"
@@ -289,7 +289,7 @@ class TrainingConfig(AugmentationSettings):
     training_patients: PositiveInt | PositiveFloat | None = None
     """Train on only this many patients, or this share of them (up to 1); empty for all.
 
-    They are drawn with the run's seed. Use it to see what labels are worth.
+    They are sampled with the run's seed. Use it to measure a learning curve.
     """
     training_samples: dict[
         str, ColumnValue | Annotated[tuple[ColumnValue, ...], Field(min_length=1)]
@@ -335,7 +335,7 @@ class TrainingConfig(AugmentationSettings):
     try_largest_component: tuple[str, ...] = ()
     """Structures that join `largest_component` if that raises their Dice after training.
 
-    It is measured on up to 20 fully drawn validation and training cases, never on scored ones.
+    It is measured on up to 20 fully labelled validation and training cases, never on scored ones.
     """
     chosen_against: Literal["others", "consensus"] = "others"
     """The reference by which threshold, flips and post-processing are chosen.
@@ -455,7 +455,7 @@ class TrainingConfig(AugmentationSettings):
 
     @model_validator(mode="before")
     @classmethod
-    def _set_auto_aside(cls, content: object) -> object:
+    def _extract_auto_keys(cls, content: object) -> object:
         """Remove the settings whose value is `auto`, and list their keys in the field `auto`.
 
         The removed settings get their defaults, so their types needn't allow the word `auto`.
@@ -478,7 +478,6 @@ class TrainingConfig(AugmentationSettings):
     @field_validator("losses")
     @classmethod
     def _keep_default_losses(cls, losses: dict[str, float]) -> dict[str, float]:
-        """Return the weights of the loss terms, with the default terms added where missing."""
         # Sorted, so that the order in a file can't change the last digits of the total loss.
         return dict(sorted((_DEFAULT_LOSSES | losses).items()))
 

@@ -101,7 +101,7 @@ class Bootstrap:
 
     Attributes:
         resamples: How many there are.
-        seed: That of their random draw.
+        seed: The seed of the resampling.
         is_studentised: Whether means get the bootstrap-t interval (Efron and Tibshirani 1993,
             chapter 12), widened to at least Student's with half the degrees of freedom. With few
             patients or skewed values, the percentile interval is too narrow.
@@ -112,8 +112,8 @@ class Bootstrap:
     is_studentised: bool = False
 
     def patient_weights(self, num_patients: int) -> IntArray:
-        """Return how often each patient is drawn: (resamples, patients), read-only."""
-        return _draw_patients(num_patients, self.resamples, self.seed)
+        """Return how often each patient is sampled: (resamples, patients), read-only."""
+        return _resample_patients(num_patients, self.resamples, self.seed)
 
     def weights(self, patients: ArrayLike) -> IntArray:
         """Return how often each sample counts in each resample of the patients.
@@ -368,8 +368,8 @@ def _reach(shifts: FloatArray, num_patients: int) -> tuple[FloatArray, FloatArra
 
 # Cached, because all rows of a table use the same draw.
 @functools.lru_cache(maxsize=8)
-def _draw_patients(num_patients: int, resamples: int, seed: int) -> IntArray:
-    """Return how often each patient is drawn with replacement: (resamples, patients)."""
+def _resample_patients(num_patients: int, resamples: int, seed: int) -> IntArray:
+    """Return how often each patient is sampled with replacement: (resamples, patients)."""
     generator = np.random.default_rng(seed)
     probabilities = np.full(num_patients, 1 / num_patients)
     weights = generator.multinomial(num_patients, probabilities, resamples)

@@ -140,7 +140,7 @@ class _Simplifier(ast.NodeTransformer):
         return _full_name(_dotted_name(call.func), self._imports)
 
     def _without_wording(self, messages: list[ast.expr]) -> list[ast.expr]:
-        self._names_in_messages |= {each.id for each in messages if isinstance(each, ast.Name)}
+        self._names_in_messages |= {node.id for node in messages if isinstance(node, ast.Name)}
         return [effect for message in messages for effect in _effects(message)]
 
 

@@ -157,7 +157,7 @@ def as_command() -> Iterator[None]:
 
 def _complete_switches(argv: list[str], signature: inspect.Signature) -> list[str]:
     """Return the arguments with `True` after each Boolean flag that has no value."""
-    names = (name for name, one in signature.parameters.items() if one.annotation is bool)
+    names = (name for name, flag in signature.parameters.items() if flag.annotation is bool)
     switches = {f"--{name.replace('_', '-')}" for name in names}
     completed = []
     for argument, following in itertools.pairwise([*argv, "--"]):

@@ -36,14 +36,12 @@ def accept_depth_axis(network: nn.Module) -> None:
 
 
 def _drop_depth_of_inputs(network: nn.Module, inputs: tuple[Tensor, ...]) -> tuple[Tensor, ...]:
-    """Remove the z axis from a 2D network's inputs, as its forward pre-hook."""
     return tuple(drop_depth(maps, dimensions=2) for maps in inputs)
 
 
 def _add_depth_to_output(
     network: nn.Module, inputs: tuple[Tensor, ...], output: Tensor | list[Tensor]
 ) -> Tensor | list[Tensor]:
-    """Add the z axis to a 2D network's output, or to each of a list, as its forward hook."""
     if isinstance(output, list):
         return [add_depth(maps) for maps in output]
     return add_depth(output)

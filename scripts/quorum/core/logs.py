@@ -19,7 +19,7 @@ _collected_warnings: ContextVar[list[str] | None] = ContextVar("warnings", defau
 
 @contextlib.contextmanager
 def recording_libraries(text: TextIO) -> Iterator[None]:
-    """Write the remarks of `LIBRARY_LOG` in a block to a stream, for a command that is no job."""
+    """Write the remarks of `LIBRARY_LOG` in a block to a stream, for a command that isn't a job."""
     handler = logging.StreamHandler(text)
     level, propagates = LIBRARY_LOG.level, LIBRARY_LOG.propagate
     LIBRARY_LOG.setLevel(logging.DEBUG)

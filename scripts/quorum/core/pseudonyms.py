@@ -24,7 +24,7 @@ class Pseudonyms:
         key_file: The secret key. It is created if it doesn't exist.
 
     Raises:
-        InputError: If the file is no key.
+        InputError: If the file isn't a key.
 
     Source: HMAC, RFC 2104.
     """

@@ -30,7 +30,7 @@ class Registry(Generic[Plugin]):
 
     Looking up a name imports only that module. Every dry run does so, and importing torch takes
     seconds: a plugin imports what is slow inside its methods. Modules whose names start with `_`
-    are no plugins.
+    aren't plugins.
 
     Attributes:
         noun: What one plugin is called in messages, such as "network".

@@ -93,8 +93,8 @@ class Settings(BaseModel):
 
     def replace(self, **changes: object) -> Self:
         """Return a validated copy with some fields changed, like `dataclasses.replace`."""
-        given = {name: getattr(self, name) for name in self.model_fields_set}
-        return self.parse(given | changes, origin=type(self).__name__)
+        current = {name: getattr(self, name) for name in self.model_fields_set}
+        return self.parse(current | changes, origin=type(self).__name__)
 
     @model_validator(mode="before")
     @classmethod
@@ -141,9 +141,9 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
 
     if problem["type"] == "extra_forbidden":
         unknown_key = str(problem["loc"][-1])
-        place = f" at {key_path}" if keys else ""
+        location = f" at {key_path}" if keys else ""
         return InputError(
-            f"{origin} has the unknown key {unknown_key!r}{place}",
+            f"{origin} has the unknown key {unknown_key!r}{location}",
             suggest_name(unknown_key, sorted(owner.model_fields)),
             f"correct its spelling or remove it ({_reference(owner)} lists every key)",
         )

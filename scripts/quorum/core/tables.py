@@ -235,7 +235,7 @@ def _check_column(values: pd.Series, column: Column, origin: str, fix: str) -> p
         try:
             values = values.astype(pandas_dtype)
         except (TypeError, ValueError) as error:
-            what = f"{location} has a value that is no {column.dtype} ({error})"
+            what = f"{location} has a value that isn't a valid {column.dtype} ({error})"
             raise InputError(what, f"{column.dtype} everywhere", fix) from error
     if not column.nullable and values.array.isna().any():
         what = f"{location} lacks {int(values.isna().sum())} values"

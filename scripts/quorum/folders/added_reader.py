@@ -1,7 +1,7 @@
 """Add a folder of a model's masks to a description, as one more reader.
 
-Its files are read, cut and placed like the readers'. Then its labels or names are matched to their
-structures.
+Its files are read, thresholded and placed like the readers'. Then its labels or names are matched
+to their structures.
 """
 
 import contextlib
@@ -27,8 +27,8 @@ from quorum.folders.file_table import (
 )
 from quorum.folders.formats import annotations, dicom
 from quorum.folders.grouping import mask_source
-from quorum.folders.mask_facts import treatment_facts
-from quorum.folders.matching import Mark, Matches
+from quorum.folders.mask_facts import preprocessing_facts
+from quorum.folders.matching import MaskKey, Matches
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem
 from quorum.folders.pairing import case_aliases, find_case
 from quorum.folders.reading import known_labels, open_scans, read_grid, read_masks
@@ -38,7 +38,6 @@ from quorum.folders.settings import (
     FolderSettings,
     OpenQuestionError,
     StructureRule,
-    open_question,
     read_settings,
 )
 from quorum.folders.survey import MaskSurveyor, MaskValues
@@ -57,8 +56,8 @@ def add_reader(
     """Return a description in which the masks in a folder are those of one more reader.
 
     The masks are SEG or RTSTRUCT files of the cases' series, label maps that are named like the
-    cases, or a folder per case with a file per structure. A missing or unusable one counts as not
-    drawn. A label that no reader has becomes a structure that `is_invented`.
+    cases, or a folder per case with a file per structure. A missing or unusable one counts as
+    unlabelled. A label that no reader has becomes a structure that `is_invented`.
 
     Raises:
         InputError: If the name is taken, no mask is usable, or the model has its own convention.
@@ -83,10 +82,10 @@ def _add_reader(
         raise InputError(
             f"there is already a reader called {name}", "a new name", "rename the model"
         )
-    found = _find_masks(description, folder) if folder.is_dir() else {}
+    masks_of = _find_masks(description, folder) if folder.is_dir() else {}
 
     model = _Model(name, folder, description)
-    model.read(cases, found, threads)
+    model.read(cases, masks_of, threads)
     model.match(cases)
     invented = [
         Structure(label_name(label), (label,), label, is_invented=True) for label in model.invented
@@ -112,148 +111,155 @@ class _Model:
         self.name = name
         self.folder = folder
         self.description = description
-        self.structures = [one for one in description.structures if not one.is_invented]
-        self.given_rules = (description.settings.structures_of or {}).get(name)
-        self.rules = {**_structure_rules(description), **(self.given_rules or {})}
-        self.own: dict[str, Case] = {}
+        self.structures = [
+            structure for structure in description.structures if not structure.is_invented
+        ]
+        self.user_rules = (description.settings.structures_of or {}).get(name)
+        self.rules = {**_structure_rules(description), **(self.user_rules or {})}
+        self.cases: dict[str, Case] = {}
         """By name, each case with only the model's masks."""
         self.files: dict[str, MaskValues] = {}
         self.matches: Matches = {}
         self.invented: list[int] = []
-        self.unused: set[Mark] = set()
+        self.unused: set[MaskKey] = set()
 
     def read(
-        self, cases: Sequence[Case], found: Mapping[str, Sequence[MaskSource]], threads: int
+        self, cases: Sequence[Case], masks_of: Mapping[str, Sequence[MaskSource]], threads: int
     ) -> None:
-        found = self._needed_files(found)
+        masks_of = self._needed_files(masks_of)
         grids = {}
-        own = []
+        model_cases = []
         for case in cases:
             sources = tuple(
-                replace(one, reader=self.name, is_model=True) for one in found.get(case.name, ())
+                replace(mask, reader=self.name, is_model=True)
+                for mask in masks_of.get(case.name, ())
             )
             if sources:
                 whole = replace(case, masks=case.masks + sources)
                 # A case that can't be opened is skipped when it is measured, with the reason.
                 with contextlib.suppress(Dropped):
                     grids[case.name] = read_grid(whole, open_scans(case, self.description.root))
-                    own.append(replace(case, masks=sources, unusable=()))
+                    model_cases.append(replace(case, masks=sources, unusable=()))
 
         legend = self.description.legend
         listed = (rule for rule in self.rules.values() if isinstance(rule, tuple))
         known = known_labels(legend).union(*listed)
         scales = self.description.settings.scale_of or {}
         surveyor = MaskSurveyor(known, legend.background[0], scales, threads)
-        for surveyed in surveyor.survey(own, grids):
-            self.own[surveyed.case.name] = surveyed.case
+        for surveyed in surveyor.survey(model_cases, grids):
+            self.cases[surveyed.case.name] = surveyed.case
             self.files |= surveyed.files
         self._require_a_mask()
 
     def match(self, cases: Sequence[Case]) -> None:
-        """Match the model's marks with the readers' structures: by name, or else by number."""
-        sources = [source for case in self.own.values() for source in case.masks]
+        """Match the model's keys with the readers' structures: by name, or else by number."""
+        sources = [source for case in self.cases.values() for source in case.masks]
         names = {part.structure for source in sources for part in self._named_parts(source)}
         labels = {label for source in sources for label in self._labels(source)}
         by_name = self._match_names(names)
-        is_label_map = not by_name and self._has_label_maps(sources)
+        is_label_map = not by_name and all(map(self._is_label_map, sources))
         if is_label_map:
             by_name = self._match_declared_labels()
         elif not by_name and len(self.structures) == len(names) == 1:
             by_name = {self.structures[0].name: tuple(names)}
         is_by_number = is_label_map and not by_name
-        found = self._match_labels(labels) if is_by_number else by_name
-        self.matches = matching.overridden(found, self._match_given_rules(names))
+        matches = self._match_labels(labels) if is_by_number else by_name
+        self.matches = matching.overridden(matches, self._match_user_rules(names))
 
-        marks: set[Mark] = set(labels if is_label_map or not names else names)
-        spare = marks.difference(*self.matches.values())
+        keys: set[MaskKey] = set(labels if is_label_map or not names else names)
+        spare = keys.difference(*self.matches.values())
         is_complete = len(self.matches) == len(self.structures)
         # Two programs may number the same structures differently.
         may_be_confused = is_by_number and (len(self.structures) != 1 or bool(spare))
-        if self.given_rules is None and (may_be_confused or not is_complete):
+        if self.user_rules is None and (may_be_confused or not is_complete):
             self._require_same_convention(cases)
         if not self.matches:
-            raise self._no_match_error(marks)
+            raise self._no_match_error(keys)
 
-        if is_by_number and not names and not self.given_rules:
+        if is_by_number and not names and not self.user_rules:
             self.invented = sorted(labels.intersection(spare))
             self._refuse_many_invented(sources)
         else:
-            self.unused |= {mark for mark in spare if self._is_drawn(mark, sources)}
+            self.unused |= {key for key in spare if self._occurs(key, sources)}
 
     def add_to(self, case: Case) -> Case:
-        own = self.own.get(case.name)
-        if own is None:
+        model_case = self.cases.get(case.name)
+        if model_case is None:
             return case
-        labels = {label for source in own.masks for label in self._labels(source)}
+        labels = {label for source in model_case.masks for label in self._labels(source)}
         invented = {label_name(label): (label,) for label in labels.intersection(self.invented)}
-        masks = [*case.masks, *self._sources(own, self.matches | invented)]
+        masks = [*case.masks, *self._sources(model_case, self.matches | invented)]
         # Where any model invented a label, everybody else has an empty mask of it.
-        drawn = {(source.reader, source.structure) for source in masks}
+        present = {(source.reader, source.structure) for source in masks}
         in_use = {source.structure for source in masks}
         masks += [
             replace(source, structure=structure.name, values=())
             for source in {source.reader: source for source in masks}.values()
             for structure in case.legend.structures
             if structure.is_invented and structure.name in in_use
-            if (source.reader, structure.name) not in drawn
+            if (source.reader, structure.name) not in present
         ]
         unusable = [
             file._replace(structure=name)
-            for file in own.unusable
+            for file in model_case.unusable
             for name in self._structures_of(file.structure)
         ]
         return replace(case, masks=tuple(masks), unusable=(*case.unusable, *unusable))
 
     def facts(self, cases: Sequence[Case]) -> Iterator[Fact]:
         topic = f"model {self.name}"
-        num_cases = sum(bool(case.masks) for case in self.own.values())
+        num_cases = sum(bool(case.masks) for case in self.cases.values())
         yield Fact(topic, f"masks for {num_cases} of {len(cases)} cases", str(self.folder))
-        for fact in treatment_facts(cases, self.files, [self.name]):
+        for fact in preprocessing_facts(cases, self.files, [self.name]):
             yield fact._replace(topic=f"{topic}, {fact.topic}")
 
-        usual = {one.name: {one.name, *one.values} for one in self.structures}
+        usual = {
+            structure.name: {structure.name, *structure.values} for structure in self.structures
+        }
         if renamed := [
-            f"{name} = {' + '.join(matching.format_marks(marks))}"
-            for name, marks in self.matches.items()
-            if not usual[name].issuperset(marks)
+            f"{name} = {' + '.join(matching.format_keys(keys))}"
+            for name, keys in self.matches.items()
+            if not usual[name].issuperset(keys)
         ]:
-            origin = "your settings" if self.given_rules else "assumed"
+            origin = "your settings" if self.user_rules else "assumed"
             yield Fact(f"{topic}, structures", joined(renamed), origin)
         remedy = "to match them, see `structures_of`"
         if self.invented:
-            labels = joined(matching.format_marks(self.invented))
+            labels = joined(matching.format_keys(self.invented))
             origin = f"scored as its mistakes; {remedy}"
             yield Fact(f"{topic}, labels that no reader has", labels, origin)
         if self.unused:
-            unused = joined(matching.format_marks(sorted(self.unused, key=_in_order)))
+            unused = joined(matching.format_keys(sorted(self.unused, key=_in_order)))
             yield Fact(f"{topic}, not used", unused, remedy)
-        if lacking := [one.name for one in self.structures if one.name not in self.matches]:
+        if lacking := [
+            structure.name for structure in self.structures if structure.name not in self.matches
+        ]:
             yield Fact(f"{topic}, missing and so not scored", joined(lacking), remedy)
 
     def _needed_files(
-        self, found: Mapping[str, Sequence[MaskSource]]
+        self, masks_of: Mapping[str, Sequence[MaskSource]]
     ) -> Mapping[str, Sequence[MaskSource]]:
-        """Return the files without those of other structures, and without idle names."""
-        sources = [source for one in found.values() for source in one]
+        """Return the files except those of other structures. A word in all names is ignored."""
+        sources = [source for masks in masks_of.values() for source in masks]
         names = {source.structure for source in sources if not source.is_dicom}
         matches = self._match_names(names - {""})
         if len(names) == 1 and not matches:
             # All files have the same word, as in case1_pred.nii.gz.
             return {
-                case: [one if one.is_dicom else replace(one, structure="") for one in own]
-                for case, own in found.items()
+                case: [mask if mask.is_dicom else replace(mask, structure="") for mask in masks]
+                for case, masks in masks_of.items()
             }
         if "" in names or len(matches) == len(self.structures):
             self.unused |= names.difference([""], *matches.values())
         return {
-            case: [one for one in own if one.is_dicom or one.structure not in self.unused]
-            for case, own in found.items()
+            case: [mask for mask in masks if mask.is_dicom or mask.structure not in self.unused]
+            for case, masks in masks_of.items()
         }
 
     def _require_a_mask(self) -> None:
-        if any(case.masks for case in self.own.values()):
+        if any(case.masks for case in self.cases.values()):
             return
-        if unusable := [file for case in self.own.values() for file in case.unusable]:
+        if unusable := [file for case in self.cases.values() for file in case.unusable]:
             raise InputError(
                 f"none of the {len(unusable)} masks of {self.name} is usable: {unusable[0].detail}",
                 "masks of the readers' cases, each with its image's size or with valid geometry",
@@ -279,25 +285,22 @@ class _Model:
         is_flat = all(part.layer == 0 for part in parts)
         return not (source.is_dicom or source.structure) and is_flat
 
-    def _has_label_maps(self, sources: Sequence[MaskSource]) -> bool:
-        return all(map(self._is_label_map, sources))
-
     def _labels(self, source: MaskSource) -> set[int]:
         if not self._is_label_map(source):
             return set()
         return set(self.files[source.path].labels) - set(self.description.legend.background)
 
-    def _is_drawn(self, mark: Mark, sources: Sequence[MaskSource]) -> bool:
-        """Return whether a mark occurs, unlike most in the table of a program with many labels."""
-        return isinstance(mark, int) or any(
+    def _occurs(self, key: MaskKey, sources: Sequence[MaskSource]) -> bool:
+        """Return whether a key occurs, unlike most in the table of a program with many labels."""
+        return isinstance(key, int) or any(
             not self._is_label_map(source) or self._labels(source).intersection(part.values or ())
             for source in sources
             for part in self._named_parts(source)
-            if part.structure == mark
+            if part.structure == key
         )
 
     def _match_names(self, names: Iterable[str]) -> Matches:
-        rules = {name: one if isinstance(one, str) else None for name, one in self.rules.items()}
+        rules = {name: rule if isinstance(rule, str) else None for name, rule in self.rules.items()}
         return matching.match_by_rules(rules, list(names))
 
     def _match_declared_labels(self) -> Matches:
@@ -314,33 +317,35 @@ class _Model:
             return {self.structures[0].name: tuple(sorted(labels))}
         return matching.match_by_labels(self.structures, labels)
 
-    def _match_given_rules(self, names: Iterable[str]) -> Matches:
+    def _match_user_rules(self, names: Iterable[str]) -> Matches:
         known = [structure.name for structure in self.structures]
-        for name in self.given_rules or ():
+        for name in self.user_rules or ():
             check_name(name, known, "structure", f"correct `structures_of` for {self.name}")
-        return matching.match_by_rules(self.given_rules or {}, list(names))
+        return matching.match_by_rules(self.user_rules or {}, list(names))
 
     def _structures_of(self, file_name: str) -> list[str]:
         """Return the structures that a file with this name belongs to; "" stands for all."""
-        return [name for name, marks in self.matches.items() if file_name in marks] or [file_name]
+        return [name for name, keys in self.matches.items() if file_name in keys] or [file_name]
 
-    def _sources(self, own: Case, matches: Mapping[str, Sequence[Mark]]) -> list[MaskSource]:
+    def _sources(
+        self, model_case: Case, matches: Mapping[str, Sequence[MaskKey]]
+    ) -> list[MaskSource]:
         """Return the model's masks of a case. What a file for all structures omits is empty."""
         sources = []
-        for source in own.masks:
+        for source in model_case.masks:
             parts = self._named_parts(source)
             is_for_all = source.is_dicom or not source.structure
-            for name, marks in matches.items():
-                labels = tuple(mark for mark in marks if isinstance(mark, int))
-                found = [part for part in parts if part.structure in marks]
-                if is_for_all and not found:
-                    found = [replace(source, values=labels if self._is_label_map(source) else ())]
-                sources += [replace(one, structure=name) for one in found]
+            for name, keys in matches.items():
+                labels = tuple(key for key in keys if isinstance(key, int))
+                matched = [part for part in parts if part.structure in keys]
+                if is_for_all and not matched:
+                    matched = [replace(source, values=labels if self._is_label_map(source) else ())]
+                sources += [replace(part, structure=name) for part in matched]
         return sources
 
     def _require_same_convention(self, cases: Sequence[Case]) -> None:
-        """Raise an `InputError` if the model's marks regularly are on other structures."""
-        shared = [case for case in cases if case.masks and case.name in self.own]
+        """Raise an `InputError` if the model's keys regularly are on other structures."""
+        shared = [case for case in cases if case.masks and case.name in self.cases]
         confusion = matching.Confusion()
         for case in shared[:: max(len(shared) // _NUM_COMPARED_CASES, 1)]:
             with contextlib.suppress(Dropped):
@@ -349,40 +354,52 @@ class _Model:
             settings = self.description.settings
             raise matching.matching_question(self.name, offered, self.matches, settings)
 
-    def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[Mark, Mask]]:
-        """Return the first reader's mask of each structure, and the model's of each mark."""
-        own = self.own[case.name]
-        marks: set[Mark] = {label for source in own.masks for label in self._labels(source)}
-        is_by_name = any(isinstance(mark, str) for one in self.matches.values() for mark in one)
-        if is_by_name or not marks:
-            marks = {part.structure for source in own.masks for part in self._named_parts(source)}
-        mark_of = {f"{self.name}: {mark}": mark for mark in marks}
-        sources = self._sources(own, {name: [mark] for name, mark in mark_of.items()})
+    def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[MaskKey, Mask]]:
+        """Return the first reader's mask of each structure, and the model's of each key."""
+        model_case = self.cases[case.name]
+        keys: set[MaskKey] = {
+            label for source in model_case.masks for label in self._labels(source)
+        }
+        is_by_name = any(
+            isinstance(key, str) for matched in self.matches.values() for key in matched
+        )
+        if is_by_name or not keys:
+            keys = {
+                part.structure for source in model_case.masks for part in self._named_parts(source)
+            }
+        key_of = {f"{self.name}: {key}": key for key in keys}
+        sources = self._sources(model_case, {name: [key] for name, key in key_of.items()})
         readers = [name for name in case.legend.readers if name not in self.description.models]
         legend = replace(
             case.legend,
-            structures=(*self.structures, *map(Structure, mark_of)),
+            structures=(*self.structures, *map(Structure, key_of)),
             readers=(*readers, self.name),
         )
         masks = (*(source for source in case.masks if source.reader in readers), *sources)
-        drawn = read_masks(replace(case, masks=masks, legend=legend), self.description.root).drawn
-        first = {name: next(iter(one.values())) for name, one in drawn.items() if one}
-        structures = {name: mask for name, mask in first.items() if name not in mark_of}
-        return structures, {mark_of[name]: mask for name, mask in first.items() if name in mark_of}
+        by_structure = read_masks(
+            replace(case, masks=masks, legend=legend), self.description.root
+        ).by_structure
+        first = {
+            name: next(iter(by_reader.values()))
+            for name, by_reader in by_structure.items()
+            if by_reader
+        }
+        structures = {name: mask for name, mask in first.items() if name not in key_of}
+        return structures, {key_of[name]: mask for name, mask in first.items() if name in key_of}
 
-    def _no_match_error(self, marks: Iterable[Mark]) -> InputError:
-        found = joined(matching.format_marks(sorted(marks, key=_in_order)))
+    def _no_match_error(self, keys: Iterable[MaskKey]) -> InputError:
+        listed = joined(matching.format_keys(sorted(keys, key=_in_order)))
         return InputError(
-            f"the masks of {self.name} have {found}",
-            f"the readers' structures: {joined(one.name for one in self.structures)}",
+            f"the masks of {self.name} have {listed}",
+            f"the readers' structures: {joined(structure.name for structure in self.structures)}",
             f"say which is which with `structures_of` in {SETTINGS_FILE} in the readers' folder",
         )
 
     def _refuse_many_invented(self, sources: Sequence[MaskSource]) -> None:
-        count = statistics.median(len(self._labels(one) & set(self.invented)) for one in sources)
-        if count > _MAX_INVENTED_LABELS and self.given_rules is None:
+        count = statistics.median(len(self._labels(mask) & set(self.invented)) for mask in sources)
+        if count > _MAX_INVENTED_LABELS and self.user_rules is None:
             settings = self.description.settings
-            raise open_question(
+            raise OpenQuestionError(
                 f"the masks of {self.name} have {len(self.invented)} labels that no reader has",
                 "to be told whether they are other structures, or its mistakes",
                 matching.structures_line(self.name, self.matches, settings),
@@ -390,8 +407,8 @@ class _Model:
             )
 
 
-def _in_order(mark: Mark) -> tuple[str, int]:
-    return (mark, 0) if isinstance(mark, str) else ("", mark)
+def _in_order(key: MaskKey) -> tuple[str, int]:
+    return (key, 0) if isinstance(key, str) else ("", key)
 
 
 def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[MaskSource]]:
@@ -400,12 +417,12 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
     They are named after the cases, unless the folder's own quorum.yaml has patterns for them.
     """
     cases = description.cases
-    found: dict[str, list[MaskSource]] = {case.name: [] for case in cases}
+    masks_of: dict[str, list[MaskSource]] = {case.name: [] for case in cases}
     if any(case.is_series for case in cases):
         by_series = dicom.segments_by_series(dicom.index_folder(FolderQuery(folder)).masks, folder)
         for case in cases:
             rows = by_series.get(case.images[0], [])
-            found[case.name] += [mask_source(row, folder) for row in rows]
+            masks_of[case.name] += [mask_source(row, folder) for row in rows]
 
     query = FolderQuery(folder, read_settings(folder))
     warn_of_outside_files(folder, query.paths)
@@ -429,18 +446,18 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
             LOG.warning("warning: %s is assumed to be the mask of the only case", paths[0])
             named = {paths[0]: (cases[0].name, "")}
     for path, (name, structure) in named.items():
-        found[name].append(MaskSource(str(folder / path), structure=structure))
-    if strays := [path for path in paths if path not in named]:
+        masks_of[name].append(MaskSource(str(folder / path), structure=structure))
+    if unmatched := [path for path in paths if path not in named]:
         message = "warning: %d masks in %s belong to no case, such as %s"
-        LOG.warning(message, len(strays), folder, strays[0])
-    return found
+        LOG.warning(message, len(unmatched), folder, unmatched[0])
+    return masks_of
 
 
-def _names_another_case(key: str, own_keys: Iterable[str]) -> bool:
+def _names_another_case(stem: str, aliases: Iterable[str]) -> bool:
     """Return whether a mask's name and its supposed case's both have numbers, but share none."""
-    numbers = set(map(int, re.findall(r"\d+", key)))
-    own_numbers = set(map(int, re.findall(r"\d+", " ".join(own_keys))))
-    return bool(numbers and own_numbers) and numbers.isdisjoint(own_numbers)
+    numbers = set(map(int, re.findall(r"\d+", stem)))
+    case_numbers = set(map(int, re.findall(r"\d+", " ".join(aliases))))
+    return bool(numbers and case_numbers) and numbers.isdisjoint(case_numbers)
 
 
 def _without_lookalikes(
@@ -464,5 +481,7 @@ def _without_lookalikes(
 
 
 def _structure_rules(description: FolderDescription) -> dict[str, StructureRule]:
-    own = {one.name: None for one in description.structures if not one.is_invented}
-    return description.settings.structures or {**own}
+    by_name = {
+        structure.name: None for structure in description.structures if not structure.is_invented
+    }
+    return description.settings.structures or {**by_name}

@@ -9,10 +9,10 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped, DropReason
-from quorum.folders.cuts import Cut
 from quorum.folders.declarations import instances_file
 from quorum.folders.findings import split_findings
 from quorum.folders.outlines import file_of
+from quorum.folders.soft_masks import Threshold
 from quorum.images.legend import Legend
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
@@ -45,8 +45,8 @@ class MaskSource:
     """Which of a reader's several drawings it is; see `Legend.repeats`."""
     segment: str = ""
     """The name that its file gives it; empty if it stands for the whole file."""
-    cut: Cut | None = None
-    """How its graded values become labels, if it has such."""
+    cut: Threshold | None = None
+    """How its soft values become labels, if it has such."""
     is_model: bool = False
     """Whether it is a model's. That may have labels of no structure, and can't ignore voxels."""
 

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError
 from quorum.folders.cases import Case
-from quorum.folders.settings import SETTINGS_FILE, open_question
+from quorum.folders.settings import SETTINGS_FILE, OpenQuestionError
 from quorum.folders.survey import FAT_HU, CaseSurvey, ChannelValues
 from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Channel
-from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import RASTER_SUFFIXES
 
 # What a channel's name says, in lower case. nnU-Net leaves the values of `noNorm` as they are.
 _UNIT_BY_NAME = {"suv": "SUV", "adc": ABSOLUTE, "nonorm": ABSOLUTE}
@@ -29,7 +29,7 @@ _MAX_MAGNITUDE_RATIO = 100
 def count_channels(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> tuple[int, ...]:
     """Return the numbers of channels that an image may have. The first is the folder's."""
     counts = Counter(len(surveys[case.name].channels) for case in cases if case.images)
-    if len(COLOURS) in counts and _are_pictures(cases, surveys):
+    if len(COLOURS) in counts and _are_2d_images(cases, surveys):
         return (len(COLOURS), 1)
     return tuple(count for count, _ in counts.most_common(1))
 
@@ -52,7 +52,7 @@ def describe_channels(
         )
     channels = {}
     for index, name in enumerate(names):
-        # A grey picture among coloured ones has one channel for all three.
+        # A grey 2D image among coloured ones has one channel for all three.
         values = {
             case.name: surveys[case.name].channels[index % len(surveys[case.name].channels)]
             for case in cases
@@ -69,7 +69,7 @@ def describe_channels(
     return channels
 
 
-def inherit_scaling(own: Sequence[Channel], earlier: Sequence[Channel]) -> tuple[Channel, ...]:
+def inherit_scaling(channels: Sequence[Channel], earlier: Sequence[Channel]) -> tuple[Channel, ...]:
     """Return channels that are scaled like their namesakes in an earlier study, where they can be.
 
     A study's single channel counts as the namesake of any. Bytes and values of an unnamed unit can
@@ -87,10 +87,10 @@ def inherit_scaling(own: Sequence[Channel], earlier: Sequence[Channel]) -> tuple
             return replace(channel, unit=other.unit, magnitude=other.magnitude)
         return channel
 
-    return tuple(map(inherit, own))
+    return tuple(map(inherit, channels))
 
 
-def require_like(channel: Channel, values: ChannelValues, modality: str | None = None) -> None:
+def require_same_unit(channel: Channel, values: ChannelValues, modality: str | None = None) -> None:
     """Check that a new image's channel is of the kind that a model was trained on.
 
     Raises:
@@ -100,7 +100,7 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
         raise Dropped(
             "other unit", f"it is {modality}, but the model was trained on {channel.name}"
         )
-    found = f"values from {values.low:.5g} to {values.high:.5g} ({modality or values.dtype})"
+    value_range = f"values from {values.low:.5g} to {values.high:.5g} ({modality or values.dtype})"
     has_new_air = values.has_air and channel.has_air is False
     if channel.unit == HU and modality:
         is_alike = modality == "CT"
@@ -113,21 +113,23 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
         is_alike = 1 / _MAX_MAGNITUDE_RATIO < ratio < _MAX_MAGNITUDE_RATIO and not has_new_air
     else:
         is_alike = not has_new_air
-        found += ", as in CT"
+        value_range += ", as in CT"
     if not is_alike:
         unit = channel.unit
         if channel.is_physical:
             unit += f" values of up to about {channel.magnitude:g}"
-        detail = f"its channel {channel.name} has {found}, but the model was trained on: {unit}"
+        detail = (
+            f"its channel {channel.name} has {value_range}, but the model was trained on: {unit}"
+        )
         raise Dropped("other unit", detail)
 
 
-def _are_pictures(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> bool:
+def _are_2d_images(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> bool:
     return all(
         len(case.images) == 1
         and (
             surveys[case.name].shape_vox[0] == 1
-            or Path(case.images[0]).suffix.lower() in PHOTOGRAPH_SUFFIXES
+            or Path(case.images[0]).suffix.lower() in RASTER_SUFFIXES
         )
         for case in cases
         if case.images
@@ -140,13 +142,13 @@ def _channel_names(
     modalities = sorted({case.channel_names[0] for case in cases if case.is_series})
     if len(modalities) > 1:
         what = f"the series are of several modalities: {', '.join(modalities)}"
-        raise open_question(
+        raise OpenQuestionError(
             what,
             "one, chosen with a pattern for images, or a common scale",
             _line(["image"], RELATIVE),
         )
     names = list(cases[0].channel_names)
-    if num_channels == len(COLOURS) and _are_pictures(cases, surveys):
+    if num_channels == len(COLOURS) and _are_2d_images(cases, surveys):
         return list(COLOURS)
     if len(names) != num_channels or not all(names):
         names = ["image"] * num_channels
@@ -160,21 +162,21 @@ def _find_unit(
     word = name.split()[0].lower()
     if _MR_NAME.fullmatch(word):
         return RELATIVE, "its name: MR is scaled image by image"
-    are_bytes = [found.dtype == "uint8" for found in values.values()]
+    are_bytes = [image.dtype == "uint8" for image in values.values()]
     if all(are_bytes):
         return EIGHT_BIT, "the type of all images"
-    if any(are_bytes) and not any(found.has_air for found in values.values()):
+    if any(are_bytes) and not any(image.has_air for image in values.values()):
         return RELATIVE, "the images differ in bit depth, so each is scaled by itself"
 
     if word in _UNIT_BY_NAME:
         _require_one_magnitude(values, all_names)
         return _UNIT_BY_NAME[word], "its name"
-    with_air = [case for case, found in values.items() if found.has_air]
-    not_hu = [case for case, found in values.items() if not (found.has_fat and _can_be_hu(found))]
+    with_air = [case for case, image in values.items() if image.has_air]
+    not_hu = [case for case, image in values.items() if not (image.has_fat and _can_be_hu(image))]
     is_mostly_ct = word == "ct" or 2 * len(with_air) >= len(values)
     if with_air and (not_hu or not is_mostly_ct):
         other = (not_hu or [case for case in values if case not in with_air])[0]
-        raise open_question(
+        raise OpenQuestionError(
             f"{len(with_air)} of {len(values)} images have air below -500 as in CT, such as "
             f"{with_air[0]}, but the values of {other} don't look like HU "
             f"({values[other].low:.4g} to {values[other].high:.4g})",
@@ -194,10 +196,10 @@ def _find_unit(
 
 def _require_one_magnitude(values: Mapping[str, ChannelValues], all_names: Sequence[str]) -> None:
     """Raise an `InputError` for a leap among images' highest values, as from SUV to Bq/ml."""
-    ascending = sorted((found.high, case) for case, found in values.items() if found.high > 0)
+    ascending = sorted((image.high, case) for case, image in values.items() if image.high > 0)
     for (lower, case), (higher, other) in pairwise(ascending):
         if higher > _MAX_MAGNITUDE_RATIO * lower:
-            raise open_question(
+            raise OpenQuestionError(
                 f"the values of {case} reach {lower:.4g}, but those of {other} {higher:.4g}",
                 "one unit, or that each image is scaled by itself",
                 _line(all_names, RELATIVE),
@@ -212,14 +214,14 @@ def _can_be_hu(values: ChannelValues) -> bool:
 
 
 def _channel(name: str, unit: str, values: Sequence[ChannelValues]) -> Channel:
-    with_air = {found.has_air for found in values}
+    with_air = {image.has_air for image in values}
     has_air = with_air.pop() if len(with_air) == 1 else None
     if unit == HU:
-        return Channel(name, unit, has_air=has_air, has_fat=all(one.has_fat for one in values))
+        return Channel(name, unit, has_air=has_air, has_fat=all(image.has_fat for image in values))
     if unit in _STANDARD_UNITS.values():
         return Channel(name, unit, has_air=has_air)
     # A power of ten, so that one more image seldom changes the samples of all others.
-    highest = statistics.median(max(found.high, -found.low) for found in values)
+    highest = statistics.median(max(image.high, -image.low) for image in values)
     return Channel(name, unit, 10.0 ** round(math.log10(highest or 1)), has_air)
 
 

@@ -18,10 +18,10 @@ from quorum.folders.file_table import FileTable
 from quorum.folders.file_tree import are_masks
 from quorum.folders.formats.annotations import find_foreign_format
 from quorum.folders.listing import NO_ROLE
-from quorum.folders.names import group_like_paths, image_stem
+from quorum.folders.names import group_similar_paths, image_stem
 from quorum.folders.patients import ASSUMED, patients_in_names
 from quorum.folders.reading import CaseMasks
-from quorum.folders.settings import open_question
+from quorum.folders.settings import OpenQuestionError
 from quorum.folders.survey import CaseSurvey
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import are_strokes, skipped_in_structures
@@ -39,37 +39,37 @@ _MAX_NESTED_DICE = 0.75
 # ASSUME: a structure is clearly larger than another from twice its size on (choice).
 _CLEAR_RATIO = 2
 _CASES_PER_SOURCE = 5
-_MIN_CASES_OF_HABIT = 3
+_MIN_SYSTEMATIC_CASES = 3
 _MAX_READ_GROUPS = 10
 # ASSUME: at most a tenth of a mask is outside the field of view (choice).
 _MAX_SHARE_OUT_OF_VIEW = 0.1
-# ASSUME: skipping slices is a habit if a quarter of the cases show it. A single case may have two
-# flat lesions, one above the other (choice).
+# ASSUME: skipping slices is systematic if a quarter of the cases show it. A single case may have
+# two flat lesions, one above the other (choice).
 _MIN_SKIPPING_SHARE = 0.25
 _DICOM_CASES_FOR_SKIPPING = 8
 _MAX_NAMED_CASES = 20
 _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 
-_Drawn: TypeAlias = Mapping[str, Mapping[str, Mask]]
+_MasksByReader: TypeAlias = Mapping[str, Mapping[str, Mask]]
 """A case's masks that aren't empty, by reader and structure."""
 _Pairs: TypeAlias = Sequence[tuple[Mask, Mask]]
 ReadMasks: TypeAlias = Callable[[Case], CaseMasks]
-ReadDrawn: TypeAlias = Callable[[Case], _Drawn]
+ReadByReader: TypeAlias = Callable[[Case], _MasksByReader]
 
 
-def cached_reader(cases: Sequence[Case], read_masks: ReadMasks) -> ReadDrawn:
+def cached_reader(cases: Sequence[Case], read_masks: ReadMasks) -> ReadByReader:
     """Return a function that reads the masks of these cases, and keeps a few for the next check."""
     case_by_name = {case.name: case for case in cases}
 
     @functools.lru_cache(maxsize=4 * _CASES_PER_SOURCE)
-    def read_by_name(name: str) -> _Drawn:
-        return _read_drawn(case_by_name[name], read_masks)
+    def read_by_name(name: str) -> _MasksByReader:
+        return _read_by_reader(case_by_name[name], read_masks)
 
     return lambda case: read_by_name(case.name)
 
 
 def check_masks(
-    cases: Sequence[Case], table: FileTable, root: Path, read_masks: ReadMasks, read: ReadDrawn
+    cases: Sequence[Case], table: FileTable, root: Path, read_masks: ReadMasks, read: ReadByReader
 ) -> list[str]:
     """Return a sentence for each sign that masks aren't what they were taken for.
 
@@ -78,13 +78,13 @@ def check_masks(
     compared = [read(case) for case in _cases_to_compare(cases)]
     warnings = [
         *_unread_annotations(table, root),
-        *_far_readers(compared),
+        *_disagreeing_readers(compared),
         *_swapped_between_readers(compared),
         *_swapped_between_sites(cases, read),
         *_masks_out_of_view(cases, read_masks),
     ]
     if any(row.structure and not row.segment for row in table.rows):
-        warnings += _coinciding_structures([read(case) for case in _spread(cases)])
+        warnings += _coinciding_structures([read(case) for case in _sample_evenly(cases)])
     if not table.is_guessed and any(row.merge for row in table.rows):
         warnings += _merged_readings(cases, read_masks)
     return warnings
@@ -103,7 +103,7 @@ def check_skipped_slices(
     volumes = _volumes(cases, surveys)
     surveyed = [case for case in volumes if surveys[case.name].masks]
     in_dicom = [case for case in volumes if not surveys[case.name].masks]
-    sampled = _spread(in_dicom, _DICOM_CASES_FOR_SKIPPING)
+    sampled = _sample_evenly(in_dicom, _DICOM_CASES_FOR_SKIPPING)
     examined = [*surveyed, *sampled]
     suspects = [
         case
@@ -112,8 +112,8 @@ def check_skipped_slices(
     ]
     skipping = [case for case in (*suspects, *sampled) if _skips_slices(case, read_masks)]
     if skipping and len(skipping) >= _MIN_SKIPPING_SHARE * len(examined):
-        raise open_question(
-            f"the masks have empty slices between drawn ones in {len(skipping)} of "
+        raise OpenQuestionError(
+            f"the masks have empty slices between labelled ones in {len(skipping)} of "
             f"{len(examined)} examined cases, so a model would learn structures that are too small",
             "to be told whether these slices were skipped",
             "empty_slices: not_drawn",
@@ -122,48 +122,54 @@ def check_skipped_slices(
     if not skipping:
         return []
     return [
-        "empty slices between drawn ones count as background, unless you set `empty_slices: "
+        "empty slices between labelled ones count as background, unless you set `empty_slices: "
         f"not_drawn`, in {_count_and_name(skipping)}"
     ]
 
 
 def check_key_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks, read: ReadDrawn
+    cases: Sequence[Case],
+    surveys: Mapping[str, CaseSurvey],
+    read_masks: ReadMasks,
+    read: ReadByReader,
 ) -> list[str]:
     """Return a sentence if readers seem to draw one slice of each volume. Only a few are read."""
-    sampled = _spread(_volumes(cases, surveys))
+    sampled = _sample_evenly(_volumes(cases, surveys))
     if not _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
         return []
     return [
-        "a structure seems to be drawn on one slice of each volume, and counts as absent from the "
+        "a structure seems to be labelled on one slice per volume, and counts as absent from the "
         "others; if you skipped those, fill them with a label of their own, and name it in `ignore`"
     ]
 
 
-def check_strokes(cases: Sequence[Case], read: ReadDrawn) -> list[str]:
-    """Return a sentence if masks look like scribbles on an undrawn 0. Only a few are read."""
-    drawn = [case for case in cases if case.masks and len(case.legend.structures) > 1]
-    sampled = _spread([case for case in drawn if not case.legend.ignored])
+def check_strokes(cases: Sequence[Case], read: ReadByReader) -> list[str]:
+    """Return a sentence if masks look like scribbles on an unlabelled 0. Only a few are read."""
+    labelled = [case for case in cases if case.masks and len(case.legend.structures) > 1]
+    sampled = _sample_evenly([case for case in labelled if not case.legend.ignored])
     if not _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
         return []
     return [
         "the masks look like scribbles, but everything around the strokes counts as background; if "
-        "0 wasn't drawn, add the lines `ignore: 0` and `background: N`, where N is the label of "
+        "0 is unlabelled, add the lines `ignore: 0` and `background: N`, where N is the label of "
         "your strokes on the background"
     ]
 
 
 def check_single_slices(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks, read: ReadDrawn
+    cases: Sequence[Case],
+    surveys: Mapping[str, CaseSurvey],
+    read_masks: ReadMasks,
+    read: ReadByReader,
 ) -> list[str]:
-    """Return a sentence if `empty_slices: not_drawn` can't apply, for want of a second slice."""
+    """Return a sentence if `empty_slices: not_drawn` can't apply, because a mask has one slice."""
     single = [
         case for case in _volumes(cases, surveys) if _has_single_slice(case, read_masks, read)
     ]
     if not single:
         return []
     return [
-        "a structure is drawn on one slice only, so the other slices count as background unless "
+        "a structure is labelled on one slice only, so the other slices count as background unless "
         f"they have the ignored label, in {_count_and_name(single)}"
     ]
 
@@ -179,9 +185,11 @@ def has_sparse_masks(case: Case, read_masks: ReadMasks) -> bool:
 def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
     """Yield a sentence if unused files look like masks."""
     unused = [row.path for row in table.rows if row.reason == NO_ROLE]
-    groups = group_like_paths(path for path in unused if image_stem(Path(path)))[:_MAX_READ_GROUPS]
+    groups = group_similar_paths(path for path in unused if image_stem(Path(path)))[
+        :_MAX_READ_GROUPS
+    ]
     if masks := [path for paths in groups if are_masks(root, paths) for path in paths]:
-        yield f"nothing read {len(masks)} files that look like masks, such as {masks[0]}"
+        yield f"{len(masks)} unused files look like masks, such as {masks[0]}"
 
 
 def shared_patients(table: FileTable) -> Iterator[str]:
@@ -201,21 +209,21 @@ def without_example(warning: str) -> str:
 
 def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
     paths = [row.path for row in table.with_role("unused")]
-    if found := find_foreign_format(root, paths):
-        known, path = found
-        yield f"nothing read {path}, which is in {known.name}"
+    if foreign := find_foreign_format(root, paths):
+        known, path = foreign
+        yield f"{path} wasn't read, because it is in {known.name}"
     elif path := next(filter(_ANNOTATION_FILE.search, paths), ""):
-        yield f"nothing read files that look like annotations, such as {path}"
+        yield f"some unused files look like annotations, such as {path}"
 
 
-def _read_drawn(case: Case, read_masks: ReadMasks) -> _Drawn:
-    drawn: dict[str, dict[str, Mask]] = defaultdict(dict)
+def _read_by_reader(case: Case, read_masks: ReadMasks) -> _MasksByReader:
+    by_reader: dict[str, dict[str, Mask]] = defaultdict(dict)
     # Whoever uses the case reports why it can't be read.
     with contextlib.suppress(Dropped):
-        for structure, masks in read_masks(case).drawn.items():
+        for structure, masks in read_masks(case).by_structure.items():
             for reader, mask in masks.items():
-                drawn[reader] |= {structure: mask} if mask.num_voxels else {}
-    return drawn
+                by_reader[reader] |= {structure: mask} if mask.num_voxels else {}
+    return by_reader
 
 
 def _volumes(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> list[Case]:
@@ -234,12 +242,12 @@ def _holds_for_most(cases: Sequence[Case], condition: Callable[[Case], bool]) ->
     return len(exceptions) < half
 
 
-def _has_only_strokes(drawn: _Drawn) -> bool:
-    return any(are_strokes(list(masks.values())) for masks in drawn.values())
+def _has_only_strokes(by_reader: _MasksByReader) -> bool:
+    return any(are_strokes(list(masks.values())) for masks in by_reader.values())
 
 
-def _has_single_slice(case: Case, read_masks: ReadMasks, read: ReadDrawn) -> bool:
-    """Return whether a structure is on one slice, in a case that counts as fully drawn."""
+def _has_single_slice(case: Case, read_masks: ReadMasks, read: ReadByReader) -> bool:
+    """Return whether a structure is on one slice, in a case that counts as fully labelled."""
     everything = (mask for masks in read(case).values() for mask in masks.values())
     is_flat = any(min(mask.inside.shape) == 1 for mask in everything)
     return is_flat and not has_sparse_masks(case, read_masks)
@@ -260,7 +268,7 @@ def _skips_slices(case: Case, read_masks: ReadMasks) -> bool:
     return False
 
 
-def _spread(cases: Sequence[Case], count: int = _CASES_PER_SOURCE) -> Sequence[Case]:
+def _sample_evenly(cases: Sequence[Case], count: int = _CASES_PER_SOURCE) -> Sequence[Case]:
     return cases[:: max(1, len(cases) // count)][:count]
 
 
@@ -273,26 +281,28 @@ def _cases_by_reader(cases: Sequence[Case]) -> dict[str, list[Case]]:
 
 
 def _cases_to_compare(cases: Sequence[Case]) -> list[Case]:
-    """Return a few cases of each reader that others have drawn too."""
+    """Return a few cases of each reader that others have labelled too."""
     shared = [case for case in cases if len({source.reader for source in case.masks}) > 1]
-    chosen = (case for own in _cases_by_reader(shared).values() for case in _spread(own))
+    chosen = (case for group in _cases_by_reader(shared).values() for case in _sample_evenly(group))
     return list({case.name: case for case in chosen}.values())
 
 
-def empty_readers(cases: Sequence[Case], read: ReadDrawn) -> Iterator[str]:
+def empty_readers(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
     """Yield a sentence for each reader whose masks are all empty."""
     by_reader = _cases_by_reader(cases)
-    for reader, own in by_reader.items():
-        if all(read(case).get(reader) == {} for case in own):
+    for reader, reader_cases in by_reader.items():
+        if all(read(case).get(reader) == {} for case in reader_cases):
             whose = f" of {reader}" if len(by_reader) > 1 else ""
-            yield f"the masks{whose} are empty in all {len(own)} cases"
+            yield f"the masks{whose} are empty in all {len(reader_cases)} cases"
 
 
 def _masks_out_of_view(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[str]:
-    for case in _spread([case for case in cases if case.field_of_view]):
+    for case in _sample_evenly([case for case in cases if case.field_of_view]):
         with contextlib.suppress(Dropped):
             masks = read_masks(case)
-            everything = (mask for drawn in masks.drawn.values() for mask in drawn.values())
+            everything = (
+                mask for by_reader in masks.by_structure.values() for mask in by_reader.values()
+            )
             union = Mask.merge(masks.geometry.shape, everything)
             if masks.ignored is not None and union.num_voxels:
                 share = masks.ignored[union.box][union.inside].mean()
@@ -305,17 +315,17 @@ def _union(masks: Mapping[str, Mask]) -> Mask:
     return Mask.merge(next(iter(masks.values())).shape, masks.values())
 
 
-def _far_readers(compared: Sequence[_Drawn]) -> Iterator[str]:
+def _disagreeing_readers(compared: Sequence[_MasksByReader]) -> Iterator[str]:
     pairs = defaultdict(list)
-    for drawn in compared:
-        unions = {reader: _union(masks) for reader, masks in sorted(drawn.items()) if masks}
-        for one, other in combinations(unions, 2):
-            pairs[one, other].append((unions[one], unions[other]))
+    for by_reader in compared:
+        unions = {reader: _union(masks) for reader, masks in sorted(by_reader.items()) if masks}
+        for first, second in combinations(unions, 2):
+            pairs[first, second].append((unions[first], unions[second]))
     dice = {names: _median_dice(both) for names, both in pairs.items()}
 
     if len(dice) == 1 and min(dice.values()) < _MIN_READERS_DICE:
-        ((one, other), value), *_ = dice.items()
-        yield f"the readers {one} and {other} hardly agree: their median Dice is {value:.2f}"
+        ((first, second), value), *_ = dice.items()
+        yield f"the readers {first} and {second} hardly agree: their median Dice is {value:.2f}"
         return
     for reader in sorted({name for names in dice for name in names}):
         best = max(value for names, value in dice.items() if reader in names)
@@ -323,28 +333,32 @@ def _far_readers(compared: Sequence[_Drawn]) -> Iterator[str]:
         if best < max(_MIN_READERS_DICE, _MIN_SHARE_OF_OTHERS * statistics.median(others or [0])):
             yield f"the reader {reader} is far from all others: the best median Dice is {best:.2f}"
             return
-    for (one, other), both in pairs.items():
-        if len(both) < _MIN_CASES_OF_HABIT:
+    for (first, second), both in pairs.items():
+        if len(both) < _MIN_SYSTEMATIC_CASES:
             continue
-        if dice[one, other] < _DIFFERENT_DICE:
-            yield f"the readers {one} and {other} drew different things"
+        if dice[first, second] < _DIFFERENT_DICE:
+            yield f"the readers {first} and {second} drew different things"
             return
         if len(pairs) == 1 and _are_nested(both):
-            yield f"the masks of {one} and {other} are nested, like a structure and its part"
+            yield f"the masks of {first} and {second} are nested, like a structure and its part"
 
 
-def _swapped_between_readers(compared: Sequence[_Drawn]) -> Iterator[str]:
+def _swapped_between_readers(compared: Sequence[_MasksByReader]) -> Iterator[str]:
     """Yield the first structure that one reader always has where another has a different one."""
     matches = defaultdict(list)
-    for drawn in compared:
-        for one, other in combinations(sorted(drawn), 2):
-            for structure, mask in drawn[one].items():
-                if drawn[other]:
-                    matches[one, other, structure].append(_match(structure, mask, drawn[other]))
-    for (one, other, structure), found in matches.items():
-        is_habit = len(set(found)) == 1 and len(found) >= min(len(compared), _MIN_CASES_OF_HABIT)
-        if is_habit and found[0] != structure:
-            yield f"labels seem swapped: {one} has {structure} where {other} has {found[0]}"
+    for by_reader in compared:
+        for reader, other in combinations(sorted(by_reader), 2):
+            for structure, mask in by_reader[reader].items():
+                if by_reader[other]:
+                    matches[reader, other, structure].append(
+                        _match(structure, mask, by_reader[other])
+                    )
+    for (reader, other, structure), names in matches.items():
+        is_systematic = len(set(names)) == 1 and len(names) >= min(
+            len(compared), _MIN_SYSTEMATIC_CASES
+        )
+        if is_systematic and names[0] != structure:
+            yield f"labels seem swapped: {reader} has {structure} where {other} has {names[0]}"
             return
 
 
@@ -355,18 +369,20 @@ def _match(structure: str, mask: Mask, others: Mapping[str, Mask]) -> str:
     return next((name for name in others if mask.dice(others[name]) >= _SAME_DICE), structure)
 
 
-def _swapped_between_sites(cases: Sequence[Case], read: ReadDrawn) -> Iterator[str]:
+def _swapped_between_sites(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
     """Yield two structures whose order of size is reversed between two sites, or two parts."""
     by_source = defaultdict(list)
     for case in cases:
         if case.masks and len(case.legend.structures) > 1:
             by_source[str(case.labels.get("site") or case.published_part)].append(case)
-    sources = {name: own for name, own in by_source.items() if len(own) >= _CASES_PER_SOURCE}
+    sources = {name: group for name, group in by_source.items() if len(group) >= _CASES_PER_SOURCE}
     if len(sources) < 2:
         return
     source_of_order: dict[tuple[str, str], str] = {}
-    for source, own in sources.items():
-        for larger, smaller in sorted(set.intersection(*map(_orders, map(read, _spread(own))))):
+    for source, group in sources.items():
+        for larger, smaller in sorted(
+            set.intersection(*map(_orders, map(read, _sample_evenly(group))))
+        ):
             source_of_order[larger, smaller] = source
             if other := source_of_order.get((smaller, larger)):
                 yield (
@@ -376,21 +392,21 @@ def _swapped_between_sites(cases: Sequence[Case], read: ReadDrawn) -> Iterator[s
                 return
 
 
-def _orders(drawn: _Drawn) -> set[tuple[str, str]]:
+def _orders(by_reader: _MasksByReader) -> set[tuple[str, str]]:
     """Return the pairs of structures of which the first is clearly the larger."""
-    sizes = {name: mask.num_voxels for masks in drawn.values() for name, mask in masks.items()}
+    sizes = {name: mask.num_voxels for masks in by_reader.values() for name, mask in masks.items()}
     return {(a, b) for a, b in permutations(sizes, 2) if sizes[a] >= _CLEAR_RATIO * sizes[b]}
 
 
-def _coinciding_structures(some: Sequence[_Drawn]) -> Iterator[str]:
+def _coinciding_structures(sampled: Sequence[_MasksByReader]) -> Iterator[str]:
     """Yield the first two files that were taken for structures, but overlap as readers do."""
     pairs = defaultdict(list)
-    for masks in (masks for drawn in some for masks in drawn.values()):
-        for one, other in combinations(masks, 2):
-            pairs[one, other].append((masks[one], masks[other]))
-    for (one, other), both in pairs.items():
+    for masks in (masks for by_reader in sampled for masks in by_reader.values()):
+        for name, other in combinations(masks, 2):
+            pairs[name, other].append((masks[name], masks[other]))
+    for (name, other), both in pairs.items():
         if (dice := _median_dice(both)) >= _SAME_DICE and not _are_nested(both):
-            yield f"the structures {one} and {other} have a Dice of {dice:.2f}, as readers do"
+            yield f"the structures {name} and {other} have a Dice of {dice:.2f}, as readers do"
             return
 
 
@@ -399,8 +415,8 @@ def _merged_readings(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[s
     merged = [(case, pair) for case in cases if (pair := _merged_files(case))]
     pairs = []
     for case, sources in merged[:_CASES_PER_SOURCE]:
-        drawn = [_read_drawn(replace(case, masks=(source,)), read_masks) for source in sources]
-        masks = [mask for one in drawn for own in one.values() for mask in own.values()]
+        files = [_read_by_reader(replace(case, masks=(source,)), read_masks) for source in sources]
+        masks = [mask for file in files for by_name in file.values() for mask in by_name.values()]
         if len(masks) == 2:
             pairs.append((masks[0], masks[1]))
     if pairs and (dice := _median_dice(pairs)) >= _SAME_DICE and not _are_nested(pairs):
@@ -418,9 +434,9 @@ def _merged_files(case: Case) -> tuple[MaskSource, MaskSource] | None:
 
 
 def _median_dice(pairs: _Pairs) -> float:
-    return statistics.median(one.dice(other) for one, other in pairs)
+    return statistics.median(mask.dice(other) for mask, other in pairs)
 
 
 def _are_nested(pairs: _Pairs) -> bool:
-    is_inside = all(one.containment(other) >= _MIN_NESTED_SHARE for one, other in pairs)
+    is_inside = all(mask.containment(other) >= _MIN_NESTED_SHARE for mask, other in pairs)
     return is_inside and _median_dice(pairs) < _MAX_NESTED_DICE

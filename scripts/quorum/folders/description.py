@@ -14,11 +14,11 @@ from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.terminal import printable
 from quorum.folders import channels, checks, readers, segments, structures, trials
 from quorum.folders.cases import Case, MaskSource
-from quorum.folders.copies import find_copies
 from quorum.folders.declarations import read_declaration
+from quorum.folders.duplicates import find_duplicates
 from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
-from quorum.folders.findings import doubts_about_classes
+from quorum.folders.findings import class_warnings
 from quorum.folders.formats import annotations, case_table
 from quorum.folders.grouping import to_cases
 from quorum.folders.listing import list_files
@@ -31,7 +31,6 @@ from quorum.folders.settings import (
     OpenQuestionError,
     StructureRule,
     UnclearRolesError,
-    open_question,
     pattern_lines,
     read_settings,
 )
@@ -72,7 +71,7 @@ class FolderDescription:
     unused_segments: Mapping[str, int]
     """The names that belong to no structure, each with its number of cases."""
     is_missing_absent: bool
-    """Whether a structure that a reader's masks lack is absent, rather than not drawn."""
+    """Whether a structure that a reader's masks lack is absent, rather than unlabelled."""
     is_private: bool
     """Whether the names of cases and patients come from DICOM, and so may be a hospital's."""
     origins: Mapping[str, str]
@@ -102,27 +101,31 @@ class FolderDescription:
         return bool(self.legend.has_spacing)
 
     @functools.cached_property
-    def copies(self) -> tuple[tuple[str, ...], ...]:
+    def duplicates(self) -> tuple[tuple[str, ...], ...]:
         """The groups of cases that have the same image.
 
         One patient's images may merely be alike, as two phases of a heart are.
         """
-        prints = {name: one.fingerprint for name, one in self.surveys.items() if one.fingerprint}
+        hashes = {
+            name: survey.perceptual_hash
+            for name, survey in self.surveys.items()
+            if survey.perceptual_hash
+        }
         patient_of = {case.name: case.patient for case in self.cases}
         return tuple(
             group
-            for group in find_copies(prints)
+            for group in find_duplicates(hashes)
             if len({patient_of.get(name) for name in group}) > 1
-            or len({prints[name].digest for name in group}) < len(group)
+            or len({hashes[name].digest for name in group}) < len(group)
         )
 
     @property
-    def contradictions(self) -> dict[tuple[str, ...], list[str]]:
-        """The groups of `copies` whose labels conflict, with the label of each case."""
+    def label_conflicts(self) -> dict[tuple[str, ...], list[str]]:
+        """The groups of `duplicates` whose labels conflict, with the label of each case."""
         case_of = {case.name: case for case in self.cases}
         labels = {
             group: _conflicting_labels([case_of[name] for name in group])
-            for group in self.copies
+            for group in self.duplicates
             if case_of.keys() >= set(group)
         }
         return {group: texts for group, texts in labels.items() if texts}
@@ -130,7 +133,7 @@ class FolderDescription:
     @functools.cached_property
     def shortcuts(self) -> ShortcutBaseline | None:
         """How well its labels can be predicted without anatomy, if that can be measured."""
-        return find_shortcuts(self.cases, self.surveys, self.copies)
+        return find_shortcuts(self.cases, self.surveys, self.duplicates)
 
     def scaled_like(self, earlier: Sequence[Channel]) -> "FolderDescription":
         """Return it with the scaling of an earlier study's channels, unless the user gave units."""
@@ -235,7 +238,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
     elif draft.needs_images and draft.legend.has_skipped_slices:
         warnings += checks.check_single_slices(cases, draft.surveys, draft.read_masks, read)
     warnings += checks.check_strokes(cases, read)
-    warnings += doubts_about_classes({case.category for case in draft.cases if case.category})
+    warnings += class_warnings({case.category for case in draft.cases if case.category})
     return draft.finish([*warnings, *checks.shared_patients(table)])
 
 
@@ -250,8 +253,8 @@ def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Tr
             for case in draft.cases
             if words & {case.name, *(Path(path).name for path in case.mask_files)}
         ]
-        some = draft.cases[:: max(1, len(draft.cases) // _NUM_CANDIDATE_CASES)]
-        fullest = sorted(some, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
+        sampled = draft.cases[:: max(1, len(draft.cases) // _NUM_CANDIDATE_CASES)]
+        fullest = sorted(sampled, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
         draft.cases = list({case.name: case for case in named + fullest}.values())
         draft.decide(threads=1, seeks_skipped_slices=False)
         cases = draft.described_cases()
@@ -370,7 +373,9 @@ class _Draft:
             self._refine(require_channels)
         with_images = [case for case in self.cases if case.images]
         try:
-            found = channels.describe_channels(with_images, self.surveys, self.settings.channels)
+            origin_of = channels.describe_channels(
+                with_images, self.surveys, self.settings.channels
+            )
         except InputError:
             if self.needs_images:
                 raise
@@ -378,9 +383,9 @@ class _Draft:
         in_files = {row.channel for row in self.table.with_role("image")}
         are_numbered = len(in_files) > 1 and all(map(str.isdigit, in_files))
         self.legend = replace(
-            self.legend, channels=tuple(found), has_numbered_channels=are_numbered
+            self.legend, channels=tuple(origin_of), has_numbered_channels=are_numbered
         )
-        self.origins |= {f"channel {channel.name}": origin for channel, origin in found.items()}
+        self.origins |= {f"channel {channel.name}": origin for channel, origin in origin_of.items()}
 
     def decide_masks(self) -> None:
         if not any(case.masks for case in self.cases):
@@ -399,26 +404,28 @@ class _Draft:
 
     def decide_grid_channel(self, threads: int) -> None:
         names = [channel.name for channel in self.legend.channels]
-        drawn = [case for case in self.cases if case.masks and len(case.images) == len(names) > 1]
-        some = drawn[:: max(1, len(drawn) // _NUM_CANDIDATE_CASES)]
+        labelled = [
+            case for case in self.cases if case.masks and len(case.images) == len(names) > 1
+        ]
+        sampled = labelled[:: max(1, len(labelled) // _NUM_CANDIDATE_CASES)]
         numbers = [
-            case.images.index(grid_file(case, self.images.survey(case).headers)) for case in some
+            case.images.index(grid_file(case, self.images.survey(case).headers)) for case in sampled
         ]
         number = statistics.mode(numbers or [0])
         if number == 0:
             return
         self.legend = replace(self.legend, grid_channel=names[number])
         # Images with only a class were measured on the grid of their first channel.
-        if undrawn := [case for case in self.described_cases() if not case.masks]:
-            _, surveys = survey_cases(undrawn, self.images, MaskSurveyor((), 0, {}, threads))
+        if without_masks := [case for case in self.described_cases() if not case.masks]:
+            _, surveys = survey_cases(without_masks, self.images, MaskSurveyor((), 0, {}, threads))
             self.surveys |= surveys
 
     def decide_spacing(self) -> None:
         unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]
         if 0 < len(unknown) < len(self.cases):
-            known = next(one for one in self.surveys.values() if one.has_spacing)
+            known = next(survey for survey in self.surveys.values() if survey.has_spacing)
             example = "" if self.has_dicom else f", such as {unknown[0]}"
-            raise open_question(
+            raise OpenQuestionError(
                 f"{len(unknown)} of {len(self.cases)} images have no spacing{example}",
                 "a spacing for all images, or for none",
                 f"spacing_mm: [{', '.join(f'{step:g}' for step in known.spacing_mm)}]",
@@ -427,9 +434,9 @@ class _Draft:
         usual_mm = statistics.median_high(finest_mm.values() or [1])
 
         def require_usual_unit(case: Case) -> Case:
-            own_mm = finest_mm[case.name]
-            if max(own_mm / usual_mm, usual_mm / own_mm) > _MAX_SPACING_RATIO:
-                raise Dropped("other spacing", f"it has {own_mm:.3g} mm, but most {usual_mm:.3g}")
+            case_mm = finest_mm[case.name]
+            if max(case_mm / usual_mm, usual_mm / case_mm) > _MAX_SPACING_RATIO:
+                raise Dropped("other spacing", f"it has {case_mm:.3g} mm, but most {usual_mm:.3g}")
             return case
 
         self._refine(require_usual_unit)
@@ -441,11 +448,11 @@ class _Draft:
             return
         planes = find_planes([self.surveys[case.name].geometry for case in self.cases])
         self.legend = replace(self.legend, planes=planes)
-        self.surveys = {name: survey.turned_to(planes) for name, survey in self.surveys.items()}
+        self.surveys = {name: survey.reoriented(planes) for name, survey in self.surveys.items()}
 
     def finish(self, warnings: Sequence[str]) -> FolderDescription:
         named: list[Channel | Structure] = [*self.legend.channels, *self.legend.structures]
-        for name in (printable(one.name) for one in named):
+        for name in (printable(item.name) for item in named):
             if len(name) > _MAX_NAME_LENGTH:
                 expected = f"at most {_MAX_NAME_LENGTH} characters"
                 raise InputError(f"the name {name[:20]}... is too long", expected, "shorten it")
@@ -495,11 +502,13 @@ class _Draft:
 
     def _decide_structures(self, files: Mapping[str, MaskValues]) -> None:
         # The structures are those of the readers who have no labels or names of their own.
-        cases = readers.change_masks(self.cases, lambda one: [] if self._own_rules(one) else [one])
+        cases = readers.change_masks(
+            self.cases, lambda mask: [] if self._reader_rules(mask) else [mask]
+        )
         cases = cases if any(case.masks for case in cases) else self.cases
         sources = [source for case in cases for source in case.masks]
         named = [source for source in sources if source.structure]
-        label_maps = {one.path: files[one.path] for one in sources if not one.structure}
+        label_maps = {mask.path: files[mask.path] for mask in sources if not mask.structure}
         are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
         if not (are_labels_declared or self.settings.background):
             structures.require_zero_background(label_maps, self.legend.ignored)
@@ -510,18 +519,18 @@ class _Draft:
                 segments.refuse_synonyms(cases, list(self.rules))
                 self._require_binary_files(named, files)
                 self.origins["structures"] = "the masks' names"
-            found = segments.named_structures(named, self.rules)
+            decided = segments.named_structures(named, self.rules)
         elif self.rules:
-            found = structures.declared_structures(self.rules, self.class_order)
+            decided = structures.declared_structures(self.rules, self.class_order)
         else:
-            found = structures.find_structures(label_maps, self.legend)
-            case_table.refuse_chosen_labels(self.cases, found)
-            if len(found) > 1:
+            decided = structures.find_structures(label_maps, self.legend)
+            case_table.refuse_chosen_labels(self.cases, decided)
+            if len(decided) > 1:
                 structures.require_shared_labels(sources, label_maps, self.legend)
                 if not self.settings.missing:
                     structures.require_complete_readers(cases, files, self.legend)
             self.origins["structures"] = f"the values in all {len(label_maps)} masks"
-        self.legend = replace(self.legend, structures=found)
+        self.legend = replace(self.legend, structures=decided)
 
         # Annotation tools leave out the categories that an image doesn't show.
         may_be_partial = not all(has_outlines(source.path) for source in named)
@@ -545,7 +554,7 @@ class _Draft:
         for source in case.masks:
             if not source.structure:
                 file = files[source.path]
-                legend = structures.with_own_labels(self.legend, self._own_rules(source))
+                legend = structures.with_reader_labels(self.legend, self._reader_rules(source))
                 try:
                     structures.require_declared_labels(source.path, file, legend)
                     masks += structures.split_label_map(
@@ -553,7 +562,7 @@ class _Draft:
                     )
                 except Dropped as fault:
                     case = case.without_file(source.path, fault)
-            elif matches := segments.match_segment(source, self.rules | self._own_rules(source)):
+            elif matches := segments.match_segment(source, self.rules | self._reader_rules(source)):
                 masks += matches
             else:
                 unused.add(source.structure)
@@ -567,7 +576,7 @@ class _Draft:
             raise Dropped("no mask", "the setting segments matches none of its masks")
         return case
 
-    def _own_rules(self, source: MaskSource) -> dict[str, StructureRule]:
+    def _reader_rules(self, source: MaskSource) -> dict[str, StructureRule]:
         return (self.settings.structures_of or {}).get(source.reader, {})
 
     def _mask_files(self) -> dict[str, MaskValues]:

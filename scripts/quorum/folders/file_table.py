@@ -19,7 +19,7 @@ from quorum.core.logs import LOG
 from quorum.core.tables import csv_text
 from quorum.folders.cases import CaseLabel, Coding
 from quorum.folders.facts import Fact
-from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_like_paths, is_hidden
+from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths, is_hidden
 from quorum.folders.outlines import file_of, has_outlines
 from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.settings import FolderSettings
@@ -83,12 +83,12 @@ class FolderQuery:
     @property
     def unreadable(self) -> list[UnusedFile]:
         """What may stand for an image but can't be opened, such as a link to nothing."""
-        entries = (one for one in self._entries if isinstance(one, UnusedFile))
+        entries = (entry for entry in self._entries if isinstance(entry, UnusedFile))
         return [
-            one
-            for one in entries
-            if not is_hidden(one.path)
-            and (one.path.lower().endswith(IMAGE_SUFFIXES) or may_be_dicom(one.path))
+            entry
+            for entry in entries
+            if not is_hidden(entry.path)
+            and (entry.path.lower().endswith(IMAGE_SUFFIXES) or may_be_dicom(entry.path))
         ]
 
     @functools.cached_property
@@ -220,11 +220,11 @@ def match_patterns(
         "mask": patterns.masks,
         "image": patterns.images,
     }
-    compiled = [(parse_pattern(one), role) for role in entries for one in entries[role] or ()]
+    compiled = [(parse_pattern(entry), role) for role in entries for entry in entries[role] or ()]
     compiled.sort(key=lambda pair: pair[0].specificity, reverse=True)
     rows = []
     remaining = [*query.image_paths, *_dicom_candidates(query)]
-    if any(role == "mask" and one.text.lower().endswith(".json") for one, role in compiled):
+    if any(role == "mask" and pattern.text.lower().endswith(".json") for pattern, role in compiled):
         remaining += filter(has_outlines, query.paths)
     for pattern, role in compiled:
         unmatched = []
@@ -250,8 +250,8 @@ def to_csv(rows: Sequence[FileRow]) -> str:
         # A file's name need not be UTF-8.
         path = os.fsencode(row.path).decode(errors="replace")
         cells = {"path": path, "class": row.category, "merge": "yes" if row.merge else ""}
-        own = [cells[name] if name in cells else getattr(row, name) for name in COLUMNS]
-        lines.append([*own, *((row.cells or {}).get(name, "") for name in label_names)])
+        standard = [cells[name] if name in cells else getattr(row, name) for name in COLUMNS]
+        lines.append([*standard, *((row.cells or {}).get(name, "") for name in label_names)])
     return csv_text(pd.DataFrame(lines, columns=[*COLUMNS, *label_names], dtype=object))
 
 
@@ -276,7 +276,7 @@ def _no_match_error(pattern: Pattern, query: FolderQuery) -> InputError:
                 "make one more specific, for example with {reader,ann|bob}",
             )
         return unsupported_format_error(path)
-    examples = [paths[0] for paths in group_like_paths(query.paths)][:_MAX_COMPARED_PATHS]
+    examples = [paths[0] for paths in group_similar_paths(query.paths)][:_MAX_COMPARED_PATHS]
     literal = re.sub(r"\{[^/]*?\}|\*", "", pattern.text)
     nearest = difflib.get_close_matches(literal, examples, _NUM_NEAREST_PATHS, cutoff=0)
     expected = f"a pattern for paths such as {', '.join(nearest)}" if nearest else "some files"
@@ -287,6 +287,6 @@ def unsupported_format_error(path: str) -> InputError:
     """Return the error for a folder whose images are in the format of this file."""
     return InputError(
         f"the folder has {Path(path).suffix} files, which Quorum doesn't read, such as {path}",
-        "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
+        "NIfTI, NRRD, MetaImage, DICOM, or 2D images such as PNG",
         "convert them, with their spacing and orientation",
     )

@@ -75,9 +75,9 @@ class FileTree:
 
 
 def are_masks(root: Path, paths: Sequence[str]) -> bool:
-    """Return whether like files are masks, judged by the largest of a few: it has most to show."""
-    some = paths[:: max(1, len(paths) // _NUM_COMPARED_SIZES)]
-    return looks_like_mask(max((root / path for path in some), key=os.path.getsize))
+    """Return whether similar files are masks, judged by the largest of a few."""
+    sampled = paths[:: max(1, len(paths) // _NUM_COMPARED_SIZES)]
+    return looks_like_mask(max((root / path for path in sampled), key=os.path.getsize))
 
 
 def _level(names: set[str]) -> str:

@@ -19,7 +19,7 @@ def standard_classes(classes: Collection[str]) -> dict[str, str]:
 
     Another separator counts if it splits any class into parts that are all classes themselves.
     """
-    separators = [one for one in _DOUBTFUL_SEPARATORS if _joins_classes(one, classes)]
+    separators = [sign for sign in _DOUBTFUL_SEPARATORS if _joins_classes(sign, classes)]
     standard = {}
     for name in classes:
         joined = name
@@ -34,7 +34,7 @@ def split_findings(name: str) -> list[str]:
     return sorted({finding.strip() for finding in name.split(SEPARATOR)} - {""})
 
 
-def doubts_about_classes(classes: Collection[str]) -> list[str]:
+def class_warnings(classes: Collection[str]) -> list[str]:
     """Return a sentence if some of the `standard_classes` may still list several findings.
 
     The signs are a part that is a finding itself, and the same parts in another order.

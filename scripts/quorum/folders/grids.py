@@ -14,7 +14,7 @@ from quorum.folders.label_files import LabelFile
 from quorum.folders.outlines import has_outlines
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import as_itk
-from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.images.usable_files import require_same_grid
 from quorum.images.volume_files import MAX_VALUES, is_nifti, read_nifti_header
 from quorum.images.whole_series import axial_array, axial_geometry
@@ -55,9 +55,9 @@ class CaseGrid(NamedTuple):
 
 
 def has_spacing(path: str, geometry: Geometry) -> bool:
-    """Return whether a file says how large its pixels are. In a picture, 1 stands for unknown."""
-    is_picture = _has_no_position(path) or geometry.shape[0] == 1
-    return not (is_picture and set(geometry.spacing_mm) == {1.0})
+    """Return whether a file says how large its pixels are. In a 2D image, 1 stands for unknown."""
+    is_2d = _has_no_position(path) or geometry.shape[0] == 1
+    return not (is_2d and set(geometry.spacing_mm) == {1.0})
 
 
 def to_canonical(array: Array, geometry: Geometry) -> Array:
@@ -80,7 +80,7 @@ def labels_on_grid(
     voxel. Where it doesn't reach, the result is `background`.
 
     Raises:
-        Dropped: If its header can't be true, or it marks much outside the grid.
+        Dropped: If its header is implausible, or it marks much outside the grid.
     """
     layers, geometry = file.layers, file.geometry
     placement: Placement = "as stored"
@@ -90,18 +90,18 @@ def labels_on_grid(
         geometry = grid.stored
     else:
         placement = _find_placement(path, geometry, grid)
-    layers, own = to_canonical(layers, geometry), _canonical(geometry)
+    layers, source = to_canonical(layers, geometry), _canonical(geometry)
     if placement in ("as stored", "rounded header"):
-        own = _canonical(grid.stored)
+        source = _canonical(grid.stored)
 
-    wanted = _canonical(grid.geometry)
+    target = _canonical(grid.geometry)
     if placement == "resampled":
-        is_covered = _resample(np.ones(wanted.shape, np.uint8), wanted, own, 0)
+        is_covered = _resample(np.ones(target.shape, np.uint8), target, source, 0)
         _require_inside(layers, layers[:, is_covered > 0], background, path, grid)
-        layers = np.stack([_resample(layer, own, wanted, background) for layer in layers])
-    elif placement == "cropped" or own.shape != wanted.shape:
-        start = np.rint(_corners(own, wanted)[0]).astype(int)
-        pasted = np.stack([paste(layer, start, wanted.shape, background) for layer in layers])
+        layers = np.stack([_resample(layer, source, target, background) for layer in layers])
+    elif placement == "cropped" or source.shape != target.shape:
+        start = np.rint(_corners(source, target)[0]).astype(int)
+        pasted = np.stack([paste(layer, start, target.shape, background) for layer in layers])
         _require_inside(layers, pasted, background, path, grid)
         layers = pasted
     return from_canonical(layers, grid.geometry), placement
@@ -114,7 +114,7 @@ def enclosing_grid(path: str, headers: Mapping[str, Geometry]) -> CaseGrid:
     crops = [geometry for other, geometry in headers.items() if _is_crop(other, geometry, grid)]
     if not crops:
         return grid
-    indices = np.rint(np.vstack([_corners(one, first) for one in (first, *crops)])).astype(int)
+    indices = np.rint(np.vstack([_corners(mask, first) for mask in (first, *crops)])).astype(int)
     shape = np.ptp(indices, axis=0) + 1
     if np.prod(shape, dtype=float) > MAX_VALUES:
         return grid
@@ -130,14 +130,16 @@ def channels_on_grid(
     they have their lowest value.
 
     Raises:
-        Dropped: If they show another place, or are pictures of another size.
+        Dropped: If they show another region, or are 2D images of another size.
     """
     try:
         require_same_grid(path, geometry, f"its image {grid_path}", grid)
     except Dropped:
         if not has_spacing(path, geometry):
             raise
-        channels, shares = zip(*(_interpolate(one, geometry, grid) for one in values), strict=True)
+        channels, shares = zip(
+            *(_interpolate(channel, geometry, grid) for channel in values), strict=True
+        )
         return np.stack(channels), min(shares)
     return values, 1.0
 
@@ -155,39 +157,41 @@ def _are_identical(geometry: Geometry, other: Geometry) -> bool:
     """Return whether two headers are the very same, as most are. That is quick to tell."""
     pairs = zip(geometry.axes, other.axes, strict=True)
     return (
-        all(np.array_equal(axis.centers_mm, its.centers_mm) for axis, its in pairs)
+        all(np.array_equal(axis.centers_mm, other_axis.centers_mm) for axis, other_axis in pairs)
         and np.array_equal(geometry.origin_lps_mm, other.origin_lps_mm)
         and np.array_equal(geometry.direction, other.direction)
     )
 
 
 def _find_placement(path: str, geometry: Geometry, grid: CaseGrid) -> Placement:
-    """Return how a mask's header relates to its grid's; raises `Dropped` if it can't be true."""
+    """Return how a mask's header relates to its grid's; raises `Dropped` if it is implausible."""
     if _are_identical(geometry, grid.stored):
         return "as stored"
-    own, wanted = _canonical(geometry), _canonical(grid.stored)
+    source, target = _canonical(geometry), _canonical(grid.stored)
     is_segmentation = path.lower().endswith(".seg.nrrd")
     if _has_no_position(path) or _has_no_position(grid.path):
-        is_true = own.shape == wanted.shape
+        is_plausible = source.shape == target.shape
         placement: Placement = "as stored"
-    elif own.shape == wanted.shape and _is_rounded(geometry, wanted):
-        shifts = _corners(own, wanted) - _corners(wanted, wanted)
+    elif source.shape == target.shape and _is_rounded(geometry, target):
+        shifts = _corners(source, target) - _corners(target, target)
         return "rounded header" if np.abs(shifts).max() > _NEGLIGIBLE_VOX else "as stored"
-    elif _is_on_lattice(own, wanted):
+    elif _is_on_lattice(source, target):
         # A mask that was resized or transposed, or lost a slice at either end, often gets a copy of
         # its image's header. One of its image's size that is elsewhere has lost its header.
-        excess = np.abs(np.subtract(own.shape, wanted.shape))
+        excess = np.abs(np.subtract(source.shape, target.shape))
         is_shortened = np.count_nonzero(excess) == 1 and excess.max() > _MAX_LOST_SLICES
         is_copied = _has_same_origin(geometry, grid.stored) and not is_shortened
-        is_true = is_segmentation or (own.shape != wanted.shape and not is_copied)
+        is_plausible = is_segmentation or (source.shape != target.shape and not is_copied)
         placement = "cropped"
     else:
         is_copied = _has_same_origin(geometry, grid.stored)
-        is_lost = set(own.spacing_mm) == {1.0} and not geometry.index_to_lps((0, 0, 0)).any()
-        is_true = own.shape != wanted.shape and (_covers(own, wanted) or not (is_copied or is_lost))
+        is_lost = set(source.spacing_mm) == {1.0} and not geometry.index_to_lps((0, 0, 0)).any()
+        is_plausible = source.shape != target.shape and (
+            _covers(source, target) or not (is_copied or is_lost)
+        )
         placement = "resampled"
-    if not is_true:
-        require_same_grid(path, own, f"its image {grid.path}", wanted, tolerance_vox=0)
+    if not is_plausible:
+        require_same_grid(path, source, f"its image {grid.path}", target, tolerance_vox=0)
     return placement
 
 
@@ -198,18 +202,18 @@ def _is_crop(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
         return False
 
 
-def _is_rounded(geometry: Geometry, wanted: Geometry) -> bool:
+def _is_rounded(geometry: Geometry, target: Geometry) -> bool:
     """Return whether a header of the same size as a canonical grid differs only by rounding."""
-    own = _canonical(geometry)
-    shift = wanted.lps_to_index(geometry.index_to_lps((0, 0, 0))) - _corners(wanted, wanted)
-    step_errors = np.abs(_steps(own, wanted) - np.eye(3))[np.array(own.shape) > 1]
+    source = _canonical(geometry)
+    shift = target.lps_to_index(geometry.index_to_lps((0, 0, 0))) - _corners(target, target)
+    step_errors = np.abs(_steps(source, target) - np.eye(3))[np.array(source.shape) > 1]
     is_near = np.abs(shift).max(axis=1).min() <= _MAX_ROUNDING_VOX
     return bool(is_near and (step_errors <= _MAX_STEP_ERROR).all())
 
 
-def _is_on_lattice(own: Geometry, wanted: Geometry) -> bool:
-    corners = _corners(own, wanted)
-    expected = np.rint(corners[0]) + _corners(own, own)
+def _is_on_lattice(source: Geometry, target: Geometry) -> bool:
+    corners = _corners(source, target)
+    expected = np.rint(corners[0]) + _corners(source, source)
     return bool(np.abs(corners - expected).max() <= _MAX_LATTICE_ERROR_VOX)
 
 
@@ -217,10 +221,10 @@ def _has_same_origin(geometry: Geometry, other: Geometry) -> bool:
     return bool(np.abs(_corners(geometry, other)[0]).max() <= _NEGLIGIBLE_VOX)
 
 
-def _covers(own: Geometry, wanted: Geometry) -> bool:
+def _covers(source: Geometry, target: Geometry) -> bool:
     """Return whether two canonical grids have the same field of view."""
-    errors_vox = np.abs(_corners(own, wanted) - _corners(wanted, wanted))
-    coarser_vox = np.maximum(np.divide(own.spacing_mm, wanted.spacing_mm), 1)
+    errors_vox = np.abs(_corners(source, target) - _corners(target, target))
+    coarser_vox = np.maximum(np.divide(source.spacing_mm, target.spacing_mm), 1)
     return bool((errors_vox <= _MAX_BORDER_ERROR_VOX * coarser_vox).all())
 
 
@@ -270,7 +274,7 @@ def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> tuple[Ar
 
 
 def _has_no_position(path: str) -> bool:
-    return path.lower().endswith(PHOTOGRAPH_SUFFIXES) or has_outlines(path)
+    return path.lower().endswith(RASTER_SUFFIXES) or has_outlines(path)
 
 
 def _share_a_transform(path: Path, other: Path) -> bool:

@@ -48,7 +48,7 @@ def assign_cases(table: FileTable) -> RowsByCase:
 
     rows_by_case = dict(zip(_unique_names(groups), groups.values(), strict=True))
     for name, rows in rows_by_case.items():
-        _require_distinct_places(name, rows, table)
+        _require_distinct_roles(name, rows, table)
     return rows_by_case
 
 
@@ -56,7 +56,9 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
     """Give a reason to the rows of each case that lacks its image, a channel, or a target."""
     channel_sets = Counter(frozenset(_channels(rows)) for rows in rows_by_case.values())
     del channel_sets[frozenset()]
-    usual = max(channel_sets, key=lambda one: (channel_sets[one], len(one)), default=frozenset())
+    usual = max(
+        channel_sets, key=lambda names: (channel_sets[names], len(names)), default=frozenset()
+    )
     needs_images = query.needs_images is not False and bool(usual)
     has_labels = bool(table.findings) or any(row.category for row in table.rows)
     lacking = NO_LABEL if has_labels and not table.with_role("mask") else NO_MASK
@@ -130,7 +132,7 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
     return [to_case(name, rows) for name, rows in rows_by_case.items()]
 
 
-def undrawn_cases(table: FileTable, query: FolderQuery) -> list[Case]:
+def unlabelled_cases(table: FileTable, query: FolderQuery) -> list[Case]:
     """Return the images without a mask or class in a table from `listing.list_files`, as cases."""
     rows = [
         replace(row, role="image", reason="", detail="")
@@ -196,7 +198,7 @@ def _join(
                     indexes[is_shared][_select(other, is_shared)].append(other)
             candidates = indexes[is_shared].get(_select(identity, is_shared), [])
         if len(candidates) > 1:
-            first, second = (groups[one][0].path for one in candidates[:2])
+            first, second = (groups[key][0].path for key in candidates[:2])
             raise InputError(
                 f"{row.path} may belong to {first} or to {second}",
                 "wildcards that say which image each mask belongs to",
@@ -247,11 +249,11 @@ def _unique_names(groups: Mapping[_Identity, Sequence[FileRow]]) -> list[str]:
     return unique_plain_names(names)
 
 
-def _require_distinct_places(name: str, rows: Sequence[FileRow], table: FileTable) -> None:
-    first_in_place: dict[tuple[str, ...], FileRow] = {}
+def _require_distinct_roles(name: str, rows: Sequence[FileRow], table: FileTable) -> None:
+    first_with_key: dict[tuple[str, ...], FileRow] = {}
     for row in rows:
-        place = (row.role, row.channel, row.reader, row.repeat, row.structure or row.segment)
-        other = first_in_place.setdefault(place, row)
+        key = (row.role, row.channel, row.reader, row.repeat, row.structure or row.segment)
+        other = first_with_key.setdefault(key, row)
         if (row.series or row.path) == (other.series or other.path) or row.reason:
             continue
         if row.role != "mask":
@@ -273,7 +275,7 @@ def _unmerged_error(name: str, first: FileRow, second: FileRow, table: FileTable
         {**(entry if isinstance(entry, dict) else {"pattern": entry}), "merge": True}
         for entry in table.patterns.masks
     ]
-    return OpenQuestionError(what, expected, [pattern_line("masks", merged)])
+    return OpenQuestionError(what, expected, pattern_line("masks", merged))
 
 
 def _channels(rows: Iterable[FileRow]) -> set[str]:

@@ -13,14 +13,14 @@ from PIL import Image, ImageOps
 from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped
 from quorum.folders.cases import MaskSource
-from quorum.folders.cuts import WHITE, Cut, Shades, are_graded
 from quorum.folders.declarations import read_instance_classes
 from quorum.folders.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
+from quorum.folders.soft_masks import WHITE, SoftValues, Threshold, are_soft
 from quorum.images import tiff_files
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.legend import FIRST_COLOUR
-from quorum.images.suffixes import NRRD_SUFFIXES, PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import LOSSY_SUFFIXES, NRRD_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
 
@@ -57,20 +57,20 @@ class LabelFile:
     """The labels that its format reserves for voxels to ignore."""
 
 
-class NeedsCut(Dropped):
-    """A file has graded values, and no `Cut` was decided for it."""
+class NeedsThreshold(Dropped):
+    """A file has soft values, and no `Threshold` was decided for it."""
 
     def __init__(self, path: str, values: Array) -> None:
-        shades = Shades.of(values, is_lossy=_is_lossy(path))
-        found = f"values from {shades.low:.4g} to {shades.high:.4g}"
+        soft_values = SoftValues.of(values, is_lossy=_is_lossy(path))
+        value_range = f"values from {soft_values.low:.4g} to {soft_values.high:.4g}"
         if len(values) > 1:
             reason = "4D mask"
-            what = f"{len(values)} frames with {found}, and 4D masks aren't read: save each frame"
+            what = f"{len(values)} frames with {value_range}; 4D masks aren't read: save each frame"
         else:
-            reason, what = "unclear mask", f"graded {found}, not labels"
+            reason, what = "unclear mask", f"soft {value_range}, not labels"
         advice = "if they are probabilities, declare their scale with `scale_of`"
         super().__init__(reason, f"{path} has {what}; {advice}")
-        self.shades = shades
+        self.soft_values = soft_values
 
 
 def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
@@ -81,7 +81,7 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
         known: Values that are labels for sure, and not the grey levels of a soft edge.
 
     Raises:
-        Dropped: If it is damaged, or isn't a mask; `NeedsCut` if its values are graded.
+        Dropped: If it is damaged, or isn't a mask; `NeedsThreshold` if its values are soft.
     """
     path = source.path
     if has_outlines(path):
@@ -94,27 +94,27 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
     if segments and values.dtype.kind != "f":
         return LabelFile(values, geometry, segments + _unnamed_labels(values, segments))
 
-    is_photograph = path.lower().endswith(PHOTOGRAPH_SUFFIXES)
-    if is_photograph and geometry.shape[0] == 1 and not tiff_files.is_array(Path(path)):
+    is_raster = path.lower().endswith(RASTER_SUFFIXES)
+    if is_raster and geometry.shape[0] == 1 and not tiff_files.is_array(Path(path)):
         with open(path, "rb") as stream, Image.open(stream) as stored:
-            picture = ImageOps.exif_transpose(stored)
-        if picture.mode == "P" and source.coding == "labels" and not source.cut:
-            indices = np.asarray(picture)[None, None]
-            if not (_is_one_channel(values, path) and are_graded(values[0], known)):
+            image_2d = ImageOps.exif_transpose(stored)
+        if image_2d.mode == "P" and source.coding == "labels" and not source.cut:
+            indices = np.asarray(image_2d)[None, None]
+            if not (_is_one_channel(values, path) and are_soft(values[0], known)):
                 return LabelFile(indices, geometry, palette=_palette(indices, values))
-        if "A" in picture.mode:
-            values = _apply_alpha(values, np.asarray(picture.getchannel("A")))
+        if "A" in image_2d.mode:
+            values = _apply_alpha(values, np.asarray(image_2d.getchannel("A")))
 
     if _is_one_channel(values, path):
         values = values[:1]
-    elif is_photograph and len(values) == 3 and values.dtype.kind != "f":
+    elif is_raster and len(values) == 3 and values.dtype.kind != "f":
         return LabelFile(_by_colour(values, path)[None], geometry)
     if (classes := read_instance_classes(Path(path))) is not None:
         return LabelFile(_by_class(values[0], classes, path)[None], geometry)
     if source.cut:
-        return _apply_cut(source.cut, values, geometry, path)
-    if len(values) > 1 or (_is_lossy(path) and values.any()) or are_graded(values[0], known):
-        raise NeedsCut(path, values)
+        return _apply_threshold(source.cut, values, geometry, path)
+    if len(values) > 1 or (_is_lossy(path) and values.any()) or are_soft(values[0], known):
+        raise NeedsThreshold(path, values)
     return LabelFile(values, geometry)
 
 
@@ -125,14 +125,14 @@ def channel_segment(index: int, label: int) -> NamedLabel:
 
 def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
     """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any."""
-    is_photograph = path.name.lower().endswith(PHOTOGRAPH_SUFFIXES)
-    if is_photograph and int(labels.max()) >= FIRST_COLOUR:
+    is_raster = path.name.lower().endswith(RASTER_SUFFIXES)
+    if is_raster and int(labels.max()) >= FIRST_COLOUR:
         red_green_blue = labels[..., None] >> np.array([16, 8, 0]) & WHITE
         is_colour = labels[..., None] >= FIRST_COLOUR
         labels = np.where(is_colour, red_green_blue, labels[..., None])
     if labels.min() >= 0:
         labels = labels.astype(np.min_scalar_type(int(labels.max())))
-    if not is_photograph:
+    if not is_raster:
         write_volume(path, labels, geometry, "segmented by Quorum")
         return
     first_page, *other_pages = map(Image.fromarray, labels)
@@ -156,7 +156,7 @@ def looks_like_mask(path: Path) -> bool:
     is_marked = values[..., 1:] != 0
     changes = np.count_nonzero(is_marked & (values[..., 1:] != values[..., :-1]))
     has_areas = changes <= _MAX_CHANGING_SHARE * np.count_nonzero(is_marked)
-    return bool(levels[0] == 0 and len(values) == 1 and has_areas and not are_graded(values[0]))
+    return bool(levels[0] == 0 and len(values) == 1 and has_areas and not are_soft(values[0]))
 
 
 def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
@@ -228,14 +228,14 @@ def _are_whole(values: Array) -> bool:
     tolerance = min(float(np.ptp(values)) / _MIN_STORED_STEPS, _MAX_SCALING_ERROR)
     slices = values.reshape(-1, *values.shape[2:])
     is_exact = True
-    for one in slices:
-        error = np.abs(one - np.rint(one)).max()
+    for plane in slices:
+        error = np.abs(plane - np.rint(plane)).max()
         if error > max(tolerance, _LABEL_ROUNDING):
             return False
         is_exact &= bool(error <= _LABEL_ROUNDING)
     if is_exact:
         return True
-    levels = np.unique(np.concatenate([np.unique(one) for one in slices]))
+    levels = np.unique(np.concatenate([np.unique(plane) for plane in slices]))
     return len(np.unique(np.rint(levels))) == len(levels)
 
 
@@ -251,13 +251,17 @@ def _palette(indices: Array, colours: Array) -> dict[int, int]:
     return dict(zip(used.tolist(), labels.tolist(), strict=True))
 
 
-def _apply_cut(cut: Cut, values: Array, geometry: Geometry, path: str) -> LabelFile:
-    """Return a file's labels. Channels that are cut one by one become segments."""
-    if not cut.fits(values):
-        raise Dropped("unclear mask", f"{path} reaches {values.max():.4g}, unlike the other {cut}")
-    layers = cut.apply(values)
+def _apply_threshold(
+    threshold: Threshold, values: Array, geometry: Geometry, path: str
+) -> LabelFile:
+    """Return a file's labels. Channels that are thresholded one by one become segments."""
+    if not threshold.fits(values):
+        raise Dropped(
+            "unclear mask", f"{path} reaches {values.max():.4g}, unlike the other {threshold}"
+        )
+    layers = threshold.apply(values)
     channels = range(len(layers)) if len(layers) > 1 else ()
-    segments = tuple(channel_segment(index, cut.label) for index in channels)
+    segments = tuple(channel_segment(index, threshold.label) for index in channels)
     return LabelFile(layers, geometry, segments)
 
 
@@ -272,7 +276,7 @@ def _colour_labels(colours: Array) -> Array:
 def _only_smoothed_colour(colours: Array, path: str) -> int | None:
     """Return a mask's (3, z, y, x) colour as a label, if all others blend it with black."""
     brightness = colours.max(axis=0)
-    if _is_lossy(path) or not are_graded(brightness):
+    if _is_lossy(path) or not are_soft(brightness):
         return None
     pixels = colours.reshape(3, -1)
     full = pixels[:, brightness.argmax()]
@@ -302,4 +306,4 @@ def _is_flat(values: Array) -> Array:
 
 
 def _is_lossy(path: str) -> bool:
-    return path.lower().endswith((".jpg", ".jpeg"))
+    return path.lower().endswith(LOSSY_SUFFIXES)

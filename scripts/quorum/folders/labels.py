@@ -29,7 +29,7 @@ Columns: TypeAlias = Mapping[str, Sequence[str]]
 """The cells of a table, by the name of their column."""
 
 _CLINICAL_COLUMNS = ("(patient)?(age|sex|gender)", "(is)?(fe)?male", *SCANNER_COLUMNS)
-# These may hold 0 and 1 too, but are no findings.
+# These may hold 0 and 1 too, but aren't findings.
 _BOOKKEEPING_COLUMNS = ("k?fold", "(is)?(train|val|valid|test)", r"unnamed\d*", "index", "boxes")
 _TARGETS = {"positive": 1.0, "negative": 0.0, "unknown": math.nan}
 # ASSUME: a class may be a typing error if a class that is five times as frequent has nearly the
@@ -135,7 +135,7 @@ def _assign_findings(
         if name in table.findings:
             what = f"two findings are called {name}"
             raise InputError(what, "one column for each", "correct `rename_classes`")
-        meanings = _open_marks(set(marks), settings, table_has_zeros=table_has_zeros)
+        meanings = _ambiguous_marks(set(marks), settings, table_has_zeros=table_has_zeros)
         for row, mark in zip(rows, marks, strict=True):
             row.labels[name] = _TARGETS[meanings.get(mark, mark)]
         table.findings[name] = _explain(meanings) or f"the column {column}"
@@ -158,7 +158,7 @@ def _marks_of_cases(name: str, cells: Sequence[str], rows: Sequence[FileRow]) ->
     ]
 
 
-def _open_marks(
+def _ambiguous_marks(
     marks: Collection[Mark], settings: FolderSettings, *, table_has_zeros: bool
 ) -> dict[Mark, Mark]:
     """Return what the blanks and the -1 in a column mean, as far as it has any."""
@@ -182,7 +182,7 @@ def _explain(meanings: Mapping[Mark, Mark]) -> str:
 def _assign_classes(rows: Sequence[FileRow], table: FileTable, settings: FolderSettings) -> None:
     new_names = _new_names(settings)
     if "-1" not in new_names:
-        _settle_open_marks([row for row in rows if row.cells is not None], table, settings)
+        _resolve_ambiguous_marks([row for row in rows if row.cells is not None], table, settings)
     written = Counter(row.category for row in rows if row.category)
     has_zeros = "0" in map(plain_number, written)
     has_lower_grades = "-2" in map(plain_number, written)
@@ -208,13 +208,15 @@ def _assign_classes(rows: Sequence[FileRow], table: FileTable, settings: FolderS
         row.category = class_of.get(row.category, "")
 
 
-def _settle_open_marks(rows: Sequence[FileRow], table: FileTable, settings: FolderSettings) -> None:
+def _resolve_ambiguous_marks(
+    rows: Sequence[FileRow], table: FileTable, settings: FolderSettings
+) -> None:
     """Read a column of classes that has only 1, 0, -1 and blanks as a finding's column is read."""
     cells = {plain_number(row.category) for row in rows if not is_missing(row.category)}
     mark_of = read_marks(row.category for row in rows)
     if not (mark_of and {"1"} <= cells <= {"1", "0", "-1"}):
         return
-    meanings = _open_marks(mark_of.values(), settings, table_has_zeros="0" in cells)
+    meanings = _ambiguous_marks(mark_of.values(), settings, table_has_zeros="0" in cells)
     class_of = {"positive": "1", "negative": "0", "unknown": ""}
     for row in rows:
         if meaning := meanings.get(mark_of[row.category]):

@@ -33,7 +33,7 @@ _READERS_FOLDER = re.compile(rf"(?:{MASK_WORD})(?:[_ -].+)?", re.IGNORECASE)
 _PATIENT = re.compile(r"\d{3}|^(?:[cps]|pat|patient|case|sub|subj|subject)[_ -]?\d", re.IGNORECASE)
 _READER = re.compile(r"reader|rater|observer|expert|annotator", re.IGNORECASE)
 # ASSUME: a layout fits if it leaves at most one in ten image files unexplained (choice).
-_MAX_STRAY_SHARE = 0.1
+_MAX_UNEXPLAINED_SHARE = 0.1
 # With more, they are no kinds of files, but cases.
 _MAX_KINDS = 200
 _NUM_CHECKED_FOLDERS = 8
@@ -63,7 +63,7 @@ def _first_that_fits(
         if patterns := layout(tree):
             rows = match_patterns(query, patterns, strict=False)
             num_unexplained = len(query.image_paths) - len(rows)
-            if num_unexplained <= max(1, _MAX_STRAY_SHARE * len(rows)):
+            if num_unexplained <= max(1, _MAX_UNEXPLAINED_SHARE * len(rows)):
                 # The browser page saves its readers' masks with such a file: they are no guess.
                 is_guessed = "start_from" not in read_dataset_json(query.root)
                 return FileTable(rows, "proposed patterns", patterns, is_guessed=is_guessed)
@@ -180,8 +180,8 @@ def _folder_per_class(tree: FileTree) -> FolderSettings | None:
     shared = [stem for stem, count in num_folders.items() if count > 1 and not stem.isdigit()]
     if len(shared) > len(num_folders) / 2 or any(map(is_mask_name, num_folders)):
         return None
-    like_files = _group(tree.files, lambda file: f"{file.folder}/{file.extension}")
-    mixes_masks_and_images = len({tree.are_masks(files) for files in like_files.values()}) > 1
+    similar_files = _group(tree.files, lambda file: f"{file.folder}/{file.extension}")
+    mixes_masks_and_images = len({tree.are_masks(files) for files in similar_files.values()}) > 1
     if mixes_masks_and_images:
         return None
     return FolderSettings.with_patterns(images=tree.pattern("{class}", "*", tree.files))

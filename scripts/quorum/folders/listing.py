@@ -118,11 +118,11 @@ def _why_unused(path: str) -> str:
 
 def _no_layout_error(query: FolderQuery) -> InputError:
     if query.image_paths:
-        return UnclearRolesError(f"it is unclear which files in {query.root} are what")
+        return UnclearRolesError(f"it is unclear which files in {query.root} are images or masks")
     if others := [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]:
         return unsupported_format_error(others[0])
     return InputError(
         f"the folder {query.root} has no images",
-        "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
+        "NIfTI, NRRD, MetaImage, DICOM, or 2D images such as PNG",
         "correct the path, or unpack its archives",
     )

@@ -8,15 +8,17 @@ from quorum.folders.facts import Fact, counted
 from quorum.folders.survey import MaskValues
 
 
-def treatment_facts(
+def preprocessing_facts(
     cases: Sequence[Case], files: Mapping[str, MaskValues], readers: Collection[str]
 ) -> Iterator[Fact]:
-    """Yield how many of some readers' mask files were cut, were placed, or are unusable."""
+    """Yield how many of some readers' mask files were thresholded, regridded or unusable."""
     sources = (source for case in cases for source in case.masks if source.reader in readers)
-    cuts = {source.path: source.cut for source in sources}
-    for cut, count in Counter(filter(None, cuts.values())).items():
-        yield Fact("graded masks", f"{count} with {cut}", "one rule for all; see `scale_of`")
-    placements: Counter[str] = Counter(files[path].placement for path in cuts if path in files)
+    thresholds = {source.path: source.cut for source in sources}
+    for threshold, count in Counter(filter(None, thresholds.values())).items():
+        yield Fact("soft masks", f"{count} with {threshold}", "the same for all; see `scale_of`")
+    placements: Counter[str] = Counter(
+        files[path].placement for path in thresholds if path in files
+    )
     del placements["as stored"]
     if placements:
         yield Fact("masks on other grids", counted(placements), "placed by their world coordinates")

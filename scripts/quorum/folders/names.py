@@ -57,7 +57,7 @@ def published_part(name: str) -> str:
     return "train" if re.search(r"train|val|tr$", name, re.IGNORECASE) else name
 
 
-def group_like_paths(paths: Iterable[str]) -> list[list[str]]:
+def group_similar_paths(paths: Iterable[str]) -> list[list[str]]:
     """Return the groups of paths that differ only in their numbers, the largest first."""
     groups = defaultdict(list)
     for path in paths:

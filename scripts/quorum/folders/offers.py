@@ -25,11 +25,11 @@ from quorum.folders.name_patterns import split_affixes
 from quorum.folders.names import (
     NUMBER,
     PART_NAME,
-    group_like_paths,
+    group_similar_paths,
     image_suffix,
 )
 from quorum.folders.settings import FolderSettings
-from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import RASTER_SUFFIXES
 
 _MAX_GROUPS = 150
 _MAX_SHOWN_GROUPS = 12
@@ -45,20 +45,20 @@ _MEANINGS = (["reader", "structure"], ["structure", "reader"], ["structure", "*"
 
 @dataclass(frozen=True, eq=False)
 class _Group:
-    """Like files. Each path is split into pieces: text, slashes, IDs, and its extension."""
+    """Similar files. Each path is split into tokens: text, slashes, IDs, and its extension."""
 
     shape: tuple[str, ...]
-    """`/`, `_ID`, or empty for any other piece."""
-    pieces: list[list[str]]
+    """`/`, `_ID`, or empty for any other token."""
+    tokens: list[list[str]]
     is_mask: bool
 
     @property
     def is_volume(self) -> bool:
-        return not self.example.lower().endswith(PHOTOGRAPH_SUFFIXES)
+        return not self.example.lower().endswith(RASTER_SUFFIXES)
 
     @property
     def example(self) -> str:
-        return "".join(self.pieces[0])
+        return "".join(self.tokens[0])
 
 
 @dataclass(eq=False)
@@ -77,20 +77,22 @@ _Family = list[str | _Variable]
 
 
 class FolderOffers:
-    """The groups of like paths in a folder, and patterns that may describe them."""
+    """The groups of similar paths in a folder, and patterns that may describe them."""
 
     def __init__(self, query: FolderQuery) -> None:
         self._query = query
         self._groups = _find_groups(query)
 
     def group_lines(self) -> list[str]:
-        """Return a line for each group of like paths, with its count."""
+        """Return a line for each group of similar paths, with its count."""
         lines = [
-            f"{len(group.pieces):>7}  {'masks ' if group.is_mask else 'images'}  {group.example}"
+            f"{len(group.tokens):>7}  {'masks ' if group.is_mask else 'images'}  {group.example}"
             for group in self._groups[:_MAX_SHOWN_GROUPS]
         ]
         if rest := self._groups[_MAX_SHOWN_GROUPS:]:
-            lines.append(f"{sum(len(one.pieces) for one in rest):>7}  in {len(rest)} more groups")
+            lines.append(
+                f"{sum(len(group.tokens) for group in rest):>7}  in {len(rest)} more groups"
+            )
         return lines
 
     def candidates(self) -> Iterator[FolderSettings]:
@@ -126,15 +128,15 @@ def _find_groups(query: FolderQuery) -> list[_Group]:
     # The largest group of a form leads: beside kidney_1 and kidney_2, the 1 of tumor_1 is an ID.
     ids_by_form: dict[str, list[bool]] = {}
     paths_by_template = defaultdict(list)
-    for paths in group_like_paths(query.image_paths):
-        own_ids = _find_ids(paths)
+    for paths in group_similar_paths(query.image_paths):
+        group_ids = _find_ids(paths)
         form = _WORD.sub("a", NUMBER.sub("0", paths[0]))
-        largest_ids = ids_by_form.setdefault(form, own_ids)
-        are_ids = list(map(operator.or_, own_ids, largest_ids))
+        largest_ids = ids_by_form.setdefault(form, group_ids)
+        are_ids = list(map(operator.or_, group_ids, largest_ids))
         for path in paths:
-            pieces = _split(path, are_ids)
-            template = tuple(_ID if piece.startswith(_ID) else piece for piece in pieces)
-            paths_by_template[template].append([piece.removeprefix(_ID) for piece in pieces])
+            tokens = _split(path, are_ids)
+            template = tuple(_ID if token.startswith(_ID) else token for token in tokens)
+            paths_by_template[template].append([token.removeprefix(_ID) for token in tokens])
 
     # Names without numbers, such as those of structures, are alike if they share their folder.
     by_folder: dict[tuple[str, ...], list[list[str]]] = defaultdict(list)
@@ -143,13 +145,13 @@ def _find_groups(query: FolderQuery) -> list[_Group]:
         by_folder[(*template[:-2], "", template[-1]) if is_named else template] += files
     groups = []
     for template, files in sorted(by_folder.items(), key=lambda item: -len(item[1]))[:_MAX_GROUPS]:
-        shape = tuple(piece if piece in ("/", _ID) else "" for piece in template)
+        shape = tuple(token if token in ("/", _ID) else "" for token in template)
         groups.append(_Group(shape, files, are_masks(query.root, list(map("".join, files)))))
     return groups
 
 
 def _find_ids(paths: Sequence[str]) -> list[bool]:
-    """Return for each number in like paths whether it is an ID, unlike those of t1 and 2nd."""
+    """Return for each number in similar paths whether it is an ID, unlike those of t1 and 2nd."""
     columns = [set(values) for values in zip(*map(NUMBER.findall, paths), strict=True)]
     most = max(map(len, columns), default=0)
     are_ids: list[bool] = []
@@ -163,7 +165,7 @@ def _find_ids(paths: Sequence[str]) -> list[bool]:
 
 
 def _split(path: str, are_ids: Sequence[bool]) -> list[str]:
-    """Return a path's pieces. IDs start with `_ID`; those that follow each other become one."""
+    """Return a path's tokens. IDs start with `_ID`; those that follow each other become one."""
     flags = iter(are_ids)
     extension = path[-len(image_suffix(Path(path))) :]
     marked = NUMBER.sub(
@@ -171,12 +173,12 @@ def _split(path: str, are_ids: Sequence[bool]) -> list[str]:
         path.removesuffix(extension),
     )
     marked = re.sub(f"{_ID}([.-]){_ID}", r"\1", marked)
-    pieces = re.split(f"(/|{_ID}[^{_ID}]*{_ID})", marked)
-    return [*(piece.removesuffix(_ID) for piece in pieces), extension]
+    tokens = re.split(f"(/|{_ID}[^{_ID}]*{_ID})", marked)
+    return [*(token.removesuffix(_ID) for token in tokens), extension]
 
 
 def _without_parts(group: _Group) -> str:
-    template = (kind or piece for kind, piece in zip(group.shape, group.pieces[0], strict=True))
+    template = (kind or token for kind, token in zip(group.shape, group.tokens[0], strict=True))
     return PART_NAME.sub("", "".join(template))
 
 
@@ -191,8 +193,8 @@ def _choices(groups: Sequence[_Group]) -> list[list[_Group]]:
         namesakes[group.shape, Path(group.example).name].append(group)
     choices = [*families.values(), *kinds.values()]
     choices += [chosen for chosen in namesakes.values() if len(chosen) > 1]
-    distinct = [one for index, one in enumerate(choices) if one not in choices[:index]]
-    distinct.sort(key=lambda chosen: -sum(len(group.pieces) for group in chosen))
+    distinct = [choice for index, choice in enumerate(choices) if choice not in choices[:index]]
+    distinct.sort(key=lambda chosen: -sum(len(group.tokens) for group in chosen))
     return distinct[:_MAX_ALTERNATIVES]
 
 
@@ -201,7 +203,7 @@ def _nearest(images: Sequence[_Group], masks: Sequence[_Group]) -> list[list[_Gr
 
     def nearness(chosen: Sequence[_Group]) -> int:
         pairs = product(chosen, masks)
-        shared = (os.path.commonpath([one.example, other.example]) for one, other in pairs)
+        shared = (os.path.commonpath([image.example, mask.example]) for image, mask in pairs)
         return max((len(Path(path).parts) for path in shared), default=0)
 
     is_volume = any(group.is_volume for group in masks)
@@ -216,7 +218,7 @@ def _family(groups: Sequence[_Group]) -> _Family:
     if not groups:
         return []
     shape = groups[0].shape
-    files = [pieces for group in groups for pieces in group.pieces]
+    files = [tokens for group in groups for tokens in group.tokens]
     *columns, extensions = zip(*files, strict=True)
     family: _Family = []
     for index, values in enumerate(columns):
@@ -232,7 +234,7 @@ def _family(groups: Sequence[_Group]) -> _Family:
 
 
 def _variables(family: _Family) -> list[_Variable]:
-    return [piece for piece in family if isinstance(piece, _Variable)]
+    return [token for token in family if isinstance(token, _Variable)]
 
 
 def _settings(
@@ -242,7 +244,11 @@ def _settings(
     for spare in _MEANINGS:
         image_family, mask_family, field_family = map(_family, (images, masks, fields))
         of_masks = _variables(mask_family)
-        leaders = _variables(image_family) if images else [one for one in of_masks if one.is_id]
+        leaders = (
+            _variables(image_family)
+            if images
+            else [variable for variable in of_masks if variable.is_id]
+        )
         _name_leaders(leaders, of_masks)
         _name_followers(of_masks, leaders, spare)
         _name_followers(_variables(field_family), leaders, [])
@@ -252,7 +258,7 @@ def _settings(
             return
         entry = _pattern(mask_family)
         is_told_apart = _count_distinct(_named(of_masks)) >= _num_files(masks)
-        if is_told_apart or any(one.name in ("case", "patient") for one in of_masks):
+        if is_told_apart or any(variable.name in ("case", "patient") for variable in of_masks):
             yield FolderSettings.with_patterns(
                 images=_pattern(image_family),
                 masks=entry if is_told_apart else {"pattern": str(entry), "merge": True},
@@ -263,49 +269,53 @@ def _settings(
 def _name_leaders(variables: Sequence[_Variable], of_masks: Sequence[_Variable]) -> None:
     """Name the variables of the images."""
     shared: list[_Variable] = []
-    for one in variables:
-        if _is_part(one) and not any(other.name == "part" for other in variables):
-            one.name = "part"
-        elif not of_masks or any(_overlaps(one, other) for other in of_masks):
-            shared.append(one)
+    for variable in variables:
+        if _is_part(variable) and not any(other.name == "part" for other in variables):
+            variable.name = "part"
+        elif not of_masks or any(_overlaps(variable, other) for other in of_masks):
+            shared.append(variable)
     # Only the variables that tell further cases apart get a wildcard.
-    needed = [one for one in variables if one.name]
-    for one in shared:
-        if _count_distinct([*needed, one]) > _count_distinct(needed):
-            needed.append(one)
-    unnamed = [one for one in needed if not one.name]
-    for one in unnamed:
-        is_word_folder = one.is_folder and not one.is_id
-        if one is unnamed[-1] and not (is_word_folder and not of_masks):
-            one.name = "case"
+    needed = [variable for variable in variables if variable.name]
+    for variable in shared:
+        if _count_distinct([*needed, variable]) > _count_distinct(needed):
+            needed.append(variable)
+    unnamed = [variable for variable in needed if not variable.name]
+    for variable in unnamed:
+        is_word_folder = variable.is_folder and not variable.is_id
+        if variable is unnamed[-1] and not (is_word_folder and not of_masks):
+            variable.name = "case"
         else:
             # Patients are many, and have few images each.
-            are_many = len(set(one.values)) ** 3 >= len(one.values)
+            are_many = len(set(variable.values)) ** 3 >= len(variable.values)
             free = ["class"] if is_word_folder else ["patient"] if are_many else []
             free.append("site")
-            one.name = next((name for name in free if name not in _names(variables)), "*")
+            variable.name = next((name for name in free if name not in _names(variables)), "*")
     _name_followers(variables, [], ["channel"] if of_masks else [])
 
 
 def _name_followers(
     variables: Sequence[_Variable], leaders: Sequence[_Variable], spare_names: Sequence[str]
 ) -> None:
-    """Give variables the names of like ones among the leaders, or else the spare names."""
+    """Give variables the names of similar ones among the leaders, or else the spare names."""
     for leader in leaders:
-        free = [one for one in variables if not one.name and _overlaps(leader, one)]
+        free = [
+            variable for variable in variables if not variable.name and _overlaps(leader, variable)
+        ]
         if free and leader.name not in ("*", "channel", *_names(variables)):
             free[0].name = leader.name
-    for one in (one for one in variables if not one.name):
+    for variable in (variable for variable in variables if not variable.name):
         named = _named(variables)
-        if twin := next((other for other in named if other.values == one.values), None):
-            one.name = twin.name
-        elif _count_distinct([*named, one]) == _count_distinct(named):
-            is_class = one.is_folder and not one.is_id and spare_names == ["channel"]
-            one.name = "class" if is_class and "class" not in _names(variables) else "*"
-        elif one.is_id and (not named or _counts_instances(one, named)):
-            one.name = "*"
+        if twin := next((other for other in named if other.values == variable.values), None):
+            variable.name = twin.name
+        elif _count_distinct([*named, variable]) == _count_distinct(named):
+            is_class = variable.is_folder and not variable.is_id and spare_names == ["channel"]
+            variable.name = "class" if is_class and "class" not in _names(variables) else "*"
+        elif variable.is_id and (not named or _counts_instances(variable, named)):
+            variable.name = "*"
         else:
-            one.name = next((name for name in spare_names if name not in _names(variables)), "*")
+            variable.name = next(
+                (name for name in spare_names if name not in _names(variables)), "*"
+            )
 
 
 def _counts_instances(variable: _Variable, named: Sequence[_Variable]) -> bool:
@@ -319,22 +329,24 @@ def _pattern(family: _Family) -> str | None:
     """Return a family's pattern. Wildcards that would match too much get a regular expression."""
     texts = []
     seen = set()
-    for index, piece in enumerate(family):
-        if isinstance(piece, str) or piece.name == "*":
-            texts.append(piece if isinstance(piece, str) else "*")
+    for index, token in enumerate(family):
+        if isinstance(token, str) or token.name == "*":
+            texts.append(token if isinstance(token, str) else "*")
             continue
-        values = sorted(set(piece.values))
-        rest_of_name = "".join(one if isinstance(one, str) else _ID for one in family[index + 1 :])
+        values = sorted(set(token.values))
+        rest_of_name = "".join(
+            later if isinstance(later, str) else _ID for later in family[index + 1 :]
+        )
         has_neighbour = _ID in rest_of_name.partition("/")[0]
         regex = ""
-        if piece.name in seen:
+        if token.name in seen:
             pass
-        elif piece.is_id and has_neighbour and all(map(str.isdigit, values)):
+        elif token.is_id and has_neighbour and all(map(str.isdigit, values)):
             regex = r",\d+"
-        elif piece.name in ("reader", "channel") and len(values) <= _MAX_LISTED_VALUES:
+        elif token.name in ("reader", "channel") and len(values) <= _MAX_LISTED_VALUES:
             regex = "," + "|".join(map(re.escape, values))
-        seen.add(piece.name)
-        texts.append(f"{{{piece.name}{regex}}}")
+        seen.add(token.name)
+        texts.append(f"{{{token.name}{regex}}}")
     return re.sub(r"\*+", "*", "".join(texts)) or None
 
 
@@ -342,22 +354,22 @@ def _is_part(variable: _Variable) -> bool:
     return all(map(PART_NAME.search, set(variable.values)))
 
 
-def _overlaps(one: _Variable, other: _Variable) -> bool:
-    values, other_values = set(one.values), set(other.values)
+def _overlaps(variable: _Variable, other: _Variable) -> bool:
+    values, other_values = set(variable.values), set(other.values)
     return 2 * len(values & other_values) > min(len(values), len(other_values))
 
 
 def _names(variables: Sequence[_Variable]) -> list[str]:
-    return [one.name for one in variables]
+    return [variable.name for variable in variables]
 
 
 def _named(variables: Sequence[_Variable]) -> list[_Variable]:
-    return [one for one in variables if one.name not in ("", "*")]
+    return [variable for variable in variables if variable.name not in ("", "*")]
 
 
 def _count_distinct(variables: Sequence[_Variable]) -> int:
-    return len(set(zip(*(one.values for one in variables), strict=True))) or 1
+    return len(set(zip(*(variable.values for variable in variables), strict=True))) or 1
 
 
 def _num_files(groups: Sequence[_Group]) -> int:
-    return sum(len(group.pieces) for group in groups)
+    return sum(len(group.tokens) for group in groups)

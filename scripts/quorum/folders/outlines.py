@@ -114,8 +114,10 @@ def _parse_coco(path: Path, _version: int) -> CocoFile:
     content = read_json_object(path)
     name_of = {category["id"]: str(category["name"]) for category in content["categories"]}
     # Captions and panoptic annotations have neither.
-    shapes = [one for one in content["annotations"] if "bbox" in one or "segmentation" in one]
-    named = [(name_of[one["category_id"]], one) for one in shapes]
+    shapes = [
+        entry for entry in content["annotations"] if "bbox" in entry or "segmentation" in entry
+    ]
+    named = [(name_of[entry["category_id"]], entry) for entry in shapes]
     outlined = {name for name, annotation in named if annotation.get("segmentation")}
     annotations: dict[str, dict[str, list[Block]]] = defaultdict(dict)
     for name, annotation in named:
@@ -133,21 +135,21 @@ def _draw_coco(file: CocoFile, image_id: str) -> Outlines:
     for name, annotations in by_category.items():
         if not all(annotation.get("segmentation") for annotation in annotations):
             raise Dropped("no outline", f"a {name} in the image {image_id} only has a box")
-    by_layer = [[one["segmentation"] for one in group] for group in by_category.values()]
+    by_layer = [[entry["segmentation"] for entry in group] for group in by_category.values()]
     polygons_by_layer = [_coco_polygons(segmentations) for segmentations in by_layer]
     _check_outlines([polygon for polygons in polygons_by_layer for polygon in polygons], shape)
 
     layers = np.zeros((max(len(by_category), 1), *shape), np.uint8)
     for layer, segmentations, polygons in zip(layers, by_layer, polygons_by_layer, strict=False):
-        encodings = [one for one in segmentations if not isinstance(one, list)]
+        encodings = [entry for entry in segmentations if not isinstance(entry, list)]
         layer[:] = _decode_runs([*encodings, *_encode_polygons(polygons, shape)], shape)
     return Outlines(layers, tuple(NamedLabel(name, k, 1) for k, name in enumerate(by_category)))
 
 
 def _coco_polygons(segmentations: Sequence[Block | list[list[float]]]) -> list[FloatArray]:
     """Return the points (n, 2) of each polygon that has at least three."""
-    polygons = (polygon for one in segmentations if isinstance(one, list) for polygon in one)
-    return [np.array(one, float).reshape(-1, 2) for one in polygons if len(one) >= 6]
+    polygons = (polygon for entry in segmentations if isinstance(entry, list) for polygon in entry)
+    return [np.array(polygon, float).reshape(-1, 2) for polygon in polygons if len(polygon) >= 6]
 
 
 def _encode_polygons(polygons: Sequence[FloatArray], shape: tuple[int, int]) -> list[Block]:
@@ -220,16 +222,16 @@ def _draw_labelme(content: Block) -> Outlines:
     if sum((x1 - x0) * (y1 - y0) for x0, y0, x1, y1 in boxes) > _MAX_LABELME_BOX_PIXELS:
         raise ValueError(f"the shapes cover more than {_MAX_LABELME_BOX_PIXELS:,} pixels")
     labels = np.zeros(image_shape, np.int32)
-    drawn = []
+    painted = []
     for shape, (x0, y0, x1, y1) in zip(shapes, boxes, strict=True):
         canvas.paste(0, (x0, y0, x1, y1))
         _draw_shape(shape, canvas)
         is_inside = np.asarray(canvas.crop((x0, y0, x1, y1)))
         region, value = labels[y0:y1, x0:x1], value_of[str(shape["label"])]
         region[is_inside] = value
-        drawn.append((region, is_inside, value))
+        painted.append((region, is_inside, value))
     # That export would lose a core that was drawn before the structure around it.
-    for region, is_inside, value in drawn if len(names) > 1 else ():
+    for region, is_inside, value in painted if len(names) > 1 else ():
         if value > 0 and not (region[is_inside] == value).any():
             region[is_inside] = value
     return Outlines(labels[None], segments)

@@ -1,4 +1,4 @@
-"""Decide whose each case is, and add what a table next to the images says about it."""
+"""Decide each case's patient, and add what a table next to the images says about it."""
 
 import re
 from collections import Counter
@@ -41,7 +41,7 @@ _MIN_PATIENTS_BY_PATTERN = {
 # Each folder may number its files anew, so such a name is no patient's.
 _SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.IGNORECASE)
 
-ASSUMED = "assumed: each case is another patient's"
+ASSUMED = "assumed: one patient per case"
 
 
 def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQuery) -> None:
@@ -68,7 +68,7 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         for row in heads.values():
             # It may be a test patient's.
             if not (row.patient or row.reason):
-                row.reason, row.detail = "not in the table", f"{origin} doesn't say whose it is"
+                row.reason, row.detail = "not in the table", f"{origin} doesn't name its patient"
     else:
         table.patient_origin = ASSUMED
     for name, row in heads.items():
@@ -91,12 +91,12 @@ def patients_in_names(names: Collection[str]) -> dict[str, str]:
     """Return the patient of each name that seems to share one, as `case07_slice2` does."""
     groupings = []
     for pattern, min_patients in _MIN_PATIENTS_BY_PATTERN.items():
-        found = {name: match[1] for name in names if (match := pattern.search(name))}
-        num_patients = len({found.get(name, name) for name in names})
+        patient_of = {name: match[1] for name in names if (match := pattern.search(name))}
+        num_patients = len({patient_of.get(name, name) for name in names})
         if min_patients <= num_patients < len(names):
-            groupings.append((num_patients, found))
-    _, found = min(groupings, key=lambda grouping: grouping[0], default=(0, {}))
-    return {name: patient for name, patient in found.items() if name != patient}
+            groupings.append((num_patients, patient_of))
+    _, patient_of = min(groupings, key=lambda grouping: grouping[0], default=(0, {}))
+    return {name: patient for name, patient in patient_of.items() if name != patient}
 
 
 def _join_by_names(heads: Collection[FileRow], table: FileTable) -> None:

@@ -68,7 +68,7 @@ class Pattern:
         """Return `match` for each name; raises an `InputError` if that takes too long."""
         with matching_in_time(self.text, len(names)):
             matches = [self.regex.fullmatch(name) for name in names]
-        return [{**self.fixed, **found.groupdict("")} if found else None for found in matches]
+        return [{**self.fixed, **match.groupdict("")} if match else None for match in matches]
 
 
 def compile_regex(expression: str) -> re.Pattern[str]:
@@ -116,16 +116,16 @@ def parse_pattern(entry: PatternEntry) -> Pattern:
     for name in options:
         _require_wildcard(name)
 
-    pieces = list(_SYNTAX.finditer(text))
+    tokens = list(_SYNTAX.finditer(text))
     literal = _SYNTAX.sub("", _EXTENSION.sub("", text))
     if "{" in literal or "}" in literal:
         raise ValueError("a brace is not closed")
     return Pattern(
         text=text,
-        regex=_compile(text, pieces),
+        regex=_compile(text, tokens),
         fixed={name: str(value) for name, value in options.items()},
         merges=merges,
-        specificity=(len(literal), sum(bool(piece["regex"]) for piece in pieces)),
+        specificity=(len(literal), sum(bool(token["regex"]) for token in tokens)),
     )
 
 
@@ -139,18 +139,18 @@ def reusable_patterns(entries: Iterable[PatternEntry]) -> dict[str, str]:
     reusable = {}
     for pattern in map(parse_pattern, entries):
         text = _SYNTAX.sub(_without_names, pattern.text)
-        pieces = list(_SYNTAX.finditer(text))
-        names_cases = any(piece["name"] in _IDENTIFYING for piece in pieces)
+        tokens = list(_SYNTAX.finditer(text))
+        names_cases = any(token["name"] in _IDENTIFYING for token in tokens)
         is_for_anyone = names_cases and _IDENTIFYING.isdisjoint(pattern.fixed)
-        if is_for_anyone and sum(map(_count_choices, pieces)) <= _MAX_REUSED_WILDCARDS:
+        if is_for_anyone and sum(map(_count_choices, tokens)) <= _MAX_REUSED_WILDCARDS:
             reusable[text] = pattern.fixed.get("channel", "")
     return reusable
 
 
-def _without_names(piece: re.Match[str]) -> str:
-    name, regex = piece["name"], piece["regex"]
+def _without_names(token: re.Match[str]) -> str:
+    name, regex = token["name"], token["regex"]
     if not regex:
-        return piece["glob"] or f"{{{name}}}"
+        return token["glob"] or f"{{{name}}}"
     lists_channels = name == "channel" and _NAMES.fullmatch(regex)
     return f"{{{name},{regex if _is_form(regex) or lists_channels else WITHHELD_REGEX}}}"
 
@@ -163,28 +163,28 @@ def _is_form(regex: str) -> bool:
     return all(map(_IMAGING_WORD.fullmatch, words))
 
 
-def _count_choices(piece: re.Match[str]) -> int:
+def _count_choices(token: re.Match[str]) -> int:
     """Return at how many places a wildcard can match texts of several lengths."""
-    regex = (piece["regex"] or "").replace(WITHHELD_REGEX, "")
+    regex = (token["regex"] or "").replace(WITHHELD_REGEX, "")
     return max(1, len(_REPETITION.findall(regex)))
 
 
-def _compile(text: str, pieces: list[re.Match[str]]) -> re.Pattern[str]:
+def _compile(text: str, tokens: list[re.Match[str]]) -> re.Pattern[str]:
     regex = ""
     position = 0
     seen = set()
-    for piece in pieces:
-        regex += re.escape(text[position : piece.start()])
-        position = piece.end()
-        name = piece["name"]
-        if piece["glob"]:
-            regex += _NOT_INSIDE_EXTENSION * (piece["glob"] == ".*") + _GLOBS[piece["glob"]]
+    for token in tokens:
+        regex += re.escape(text[position : token.start()])
+        position = token.end()
+        name = token["name"]
+        if token["glob"]:
+            regex += _NOT_INSIDE_EXTENSION * (token["glob"] == ".*") + _GLOBS[token["glob"]]
         elif name in seen:
             regex += f"(?P={name})"
         else:
             _require_wildcard(name)
             seen.add(name)
-            regex += f"(?P<{name}>{piece['regex'] or '[^/]+'})"
+            regex += f"(?P<{name}>{token['regex'] or '[^/]+'})"
     compiled = compile_regex(regex + re.escape(text[position:]))
     for name in compiled.groupindex:
         _require_wildcard(name)
@@ -193,4 +193,4 @@ def _compile(text: str, pieces: list[re.Match[str]]) -> re.Pattern[str]:
 
 def _require_wildcard(name: str) -> None:
     if name not in WILDCARDS:
-        raise ValueError(f"{name} is no wildcard; try {suggest_name(name, list(WILDCARDS))}")
+        raise ValueError(f"{name} isn't a wildcard; try {suggest_name(name, list(WILDCARDS))}")

@@ -169,8 +169,8 @@ def _without_shared_words(texts: Sequence[str]) -> dict[str, str]:
     """Return each text without the words that all start or end with, if that tells them apart."""
     words = [_WORD.findall(text) for text in texts]
     num_first = _count_shared(words)
-    num_last = _count_shared([one[::-1] for one in words])
-    names = [" ".join(one[num_first : len(one) - num_last]) for one in words]
+    num_last = _count_shared([phrase[::-1] for phrase in words])
+    names = [" ".join(phrase[num_first : len(phrase) - num_last]) for phrase in words]
     are_distinct = all(names) and len(set(names)) == len(texts)
     return dict(zip(texts, names if are_distinct else texts, strict=True))
 

@@ -14,7 +14,7 @@ import pandas as pd
 import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import Array, BoolArray, distinct_values
-from quorum.core.errors import Dropped, DropReason
+from quorum.core.errors import Dropped
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case, MaskSource, UnusableMask
 from quorum.folders.grids import (
@@ -34,6 +34,7 @@ from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
 from quorum.images.sparse_masks import is_sparse, skipped_in_structures
+from quorum.images.suffixes import SLICER_SUFFIX
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
 from quorum.images.whole_series import even_geometry, read_series
 
@@ -41,7 +42,6 @@ Headers: TypeAlias = Mapping[str, Geometry]
 """The geometry of files, by their paths."""
 
 _NO_HEADERS: Headers = MappingProxyType({})
-_SLICER_SUFFIX = ".seg.nrrd"
 _MAX_NAMED_LABELS = 5
 _MAX_LISTED_LABEL = 1 << 16
 # ASSUME: a channel that misses less than a tenth of the grid only misses its margin (choice).
@@ -68,7 +68,7 @@ class CaseMasks:
 
     geometry: Geometry
     """That of its image as stored or, without one, of its masks."""
-    drawn: dict[str, dict[str, Mask]]
+    by_structure: dict[str, dict[str, Mask]]
     """By structure and reader. A reader who didn't draw a structure is missing."""
     ignored: BoolArray | None
     """(z, y, x): the voxels that any reader marked as unknown; None if there are none."""
@@ -77,35 +77,28 @@ class CaseMasks:
     scan: Scan | None
     """The DICOM series that they were drawn on, if any."""
     unusable: tuple[UnusableMask, ...] = ()
-    """The files that couldn't be used. What they hold counts as not drawn."""
+    """The files that couldn't be used. What they hold counts as unlabelled."""
 
     @property
     def is_sparse(self) -> bool:
         """Whether the masks are scribbles, or on every few slices."""
         if self.ignored is None:
             return False
-        everything = (mask for masks in self.drawn.values() for mask in masks.values())
+        everything = (mask for masks in self.by_structure.values() for mask in masks.values())
         is_segmented = Mask.merge(self.geometry.shape, everything).to_array()
         return is_sparse(is_segmented & ~self.ignored, self.ignored)
 
     def without(self, readers: Collection[str]) -> "CaseMasks":
         """Return the masks of all but some readers or models."""
-        drawn = {
+        by_structure = {
             structure: {reader: mask for reader, mask in masks.items() if reader not in readers}
-            for structure, masks in self.drawn.items()
+            for structure, masks in self.by_structure.items()
         }
-        return replace(self, drawn=drawn)
+        return replace(self, by_structure=by_structure)
 
     def structures_of(self, reader: str) -> list[Mask]:
         """Return a reader's mask of each structure that they drew."""
-        return [masks[reader] for masks in self.drawn.values() if reader in masks]
-
-    def why_missing(self, reader: str, structure: str) -> DropReason:
-        """Return why `drawn` lacks a reader's or model's mask of a structure."""
-        for file in self.unusable:
-            if file.concerns(reader, structure):
-                return DropReason(file.reason, file.detail)
-        return DropReason("no mask", f"{reader} has no mask of {structure}")
+        return [masks[reader] for masks in self.by_structure.values() if reader in masks]
 
 
 def open_scans(case: Case, root: Path, checked: ScanIndex | None = None) -> list[Scan]:
@@ -170,10 +163,10 @@ def grid_file(case: Case, known: Headers = _NO_HEADERS) -> str:
         for path, channel in zip(case.images, case.legend.channels, strict=False):
             if channel.name == case.legend.grid_channel:
                 return path
-    for _, drawn in islice(read_mask_headers(case, known), 1):
+    for _, mask_geometry in islice(read_mask_headers(case, known), 1):
         for path in case.images:
             geometry = known.get(path) or read_usable_geometry(path)
-            if sorted(geometry.shape) == sorted(drawn.shape):
+            if sorted(geometry.shape) == sorted(mask_geometry.shape):
                 return path
     return case.images[0]
 
@@ -193,7 +186,7 @@ def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseIma
     """
     series = [read_series(scan) for scan in scans or open_scans(case, root)]
     if series:
-        files = [(one.values[None], one.geometry) for one in series]
+        files = [(volume.values[None], volume.geometry) for volume in series]
     else:
         files = [read_usable_image(path) for path in case.images]
     headers = {path: geometry for path, (_, geometry) in zip(case.images, files, strict=True)}
@@ -233,7 +226,7 @@ def read_masks(
 ) -> CaseMasks:
     """Return all of a case's masks, without decoding its image.
 
-    A file that is damaged, doesn't fit the image or has unknown labels counts as not drawn.
+    A file that is damaged, doesn't fit the image or has unknown labels counts as unlabelled.
 
     Args:
         case: What to read.
@@ -264,7 +257,7 @@ def read_masks(
             parts[source.structure, source.reader].append(mask)
 
     # One part of a mask isn't the mask.
-    drawn = {
+    by_structure = {
         structure.name: {
             reader: Mask.merge(shape, parts[structure.name, reader])
             for reader in case.legend.readers
@@ -273,14 +266,14 @@ def read_masks(
         }
         for structure in case.legend.structures
     }
-    if not any(drawn.values()):
+    if not any(by_structure.values()):
         replace(case, masks=()).require_a_usable_mask()
     if case.field_of_view:
         ignored_parts.append(_outside(case.field_of_view, grid))
     ignored = Mask.merge(shape, ignored_parts)
     case_masks = CaseMasks(
         geometry=grid.geometry,
-        drawn=drawn,
+        by_structure=by_structure,
         ignored=ignored.to_array() if ignored.num_voxels else None,
         file_format=_file_format(case.masks[0]) if case.masks else "",
         scan=scans[0] if scans else None,
@@ -302,9 +295,9 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
     known = known_labels(legend)
     if unknown := [format_label(label) for label in labels if label not in known]:
         names = ", ".join(structure.name for structure in legend.structures)
-        found = ", ".join(unknown[:_MAX_NAMED_LABELS])
+        listed = ", ".join(unknown[:_MAX_NAMED_LABELS])
         expected = ", ".join(map(format_label, sorted(known)))
-        raise Dropped("unknown labels", f"{path} has [{found}]; known are [{expected}] ({names})")
+        raise Dropped("unknown labels", f"{path} has [{listed}]; known are [{expected}] ({names})")
 
 
 def _with_skipped_slices_ignored(masks: CaseMasks, case: Case) -> CaseMasks:
@@ -349,18 +342,20 @@ def _read_label_file(
 ) -> tuple[list[Mask], Mask]:
     """Return the mask of each source in one file, and the file's ignored voxels."""
     first = sources[0]
-    own_labels = {label for source in sources for label in source.values or ()}
-    file = read_labels(first, known_labels(legend) | own_labels)
+    used_labels = {label for source in sources for label in source.values or ()}
+    file = read_labels(first, known_labels(legend) | used_labels)
     layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
-    by_label = [split_labels(layer, set(legend.background) - own_labels) for layer in layers]
+    by_label = [split_labels(layer, set(legend.background) - used_labels) for layer in layers]
     ignored = () if first.is_model else (*legend.ignored, *file.ignored)
     has_listed_labels = all(source.values is not None for source in sources)
     if has_listed_labels and not (file.segments or first.is_model):
-        require_known_labels(first.path, sorted(by_label[0].keys() - own_labels), legend)
+        require_known_labels(first.path, sorted(by_label[0].keys() - used_labels), legend)
 
     def merge(layer: int, labels: Collection[int]) -> Mask:
-        found = by_label[layer] if layer < len(by_label) else {}
-        return Mask.merge(grid.geometry.shape, [found[one] for one in labels if one in found])
+        mask_of = by_label[layer] if layer < len(by_label) else {}
+        return Mask.merge(
+            grid.geometry.shape, [mask_of[label] for label in labels if label in mask_of]
+        )
 
     masks = []
     for source in sources:
@@ -396,5 +391,5 @@ def _file_format(source: MaskSource) -> str:
         return source.coding
     if has_outlines(source.path):
         return ".png"
-    is_slicers = source.path.lower().endswith(_SLICER_SUFFIX)
-    return _SLICER_SUFFIX if is_slicers else image_suffix(Path(source.path))
+    is_slicers = source.path.lower().endswith(SLICER_SUFFIX)
+    return SLICER_SUFFIX if is_slicers else image_suffix(Path(source.path))

@@ -9,7 +9,7 @@ from difflib import SequenceMatcher
 
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.patterns import names_match
-from quorum.folders.settings import StructureRule, open_question
+from quorum.folders.settings import OpenQuestionError, StructureRule
 from quorum.images.legend import Structure
 
 # ASSUME: a DICOM structure counts if at least half of the annotated series have it (choice).
@@ -58,12 +58,12 @@ def refuse_synonyms(cases: Sequence[Case], chosen: Sequence[str]) -> None:
             if other and owners[other].isdisjoint(owners[key]) and _may_be_synonyms(key, other)
         ]
         if synonyms:
-            spellings = (r"[ _-]+".join(map(re.escape, one.split())) for one in (key, *synonyms))
+            spellings = (r"[ _-]+".join(map(re.escape, text.split())) for text in (key, *synonyms))
             joined: dict[str, str | None] = {
-                one: None for one in chosen if _plain(one) not in synonyms
+                text: None for text in chosen if _plain(text) not in synonyms
             }
             joined[name] = f"^({'|'.join(spellings)})$"
-            raise open_question(
+            raise OpenQuestionError(
                 f"some masks are called {name} and others {synonyms[0]}, but no case has both",
                 "to be told whether they are one structure",
                 f"structures: {json.dumps(joined, ensure_ascii=False)}",
@@ -90,7 +90,7 @@ def name_unusable(case: Case, rules: Mapping[str, StructureRule]) -> Case:
     for file in case.unusable:
         source = MaskSource(file.path, structure=file.structure)
         matches = match_segment(source, rules) if file.structure else []
-        unusable += [file._replace(structure=one.structure) for one in matches] or [file]
+        unusable += [file._replace(structure=match.structure) for match in matches] or [file]
     return replace(case, unusable=tuple(unusable))
 
 
@@ -102,21 +102,21 @@ def named_structures(
     Raises:
         InputError: If no mask matches any rule.
     """
-    places = defaultdict(set)
+    labels_of = defaultdict(set)
     for source in sources:
         for match in match_segment(source, rules):
             has_label = not match.is_dicom and match.layer == 0
-            places[match.structure].add(match.values if has_label else None)
-    if not places:
+            labels_of[match.structure].add(match.values if has_label else None)
+    if not labels_of:
         counts = Counter(source.structure for source in sources)
         commonest = [name for name, _ in counts.most_common(_MAX_NAMED)]
-        raise open_question(
+        raise OpenQuestionError(
             f"the masks have no structure in common: {', '.join(commonest)}",
             "a name that at least half of the series have, or a regular expression per structure",
             f"structures: {json.dumps({commonest[0]: None}, ensure_ascii=False)}",
             f"structures: {json.dumps({'roi': '|'.join(map(re.escape, commonest))})}",
         )
-    labels = [next(iter(places[name])) if len(places[name]) == 1 else None for name in rules]
+    labels = [next(iter(labels_of[name])) if len(labels_of[name]) == 1 else None for name in rules]
     if all(labels) and len(set(labels)) == len(labels):
         pairs = zip(rules, labels, strict=True)
         return tuple(Structure(name, values, values[0]) for name, values in pairs if values)
@@ -124,14 +124,14 @@ def named_structures(
 
 
 def fill_absent(case: Case, structures: Sequence[Structure]) -> Case:
-    """Return a case in which each reader has an empty mask for each structure not drawn."""
-    drawn = {(source.reader, source.structure) for source in case.masks}
+    """Return a case in which each reader has an empty mask for each missing structure."""
+    present = {(source.reader, source.structure) for source in case.masks}
     source_by_reader = {source.reader: source for source in case.masks}
     empty_masks = tuple(
         replace(source, structure=structure.name, values=())
         for reader, source in source_by_reader.items()
         for structure in structures
-        if (reader, structure.name) not in drawn
+        if (reader, structure.name) not in present
     )
     return replace(case, masks=case.masks + empty_masks)
 
@@ -142,7 +142,7 @@ def _may_be_synonyms(name: str, other: str) -> bool:
         return False
     if re.fullmatch(r"segment \d+", other):
         return True
-    stem, other_stem = (_SIDE_OR_NUMBER.sub("", one).strip() for one in (name, other))
+    stem, other_stem = (_SIDE_OR_NUMBER.sub("", text).strip() for text in (name, other))
     return SequenceMatcher(None, stem, other_stem).ratio() >= _MIN_SIMILARITY
 
 

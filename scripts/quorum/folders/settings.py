@@ -103,9 +103,9 @@ class FolderSettings(Settings):
     For example, `{nnunet: {liver: 5, kidney: 'kidney_(left|right)'}}`.
     """
     scale_of: dict[str, PositiveFloat | Literal["logits"]] | None = None
-    """For a reader or model with graded masks: the value for a probability of 1, or `logits`.
+    """For a reader or model with soft masks: the value for a probability of 1, or `logits`.
 
-    Masks are cut at half of it. The scales 1 and 255 are recognised.
+    Masks are thresholded at half of it. The scales 1 and 255 are recognised.
     """
     background: _Labels | None = None
     """The labels that belong to no structure; by default 0."""
@@ -117,7 +117,7 @@ class FolderSettings(Settings):
     By default, a missing label is `absent`, and a missing segment or file is `not_drawn`.
     """
     empty_slices: Literal["background", "not_drawn"] | None = None
-    """What the empty slices between drawn ones mean, if masks are on every few slices only.
+    """What the empty slices between labelled ones mean, if masks are on every few slices only.
 
     Such masks stop the run until this is set. With `not_drawn`, the skipped slices count in neither
     the loss nor the scores. Further than the widest gap beyond a mask, slices are background.
@@ -160,11 +160,11 @@ class OpenQuestionError(InputError):
         answers: The alternatives that settle it. Each is one or more lines of a quorum.yaml.
     """
 
-    def __init__(self, what: str, expected: str, answers: Sequence[str]) -> None:
+    def __init__(self, what: str, expected: str, *answers: str) -> None:
         choices = " or ".join(f"`{answer}`" for answer in answers)
         fix = f"add the line {choices} to {SETTINGS_FILE} in the folder"
         super().__init__(what, expected, fix if answers else "correct the files")
-        self.answers = tuple(answers)
+        self.answers = answers
 
 
 class UnclearRolesError(InputError):
@@ -172,7 +172,7 @@ class UnclearRolesError(InputError):
 
     Attributes:
         guess: The patterns of that guess.
-        advice: Further lines: the groups of like paths, and patterns to paste.
+        advice: Further lines: the groups of similar paths, and patterns to paste.
     """
 
     def __init__(
@@ -223,8 +223,3 @@ def pattern_line(key: str, entries: Sequence[PatternEntry]) -> str:
         list(entries), default_flow_style=True, sort_keys=False, allow_unicode=True, width=math.inf
     ).strip()
     return f"{key}: {text[1:-1] if len(entries) == 1 else text}"
-
-
-def open_question(what: str, expected: str, *lines: str) -> InputError:
-    """Return the error for something that the files leave open, with the lines that settle it."""
-    return OpenQuestionError(what, expected, lines)

@@ -173,7 +173,7 @@ def _aurocs(scores: FloatArray, target: FloatArray, folds: IntArray) -> list[flo
 
 
 def _independence_p_value(kernel: FloatArray, target: FloatArray) -> float:
-    """Return the share of shuffles in which like cases have labels as alike as they really do."""
+    """Return the permutation test's p value for independence of a property and the labels."""
     random = np.random.default_rng(0)
     shuffles = [random.permutation(len(target)) for _ in range(_NUM_PERMUTATIONS)]
     orders = np.array([np.arange(len(target)), *shuffles])

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from quorum.core.errors import Dropped, check_name
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
-from quorum.folders.cuts import WHITE
 from quorum.folders.reading import require_known_labels
-from quorum.folders.settings import StructureRule, open_question
+from quorum.folders.settings import OpenQuestionError, StructureRule
+from quorum.folders.soft_masks import WHITE
 from quorum.folders.survey import MaskValues
 from quorum.images.legend import (
     FIRST_COLOUR,
@@ -30,7 +30,7 @@ BINARY_LABELS = frozenset({1, *_FULL_VALUES})
 _MIN_OBJECT_COUNTS = 4
 _MANY_OBJECTS = 16
 # ASSUME: what a reader does on five cases, and never otherwise, is no disagreement (choice).
-_MIN_HABIT = 5
+_MIN_SYSTEMATIC_CASES = 5
 # ASSUME: labels that at most a tenth of the masks have, next to 255, may be slips (choice).
 _MAX_RARE_SHARE = 0.1
 # ASSUME: labels from 20 to 255 were spread to be seen as greys, so white is one of them (choice).
@@ -44,7 +44,7 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
 
     Raises:
         InputError: If most masks have another label in all their corners, one seems inverted, or
-            a label seems to mark the slices that weren't drawn.
+            a label seems to mark unlabelled slices.
     """
     files = {path: file for path, file in files.items() if file.corner_label not in ignored}
     # A tile can be wholly inside a structure, so it only counts if all are like that.
@@ -52,7 +52,7 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
     corners = Counter(file.corner_label for file in varied)
     for label, count in corners.items():
         if label and 2 * count > corners.total():
-            raise open_question(
+            raise OpenQuestionError(
                 f"{count} of {len(files)} masks have {format_label(label)} in all their corners",
                 "0 as the background",
                 *_ignore_line_if_scribbled(label, varied),
@@ -63,7 +63,7 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
     if None not in corners:
         for path, file in files.items():
             if file.corner_label and len(file.labels) > 1:
-                raise open_question(
+                raise OpenQuestionError(
                     f"{Path(path).name} has {format_label(file.corner_label)} in all its corners, "
                     "as if it were inverted",
                     "one background in all masks: correct the file, unless it is right",
@@ -74,16 +74,16 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
         with_label = [file for file in files.values() if label in file.labels]
         always_fills = all(label in file.filling_labels for file in with_label)
         if always_fills and (ignore_line := _ignore_line_if_scribbled(label, with_label)):
-            raise open_question(
+            raise OpenQuestionError(
                 f"{format_label(label)} fills whole slices in {len(with_label)} masks",
-                "to be told whether it marks the slices that weren't drawn",
+                "to be told whether it marks unlabelled slices",
                 *ignore_line,
                 "background: 0",
             )
 
 
 def _ignore_line_if_scribbled(label: int, files: Iterable[MaskValues]) -> list[str]:
-    """Return the line that marks a label as not drawn, if 0 and a structure are drawn in it."""
+    """Return the line that marks a label as unlabelled, if 0 and a structure are drawn in it."""
     may_be_scribbles = any({0, label} < set(file.labels) for file in files)
     return [f"ignore: {yaml_label(label)}"] if may_be_scribbles else []
 
@@ -96,32 +96,34 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
     """
     labels_of = {path: _foreground(file, legend) for path, file in files.items()}
     labels = sorted(set().union(*labels_of.values()))
-    are_binary = all(len(found) <= 1 for found in labels_of.values())
+    are_binary = all(len(in_file) <= 1 for in_file in labels_of.values())
     if len(labels) <= 1 or (are_binary and set(labels) <= BINARY_LABELS):
         return (Structure(UNNAMED_STRUCTURE, tuple(labels), max(labels, default=1)),)
 
     merged, separate = _settling_lines(labels)
-    are_counted = all(max(found, default=0) == len(found) for found in labels_of.values())
-    counts = {len(found) for found in labels_of.values() if found}
+    are_counted = all(max(in_file, default=0) == len(in_file) for in_file in labels_of.values())
+    counts = {len(in_file) for in_file in labels_of.values() if in_file}
     min_counts = 2 if len(labels) >= _MANY_OBJECTS else _MIN_OBJECT_COUNTS
     if len(labels) > _MAX_STRUCTURES or (are_counted and len(counts) >= min_counts):
         what = (
             f"the masks have {min(counts)} to {max(counts)} labels, as if each object had its own"
         )
         lines = [merged] if len(labels) > _MAX_STRUCTURES else [merged, separate]
-        raise open_question(what, "the same meaning of a label in all masks", *lines)
+        raise OpenQuestionError(what, "the same meaning of a label in all masks", *lines)
     for label in labels:
         if (label < 0 or label in _FULL_VALUES) and labels[-1] < FIRST_COLOUR:
-            example = next(Path(path).name for path, found in labels_of.items() if label in found)
+            example = next(
+                Path(path).name for path, in_file in labels_of.items() if label in in_file
+            )
             others = ", ".join(str(other) for other in labels[:_MAX_NAMED] if other != label)
-            num_with_others = sum(bool(found - {label}) for found in labels_of.values())
+            num_with_others = sum(bool(in_file - {label}) for in_file in labels_of.values())
             are_others_rare = num_with_others <= _MAX_RARE_SHARE * len(labels_of)
             answers = [f"ignore: {label}", separate]
             if are_others_rare:
                 answers[0] = f"structures: {{{UNNAMED_STRUCTURE}: {label}}}"
             elif _are_greys(labels):
                 answers.reverse()
-            raise open_question(
+            raise OpenQuestionError(
                 f"the masks have {label} beside {others}, for example {example}",
                 f"to be told whether {label} is a structure, or marks voxels to ignore",
                 *answers,
@@ -142,9 +144,11 @@ def require_shared_labels(
         labels_of[source.reader] |= _foreground(files[source.path], legend)
     labels = sorted(set().union(*labels_of.values()))
     used = list(filter(None, labels_of.values()))
-    if len(used) > 1 and (sum(map(len, used)) == len(labels) or all(len(one) == 1 for one in used)):
+    if len(used) > 1 and (
+        sum(map(len, used)) == len(labels) or all(len(group) == 1 for group in used)
+    ):
         named = ", ".join(map(format_label, labels[:_MAX_NAMED]))
-        raise open_question(
+        raise OpenQuestionError(
             f"the readers use different labels among {named}",
             "the same label for a structure from all readers",
             *_settling_lines(labels),
@@ -164,11 +168,11 @@ def require_complete_readers(
     for case in cases:
         for source in case.masks:
             used[source.reader].update(_foreground(files[source.path], legend))
-        labels = {label for one in case.masks for label in _foreground(files[one.path], legend)}
+        labels = {label for mask in case.masks for label in _foreground(files[mask.path], legend)}
         num_chances.update({(source.reader, label) for source in case.masks for label in labels})
     for (reader, label), count in sorted(num_chances.items()):
-        if label not in used[reader] and count >= _MIN_HABIT:
-            raise open_question(
+        if label not in used[reader] and count >= _MIN_SYSTEMATIC_CASES:
+            raise OpenQuestionError(
                 f"{reader} never uses {label_name(label)}, unlike others on {count} cases",
                 "to be told whether this reader looked for it",
                 "missing: not_drawn",
@@ -187,13 +191,13 @@ def require_binary_files(
     for source in named:
         labels = sorted(_foreground(files[source.path], legend)) if source.values is None else []
         if len(labels) > 1:
-            merged = ", ".join(dict.fromkeys(f"{one.structure}: null" for one in named))
+            merged = ", ".join(dict.fromkeys(f"{mask.structure}: null" for mask in named))
             answers = [f"structures: {{{merged}}}", f"ignore: {yaml_label(labels[-1])}"]
             if _are_greys(labels):
                 # Such as the share of readers who marked each pixel.
-                scales = {one.reader or ONLY_READER: WHITE for one in named}
+                scales = {mask.reader or ONLY_READER: WHITE for mask in named}
                 answers.insert(0, f"scale_of: {json.dumps(scales)}")
-            raise open_question(
+            raise OpenQuestionError(
                 f"{Path(source.path).name} of {source.structure} has the labels "
                 f"{', '.join(map(format_label, labels[:_MAX_NAMED]))}",
                 "a file per structure, or to be told what its labels mean",
@@ -213,12 +217,14 @@ def declared_structures(
     structures = []
     for index, (name, values) in enumerate(regions.items()):
         inner = {value for other in regions.values() if len(other) < len(values) for value in other}
-        own = [value for value in values if value not in inner] or values or [index + 1]
-        structures.append(Structure(name, values, class_order[index] if class_order else own[0]))
+        exclusive = [value for value in values if value not in inner] or values or [index + 1]
+        structures.append(
+            Structure(name, values, class_order[index] if class_order else exclusive[0])
+        )
     return tuple(structures)
 
 
-def with_own_labels(legend: Legend, rules: Mapping[str, StructureRule]) -> Legend:
+def with_reader_labels(legend: Legend, rules: Mapping[str, StructureRule]) -> Legend:
     """Return a legend with the labels that one reader uses for its structures.
 
     Raises:
@@ -226,12 +232,12 @@ def with_own_labels(legend: Legend, rules: Mapping[str, StructureRule]) -> Legen
     """
     if not rules:
         return legend
-    own = {structure.name: structure for structure in legend.structures}
+    by_name = {structure.name: structure for structure in legend.structures}
     for name, rule in rules.items():
-        check_name(name, own, "structure", "correct `structures_of`")
+        check_name(name, by_name, "structure", "correct `structures_of`")
         if isinstance(rule, tuple):
-            own[name] = replace(own[name], values=rule)
-    return replace(legend, structures=tuple(own.values()))
+            by_name[name] = replace(by_name[name], values=rule)
+    return replace(legend, structures=tuple(by_name.values()))
 
 
 def require_declared_labels(path: str, file: MaskValues, legend: Legend) -> None:
@@ -252,13 +258,16 @@ def split_label_map(
     Raises:
         Dropped: If the legend doesn't say what its labels mean.
     """
-    found = _foreground(file, legend)
+    labels = _foreground(file, legend)
     first, *others = legend.structures
-    is_binary = len(found) == 1 and found <= BINARY_LABELS
+    is_binary = len(labels) == 1 and labels <= BINARY_LABELS
     if not others and (is_binary or not first.values):
         return [replace(source, structure=first.name)]
-    if not found:
-        return [replace(source, structure=one.name, values=one.values) for one in legend.structures]
+    if not labels:
+        return [
+            replace(source, structure=structure.name, values=structure.values)
+            for structure in legend.structures
+        ]
     if not all(structure.values for structure in legend.structures):
         detail = f"{source.path} doesn't name its labels; give each structure's in the settings"
         raise Dropped("unknown labels", detail)
@@ -266,7 +275,7 @@ def split_label_map(
     return [
         replace(source, structure=structure.name, values=structure.values)
         for structure in legend.structures
-        if is_missing_absent or found.intersection(structure.values)
+        if is_missing_absent or labels.intersection(structure.values)
     ]
 
 
@@ -278,8 +287,8 @@ def yaml_label(label: int) -> str:
 def _settling_lines(labels: Sequence[int]) -> tuple[str, str]:
     """Return the line of settings that merges all labels, and the one that keeps them apart."""
     merged = f"structures: {{{UNNAMED_STRUCTURE}: null}}"
-    each = ", ".join(f"{label_name(label)}: {yaml_label(label)}" for label in labels)
-    separate = f"structures: {{{each}}}"
+    entries = ", ".join(f"{label_name(label)}: {yaml_label(label)}" for label in labels)
+    separate = f"structures: {{{entries}}}"
     return merged, separate
 
 

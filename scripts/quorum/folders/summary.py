@@ -15,14 +15,14 @@ from quorum.folders.file_table import FileRow
 from quorum.folders.findings import split_findings
 from quorum.folders.grouping import FOR_PREDICTION
 from quorum.folders.listing import NOT_AN_IMAGE
-from quorum.folders.mask_facts import treatment_facts
+from quorum.folders.mask_facts import preprocessing_facts
 from quorum.folders.readers import UNMATCHED
 from quorum.folders.settings import SETTINGS_FILE, pattern_lines
 from quorum.folders.structures import yaml_label
 from quorum.images.legend import Structure, format_label
 from quorum.images.orientation import plane_name, slice_axis
 
-_GIVEN_KEYS = {
+_USER_KEYS = {
     "files",
     "patient",
     "spacing_mm",
@@ -67,10 +67,10 @@ def list_facts(description: FolderDescription, *, checks_labels: bool = True) ->
         facts.append(Fact("slices", _slices(description), "the files' headers"))
     if description.structures:
         facts += _mask_facts(description)
-    if copies := description.copies:
-        named = joined(" = ".join(group) for group in copies)
-        value = f"{len(copies)} groups" if description.is_private else named
-        facts.append(Fact("copies", value, "their texture"))
+    if duplicates := description.duplicates:
+        named = joined(" = ".join(group) for group in duplicates)
+        value = f"{len(duplicates)} groups" if description.is_private else named
+        facts.append(Fact("duplicates", value, "their texture"))
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
     facts += _unused_facts(description.files.with_role("unused"))
@@ -84,14 +84,14 @@ def list_facts(description: FolderDescription, *, checks_labels: bool = True) ->
 def label_warnings(description: FolderDescription) -> list[Fact]:
     """Return a warning if duplicates of an image have conflicting labels."""
     warnings = []
-    if contradictions := description.contradictions:
-        text = f"{len(contradictions)} groups of duplicates have conflicting labels"
+    if label_conflicts := description.label_conflicts:
+        text = f"{len(label_conflicts)} groups of duplicates have conflicting labels"
         examples = [
             " = ".join(
                 label if description.is_private else f"{name} ({label})"
                 for name, label in zip(group, labels, strict=True)
             )
-            for group, labels in contradictions.items()
+            for group, labels in label_conflicts.items()
         ]
         text += f", such as {joined(dict.fromkeys(examples))}"
         warnings.append(Fact("warning", text, "correct the labels, or remove these images"))
@@ -113,11 +113,13 @@ def to_yaml(description: FolderDescription) -> str:
         f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",
     ]
     lines += pattern_lines(description.files.patterns or settings)
-    given = settings.model_dump(include=_GIVEN_KEYS, exclude_none=True)
-    lines += [f"{key}: {_quoted(value)}" for key, value in given.items()]
+    user_settings = settings.model_dump(include=_USER_KEYS, exclude_none=True)
+    lines += [f"{key}: {_quoted(value)}" for key, value in user_settings.items()]
     if legend.channels:
         lines.append("channels:")
-        lines += [f"  {_quoted(one.name)}: {_quoted(one.unit)}" for one in legend.channels]
+        lines += [
+            f"  {_quoted(channel.name)}: {_quoted(channel.unit)}" for channel in legend.channels
+        ]
     if legend.structures:
         lines.append("structures:")
         for structure in legend.structures:
@@ -138,8 +140,10 @@ def final_rows(description: FolderDescription) -> list[FileRow]:
     """
     reasons = {case.name: case.dropped.reason for case in description.excluded if case.dropped}
     faults = {file.path: file.reason for case in description.cases for file in case.unusable}
-    files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
-    in_use = {(one.path, one.segment) for case in description.cases for one in case.masks}
+    files = {
+        path: file for survey in description.surveys.values() for path, file in survey.masks.items()
+    }
+    in_use = {(mask.path, mask.segment) for case in description.cases for mask in case.masks}
     rows = []
     for row in description.files.rows:
         path = str(description.root / row.path)
@@ -200,7 +204,9 @@ def _unused_facts(unused: Sequence[FileRow]) -> Iterator[Fact]:
     if images := {(row.case, row.patient) for row in unused if row.reason == FOR_PREDICTION}:
         yield Fact("for prediction", f"{len(images)} cases", "test images without masks")
     missed = (row.reason for row in unused if not row.segment)
-    if reasons := Counter(one for one in missed if one not in (FOR_PREDICTION, NOT_AN_IMAGE)):
+    if reasons := Counter(
+        reason for reason in missed if reason not in (FOR_PREDICTION, NOT_AN_IMAGE)
+    ):
         yield Fact("unused files", counted(reasons), "`quorum inspect` lists them in files.csv")
 
 
@@ -209,7 +215,7 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     readers = [name for name in description.readers if name not in description.models]
     repeats = description.legend.repeats
     people = dict.fromkeys(repeats[name][0] if name in repeats else name for name in readers)
-    structures = [one for one in description.structures if not one.is_invented]
+    structures = [structure for structure in description.structures if not structure.is_invented]
     facts = [
         Fact("readers", joined(people) if len(people) > 1 else "one", origins["readers"]),
         Fact("structures", joined(map(_structure, structures)), origins["structures"]),
@@ -220,12 +226,16 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     if ignored := description.legend.ignored:
         facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
     if description.legend.has_skipped_slices:
-        facts.append(Fact("skipped slices", "not drawn", "see `empty_slices`"))
-    meaning = "absent" if description.is_missing_absent else "not drawn, neither learned nor scored"
+        facts.append(Fact("skipped slices", "unlabelled", "see `empty_slices`"))
+    meaning = (
+        "absent" if description.is_missing_absent else "unlabelled, neither learned nor scored"
+    )
     facts.append(Fact("missing structures", meaning, origins["missing"]))
-    files = {path: file for one in description.surveys.values() for path, file in one.masks.items()}
+    files = {
+        path: file for survey in description.surveys.values() for path, file in survey.masks.items()
+    }
     everyone = {file.reader for case in description.cases for file in case.unusable}.union(readers)
-    facts += treatment_facts(description.cases, files, everyone - description.models.keys())
+    facts += preprocessing_facts(description.cases, files, everyone - description.models.keys())
     if unmatched := {row.segment for row in description.files.rows if row.reason == UNMATCHED}:
         facts.append(Fact("unused segments", joined(sorted(unmatched)), "see `segments`"))
     if unused := description.unused_segments:
@@ -235,8 +245,8 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
 
 def _structure(structure: Structure) -> str:
     labels = " + ".join(map(format_label, structure.values))
-    says_it = not labels or structure.name.endswith(f" {labels.removeprefix('#')}")
-    return structure.name if says_it else f"{structure.name} = {labels}"
+    is_in_name = not labels or structure.name.endswith(f" {labels.removeprefix('#')}")
+    return structure.name if is_in_name else f"{structure.name} = {labels}"
 
 
 def _spacing(description: FolderDescription) -> str:
@@ -253,8 +263,8 @@ def _spacing(description: FolderDescription) -> str:
 def _slices(description: FolderDescription) -> str:
     geometries = [survey.geometry for survey in description.surveys.values()]
     planes = Counter(
-        "nearly isotropic" if slice_axis(one) is None else plane_name(one.vector(0))
-        for one in geometries
+        "nearly isotropic" if slice_axis(geometry) is None else plane_name(geometry.vector(0))
+        for geometry in geometries
     )
     text = counted(planes) if len(planes) > 1 else joined(planes)
     if len(description.legend.planes) > 1:

@@ -17,8 +17,7 @@ from quorum.core.arrays import Array, FloatArray, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import progress
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
-from quorum.folders.copies import Fingerprint, central_slices, fingerprint
-from quorum.folders.cuts import WHITE, Cut, Scale, Shades, choose_cut
+from quorum.folders.duplicates import PerceptualHash, central_slices, perceptual_hash
 from quorum.folders.file_table import may_be_dicom
 from quorum.folders.grids import (
     CaseGrid,
@@ -26,10 +25,11 @@ from quorum.folders.grids import (
     has_spacing,
     labels_on_grid,
 )
-from quorum.folders.label_files import LabelFile, NeedsCut, channel_segment, read_labels
+from quorum.folders.label_files import LabelFile, NeedsThreshold, channel_segment, read_labels
 from quorum.folders.outlines import NamedLabel
 from quorum.folders.reading import Headers, open_scans, read_grid, read_mask_headers, split_labels
-from quorum.folders.settings import open_question
+from quorum.folders.settings import OpenQuestionError
+from quorum.folders.soft_masks import WHITE, Scale, SoftValues, Threshold, choose_threshold
 from quorum.images.dicom.files import read_identity
 from quorum.images.geometry import Geometry
 from quorum.images.legend import FIRST_COLOUR, Plane
@@ -55,9 +55,9 @@ _MIN_FAT_SHARE = 0.01
 _STORED_TISSUE_RANGE = (824, 1224)
 _MIN_STORED_TISSUE_SHARE = 0.1
 _MIN_FRAMES_DICE = 0.5
-# ASSUME: a model writes graded values if a tenth of its files show it. In the others, it may have
+# ASSUME: a model writes soft values if a tenth of its files show it. In the others, it may have
 # found nothing (choice).
-_MIN_GRADED_SHARE = 0.1
+_MIN_SOFT_SHARE = 0.1
 
 
 @dataclass(frozen=True)
@@ -148,7 +148,7 @@ class CaseSurvey:
     has_spacing: bool
     channels: tuple[ChannelValues, ...]
     """Empty without an image. Of a DICOM series, only the central slices are decoded."""
-    fingerprint: Fingerprint | None
+    perceptual_hash: PerceptualHash | None
     masks: dict[str, MaskValues] = field(default_factory=dict)
     """By path, for all usable files but DICOM's."""
     scanner: str = ""
@@ -159,7 +159,7 @@ class CaseSurvey:
         """The image's grid, without its position."""
         return Geometry.regular(self.shape_vox, self.spacing_mm, direction=self.direction)
 
-    def turned_to(self, planes: Sequence[Plane]) -> Self:
+    def reoriented(self, planes: Sequence[Plane]) -> Self:
         """Return it with the axes that it has in a data set with these planes."""
         grid = find_orientation(self.geometry, planes).apply_to_geometry(self.geometry)
         return replace(
@@ -176,7 +176,7 @@ class SurveyedImage:
     headers: Headers
     """Those of its files, unless it is in DICOM series."""
     channels: tuple[ChannelValues, ...]
-    fingerprint: Fingerprint | None
+    perceptual_hash: PerceptualHash | None
     scanner: str
     instance_uid: str
 
@@ -206,8 +206,8 @@ class SurveyedMasks:
 
     case: Case
     files: dict[str, MaskValues]
-    graded: dict[str, Shades]
-    """The files that are unusable for want of a cut."""
+    soft: dict[str, SoftValues]
+    """The files that are unusable until they have a threshold."""
 
 
 @dataclass(frozen=True)
@@ -217,7 +217,7 @@ class MaskSurveyor:
     Attributes:
         known: The values that are declared as labels.
         background: The label of where a mask doesn't reach.
-        scales: The declared scales of graded values, by reader or model.
+        scales: The declared scales of soft values, by reader or model.
         threads: Number of cases to read at a time.
         seeks_skipped_slices: Whether to find out which files have labels on every few slices only.
     """
@@ -229,35 +229,39 @@ class MaskSurveyor:
     seeks_skipped_slices: bool = False
 
     def survey(self, cases: Sequence[Case], grids: Mapping[str, CaseGrid]) -> list[SurveyedMasks]:
-        """Read the cases' masks, and again those whose values prove to be graded, or colours.
+        """Read the cases' masks, and again those whose values prove to be soft, or colours.
 
         Raises:
-            InputError: If the scale of a model's graded values is unclear.
+            InputError: If the scale of a model's soft values is unclear.
         """
         first = _map(lambda case: self._read(case, grids[case.name]), cases, self.threads, "masks")
-        cuts = self._choose_cuts(cases, first)
-        files = [file for one in first for file in one.files.values()]
+        thresholds = self._choose_thresholds(cases, first)
+        files = [file for masks in first for file in masks.files.values()]
         names_colours = max(self.known, default=0) >= FIRST_COLOUR
         by_colour = names_colours or _are_palettes_arbitrary(files)
 
-        def settle(source: MaskSource, found: SurveyedMasks) -> MaskSource:
-            file = found.files.get(source.path)
+        def settle(source: MaskSource, masks: SurveyedMasks) -> MaskSource:
+            file = masks.files.get(source.path)
             if by_colour and file and file.palette:
                 source = replace(source, coding="colours")
-            return replace(source, cut=cuts.get(source.path))
+            return replace(source, cut=thresholds.get(source.path))
 
         def read_again(pair: tuple[Case, SurveyedMasks]) -> SurveyedMasks:
-            case, found = pair
-            settled = replace(case, masks=tuple(settle(source, found) for source in case.masks))
-            return found if settled.masks == case.masks else self._read(settled, grids[case.name])
+            case, masks = pair
+            settled = replace(case, masks=tuple(settle(source, masks) for source in case.masks))
+            return masks if settled.masks == case.masks else self._read(settled, grids[case.name])
 
         second = _map(read_again, list(zip(cases, first, strict=True)), self.threads, "masks")
         return _with_first_channels(second, self.background)
 
-    def _choose_cuts(self, cases: Sequence[Case], found: Sequence[SurveyedMasks]) -> dict[str, Cut]:
-        """Return the cut of each file that gets one. All of a reader's get the same."""
-        graded = {path: shades for one in found for path, shades in one.graded.items()}
-        highest = {path: file.labels[-1] for one in found for path, file in one.files.items()}
+    def _choose_thresholds(
+        self, cases: Sequence[Case], surveyed: Sequence[SurveyedMasks]
+    ) -> dict[str, Threshold]:
+        """Return the threshold of each file that gets one. All of a reader's get the same."""
+        soft = {path: soft_values for masks in surveyed for path, soft_values in masks.soft.items()}
+        highest = {
+            path: file.labels[-1] for masks in surveyed for path, file in masks.files.items()
+        }
         paths_of = defaultdict(list)
         for case in cases:
             for source in case.masks:
@@ -266,36 +270,46 @@ class MaskSurveyor:
 
         # Unlike a reader's, a model's files may be unsure everywhere.
         is_model = any(source.is_model for case in cases for source in case.masks)
-        cuts: dict[str, Cut] = {}
+        thresholds: dict[str, Threshold] = {}
         for reader, paths in paths_of.items():
-            shades = {path: graded[path] for path in paths if path in graded}
+            soft_values = {path: soft[path] for path in paths if path in soft}
             declared = self.scales.get(reader)
             if not (declared or is_model):
-                shades = {path: one for path, one in shades.items() if not one.may_be_image}
-            is_habit = is_model and len(shades) >= _MIN_GRADED_SHARE * len(paths)
-            cut = choose_cut(list(shades.values()), declared) if shades or declared else None
-            if cut:
-                cuts |= dict.fromkeys(paths if declared or is_habit else shades, cut)
-                if 2 * len(shades) > len(paths):
+                soft_values = {
+                    path: file for path, file in soft_values.items() if not file.may_be_image
+                }
+            is_systematic = is_model and len(soft_values) >= _MIN_SOFT_SHARE * len(paths)
+            threshold = (
+                choose_threshold(list(soft_values.values()), declared)
+                if soft_values or declared
+                else None
+            )
+            if threshold:
+                thresholds |= dict.fromkeys(
+                    paths if declared or is_systematic else soft_values, threshold
+                )
+                if 2 * len(soft_values) > len(paths):
                     # A small mask's soft edge may have too few levels to tell.
-                    cuts |= {path: cut for path in paths if highest.get(path) == cut.scale}
-            elif is_model and 2 * len(shades) > len(paths):
-                raise self._scale_question(reader, shades.values())
-        return cuts
+                    thresholds |= {
+                        path: threshold for path in paths if highest.get(path) == threshold.scale
+                    }
+            elif is_model and 2 * len(soft_values) > len(paths):
+                raise self._scale_question(reader, soft_values.values())
+        return thresholds
 
-    def _scale_question(self, model: str, files: Collection[Shades]) -> InputError:
+    def _scale_question(self, model: str, files: Collection[SoftValues]) -> InputError:
         low, high = min(file.low for file in files), max(file.high for file in files)
         usual = [scale for scale in (100, WHITE, 1000, 65535) if scale >= high]
         choices: Sequence[Scale] = ["logits"] if low < 0 else usual[:2] or [high]
-        return open_question(
-            f"the masks of {model} have graded values from {low:.4g} to {high:.4g}",
+        return OpenQuestionError(
+            f"the masks of {model} have soft values from {low:.4g} to {high:.4g}",
             "labels, or to be told which value is a probability of 1",
             *(f"scale_of: {json.dumps({**self.scales, model: scale})}" for scale in choices),
         )
 
     def _read(self, case: Case, grid: CaseGrid) -> SurveyedMasks:
         files = {}
-        graded = {}
+        soft = {}
         sources = {source.path: source for source in case.masks if not source.is_dicom}
         for path, source in sources.items():
             try:
@@ -303,14 +317,14 @@ class MaskSurveyor:
                 layers, placement = labels_on_grid(file, path, grid, self.background)
             except Dropped as fault:
                 case = case.without_file(path, fault)
-                if isinstance(fault, NeedsCut):
-                    graded[path] = fault.shades
+                if isinstance(fault, NeedsThreshold):
+                    soft[path] = fault.soft_values
                 continue
             skips_slices = self.seeks_skipped_slices and any(
                 _skips_slices(layer, self.background) for layer in layers
             )
             files[path] = MaskValues.of(file, path, layers, placement, skips_slices=skips_slices)
-        return SurveyedMasks(case, files, graded)
+        return SurveyedMasks(case, files, soft)
 
 
 def survey_cases(
@@ -326,9 +340,9 @@ def survey_cases(
     grids = {case.name: grid for case, grid, _ in opened if grid}
     surveys = {case.name: survey for case, _, survey in opened if survey}
     results = [case for case, _, _ in opened if case.dropped]
-    for found in surveyor.survey([case for case, _, _ in opened if not case.dropped], grids):
-        case = found.case
-        survey = replace(surveys.pop(case.name), masks=found.files)
+    for masks in surveyor.survey([case for case, _, _ in opened if not case.dropped], grids):
+        case = masks.case
+        survey = replace(surveys.pop(case.name), masks=masks.files)
         try:
             case.require_a_usable_mask()
             _refuse_frames(case, survey)
@@ -380,11 +394,11 @@ def _survey_image(case: Case, root: Path) -> SurveyedImage:
     scans = open_scans(case, root)
     headers = {}
     channels: list[ChannelValues] = []
-    image_print = None
+    image_hash = None
     if scans:
         slab = _central_slab(scans[0])
         channels.append(ChannelValues.of(slab))
-        image_print = fingerprint(slab)
+        image_hash = perceptual_hash(slab)
     else:
         for path in case.images:
             values, geometry = read_usable_image(path)
@@ -393,13 +407,11 @@ def _survey_image(case: Case, root: Path) -> SurveyedImage:
             if path == case.images[0]:
                 upright = upright_orientation(geometry).apply(values)
                 slab = upright[:, central_slices(upright.shape[1])]
-                image_print = fingerprint(slab, whole=upright[0])
+                image_hash = perceptual_hash(slab, whole=upright[0])
     identity = _dicom_identity(case, root)
     scanner = f"{identity.get('Manufacturer', '')} {identity.get('ManufacturerModelName', '')}"
     instance_uid = "" if scans else str(identity.get("SOPInstanceUID") or "")
-    return SurveyedImage(
-        scans, headers, tuple(channels), image_print, scanner.strip(), instance_uid
-    )
+    return SurveyedImage(scans, headers, tuple(channels), image_hash, scanner.strip(), instance_uid)
 
 
 def _dicom_identity(case: Case, root: Path) -> Dataset:
@@ -413,42 +425,44 @@ def _dicom_identity(case: Case, root: Path) -> Dataset:
 
 
 def _case_survey(case: Case, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
-    turned = upright_orientation(grid.geometry).apply_to_geometry(grid.geometry)
+    upright = upright_orientation(grid.geometry).apply_to_geometry(grid.geometry)
     return CaseSurvey(
-        shape_vox=turned.shape,
-        spacing_mm=turned.spacing_mm,
-        direction=turned.direction,
+        shape_vox=upright.shape,
+        spacing_mm=upright.spacing_mm,
+        direction=upright.direction,
         has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
         channels=image.channels,
-        fingerprint=image.fingerprint,
+        perceptual_hash=image.perceptual_hash,
         scanner=image.scanner,
     )
 
 
-def _with_first_channels(found: Sequence[SurveyedMasks], background: int) -> list[SurveyedMasks]:
+def _with_first_channels(surveyed: Sequence[SurveyedMasks], background: int) -> list[SurveyedMasks]:
     """Name the binary masks of a reader whose other files have a channel per structure.
 
     Such a file has only the first channel: writers drop an axis of length one.
     """
 
-    def sources(one: SurveyedMasks) -> list[MaskSource]:
-        return [mask for mask in one.case.masks if mask.path in one.files and not mask.structure]
+    def sources(masks: SurveyedMasks) -> list[MaskSource]:
+        return [
+            mask for mask in masks.case.masks if mask.path in masks.files and not mask.structure
+        ]
 
     readers = {
         source.reader
-        for one in found
-        for source in sources(one)
-        if source.cut and channel_segment(0, source.cut.label) in one.files[source.path].segments
+        for masks in surveyed
+        for source in sources(masks)
+        if source.cut and channel_segment(0, source.cut.label) in masks.files[source.path].segments
     }
     results = []
-    for one in found:
-        files = dict(one.files)
-        for source in sources(one):
+    for masks in surveyed:
+        files = dict(masks.files)
+        for source in sources(masks):
             file = files[source.path]
             labels = set(file.labels) - {background}
             if source.reader in readers and not file.segments and len(labels) == 1:
                 files[source.path] = replace(file, segments=(channel_segment(0, labels.pop()),))
-        results.append(replace(one, files=files))
+        results.append(replace(masks, files=files))
     return results
 
 
@@ -464,7 +478,7 @@ def _are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
     That is so after a PNG optimiser, which orders each file's colours anew.
     """
     palettes = [file.palette for file in files if file.palette]
-    if not palettes or any(len(set(one.values())) < len(one) for one in palettes):
+    if not palettes or any(len(set(palette.values())) < len(palette) for palette in palettes):
         return False
     entries = {entry for palette in palettes for entry in palette.items()}
     colours = {colour for _, colour in entries}
@@ -494,12 +508,12 @@ def _lacks_intercept(values: Array) -> bool:
 def _filling_labels(labels: Array) -> frozenset[int]:
     if min(labels.shape) == 1:
         return frozenset()
-    found = set()
+    recurring = set()
     for axis in range(3):
         fillings = map(_only_label, np.moveaxis(labels, axis, 0))
         num_runs = Counter(label for label, _ in groupby(fillings))
-        found |= {label for label, count in num_runs.items() if label and count > 1}
-    return frozenset(found)
+        recurring |= {label for label, count in num_runs.items() if label and count > 1}
+    return frozenset(recurring)
 
 
 def _only_label(plane: Array) -> int:
@@ -519,4 +533,6 @@ def _are_frames(layers: Array, path: str) -> bool:
     if len(layers) == 1:
         return False
     pairs = pairwise(Mask.of(layer != 0) for layer in layers)
-    return is_nifti(Path(path)) and all(one.dice(other) > _MIN_FRAMES_DICE for one, other in pairs)
+    return is_nifti(Path(path)) and all(
+        mask.dice(other) > _MIN_FRAMES_DICE for mask, other in pairs
+    )

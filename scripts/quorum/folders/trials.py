@@ -56,11 +56,11 @@ def with_tried_answers(question: OpenQuestionError, trial: Trial) -> OpenQuestio
             return False
 
     answers = list(filter(works, question.answers))
-    return OpenQuestionError(question.what, question.expected, answers)
+    return OpenQuestionError(question.what, question.expected, *answers)
 
 
 def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> UnclearRolesError:
-    """Return an error with the folder's groups of like paths, and the patterns that work."""
+    """Return an error with the folder's groups of similar paths, and the patterns that work."""
     folder = FolderOffers(query)
     candidates: Iterable[FolderSettings] = folder.candidates()
     if error.guess and error.guess.segments:
@@ -72,11 +72,11 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
             offers = [*sound, confirmation]
         else:
             # The guess only left files unread, so an offer is of use if it reads some of these.
-            offers = [confirmation, *(one for one in sound if one.paths - confirmation.paths)]
+            offers = [confirmation, *(offer for offer in sound if offer.paths - confirmation.paths)]
 
     advice = []
     if groups := folder.group_lines():
-        advice += ["", "The folder has these groups of like files:", *groups]
+        advice += ["", "The folder has these groups of similar files:", *groups]
     if offers:
         advice += ["", "Each of these blocks was tried on the folder. Paste the one that is right:"]
         advice += [line for offer in offers for line in ("", *offer.lines)]
@@ -93,9 +93,9 @@ def _best_offers(candidates: Iterable[FolderSettings], trial: Trial) -> list[_Of
     sound = [offer for offer in offers if not offer.has_warnings]
     settled = [offer for offer in sound if not offer.has_question]
     doubtful = [
-        one
-        for one in offers
-        if one.has_warnings and not any(one.paths <= other.paths for other in settled)
+        offer
+        for offer in offers
+        if offer.has_warnings and not any(offer.paths <= other.paths for other in settled)
     ]
     return (sound + doubtful[:1])[:_MAX_OFFERS]
 

@@ -13,18 +13,16 @@ from quorum.core.errors import InputError
 from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
 from quorum.folders.label_files import write_labels
+from quorum.folders.soft_masks import WHITE
 from quorum.images.dicom_masks.sources import scan_headers
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import as_itk, write_volume
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
-from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import LOSSY_SUFFIXES, RASTER_SUFFIXES, SLICER_SUFFIX
 
 _DICOM_FORMATS = ("SEG", "RTSTRUCT")
-_SLICER_SUFFIX = ".seg.nrrd"
-_LOSSY_SUFFIXES = (".jpg", ".jpeg")
-_WHITE = 255
 
 
 class NewMask(NamedTuple):
@@ -71,7 +69,7 @@ class MaskWriter:
         self._structures = legend.structures
         self._background = legend.background[0]
         self._geometry = geometry
-        self._format = ".png" if file_format in _LOSSY_SUFFIXES else file_format or ".nii.gz"
+        self._format = ".png" if file_format in LOSSY_SUFFIXES else file_format or ".nii.gz"
         self._headers = headers
         if scan and file_format in _DICOM_FORMATS:
             try:
@@ -88,13 +86,13 @@ class MaskWriter:
         """
         if self._format in _DICOM_FORMATS:
             self._write_dicom(self._path(folder, ".dcm"), masks, method)
-        elif self._format == _SLICER_SUFFIX:
+        elif self._format == SLICER_SUFFIX:
             for new in masks:
                 self._write_slicer_segment(self._path(folder, self._format, new.structure), new)
         elif all(structure.values for structure in self._structures):
             write_labels(self._path(folder, self._format), self._label_map(masks), self._geometry)
         else:
-            inside = np.uint8(_WHITE if self._format in PHOTOGRAPH_SUFFIXES else 1)
+            inside = np.uint8(WHITE if self._format in RASTER_SUFFIXES else 1)
             for new in masks:
                 labels = paste(inside * new.mask, new.start, self._geometry.shape)
                 write_labels(
@@ -102,7 +100,7 @@ class MaskWriter:
                 )
 
     def write_probabilities(self, folder: Path, masks: Sequence[NewMask], method: str) -> None:
-        """Write a file per structure: from 0 to 1 in volumes, and from 0 to 255 in photographs.
+        """Write a file per structure: from 0 to 1 in volumes, and from 0 to 255 in raster images.
 
         For DICOM it is a fractional SEG, because an RTSTRUCT can't hold probabilities.
         """
@@ -114,8 +112,8 @@ class MaskWriter:
                 continue
             path = self._path(folder, suffix, new.structure)
             values = paste(new.probability, new.start, self._geometry.shape)
-            if suffix in PHOTOGRAPH_SUFFIXES:
-                write_labels(path, np.rint(_WHITE * values).astype(np.uint8), self._geometry)
+            if suffix in RASTER_SUFFIXES:
+                write_labels(path, np.rint(WHITE * values).astype(np.uint8), self._geometry)
             else:
                 write_volume(path, values, self._geometry, method)
 

@@ -46,7 +46,7 @@ class Contour(NamedTuple):
     columns: IntArray
 
 
-def pieces_of(annotation_id: str) -> list[str]:
+def split_annotation_id(annotation_id: str) -> list[str]:
     """Return the ids in a merged annotation's id: `a+b` gives `a` and `b`."""
     return annotation_id.split("+")
 
@@ -58,7 +58,7 @@ def contours_by_annotation(
 
     Args:
         contours: Table `contours`.
-        annotation_ids: The annotations wanted; by default all. Pieces joined by `+` are one list
+        annotation_ids: The annotations wanted; by default all. IDs joined by `+` are one list
             under that name.
 
     Raises:
@@ -67,15 +67,15 @@ def contours_by_annotation(
     if annotation_ids is None:
         annotation_ids = contours["annotation_id"]
     wanted_ids = sorted(set(annotation_ids))
-    pieces = {piece for annotation_id in wanted_ids for piece in pieces_of(annotation_id)}
+    parts = {part for annotation_id in wanted_ids for part in split_annotation_id(annotation_id)}
 
-    by_piece = defaultdict(list)
-    wanted = contours[contours["annotation_id"].isin(pieces)]
+    by_part = defaultdict(list)
+    wanted = contours[contours["annotation_id"].isin(parts)]
     fields = (wanted[name].tolist() for name in ("annotation_id", *Contour._fields))
-    for piece, z_mm, is_inclusion, rows, columns in zip(*fields, strict=True):
+    for part, z_mm, is_inclusion, rows, columns in zip(*fields, strict=True):
         contour = Contour(float(z_mm), bool(is_inclusion), np.asarray(rows), np.asarray(columns))
-        by_piece[piece].append(contour)
-    if missing := sorted(pieces - set(by_piece)):
+        by_part[part].append(contour)
+    if missing := sorted(parts - set(by_part)):
         raise InputError(
             f"the contours table has no contour of the annotations {', '.join(missing[:5])}",
             "contours for every annotation that a nodule lists",
@@ -84,8 +84,8 @@ def contours_by_annotation(
 
     by_annotation: dict[str, list[Contour]] = {annotation_id: [] for annotation_id in wanted_ids}
     for annotation_id in wanted_ids:
-        for piece in pieces_of(annotation_id):
-            by_annotation[annotation_id] += by_piece[piece]
+        for part in split_annotation_id(annotation_id):
+            by_annotation[annotation_id] += by_part[part]
     return by_annotation
 
 
@@ -145,8 +145,8 @@ def slice_masks(
     # Within a slice, inclusions come first, so that exclusions can be cut out of them.
     ordered = sorted(contours, key=lambda contour: (contour.z_mm, not contour.is_inclusion))
     areas = fill_contours(ordered, row_range, column_range)
-    own_points = _own_points(ordered, row_range, column_range)
-    enclosed = areas & ~own_points
+    on_contour = _contour_points(ordered, row_range, column_range)
+    enclosed = areas & ~on_contour
     masks: dict[float, BoolArray] = {}
     for index, contour in enumerate(ordered):
         mask = masks.get(contour.z_mm)
@@ -155,9 +155,9 @@ def slice_masks(
         elif mask is None:
             mask = np.zeros_like(areas[index])
         elif contour.is_inclusion:
-            mask = (mask | areas[index]) & ~own_points[index]
+            mask = (mask | areas[index]) & ~on_contour[index]
         else:
-            mask = mask & ~(areas[index] | own_points[index])
+            mask = mask & ~(areas[index] | on_contour[index])
         masks[contour.z_mm] = mask
     return masks
 
@@ -198,7 +198,9 @@ def fill_contours(contours: Sequence[Contour], row_range: Range, column_range: R
     return is_inside_bottom_up[:, ::-1]
 
 
-def _own_points(contours: Sequence[Contour], row_range: Range, column_range: Range) -> BoolArray:
+def _contour_points(
+    contours: Sequence[Contour], row_range: Range, column_range: Range
+) -> BoolArray:
     """Return the pixels that each contour's points are on: (contours, rows, columns)."""
     num_rows = row_range[1] - row_range[0]
     num_columns = column_range[1] - column_range[0]

@@ -19,7 +19,7 @@ class Display(NamedTuple):
     """The values of black and white; None for the defaults of `display_levels`."""
     channel: int = 0
     label: str = ""
-    """What a picture says of these."""
+    """The caption that names the window or channel."""
 
     def levels(self, image: Array) -> Array:
         """Return the `display_levels` of an image (channel, z, y, x)."""

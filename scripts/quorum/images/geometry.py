@@ -436,9 +436,9 @@ def whole_geometry(
 def require_geometry(array: Array, geometry: object) -> None:
     """Raise an InputError unless `geometry` is a Geometry of the array's shape."""
     if not isinstance(geometry, Geometry) or geometry.shape != np.shape(array):
-        given = getattr(geometry, "shape", geometry)
+        actual = getattr(geometry, "shape", geometry)
         raise InputError(
-            f"an array of shape {np.shape(array)} has the geometry {given}",
+            f"an array of shape {np.shape(array)} has the geometry {actual}",
             "a quorum.images.geometry.Geometry of the array's shape",
             "pass the geometry that was read with it",
         )

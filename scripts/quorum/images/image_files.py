@@ -1,7 +1,7 @@
 """Read any image file as an array with geometry, with any number of channels.
 
-Photographs (PNG, JPEG, TIFF, ...) are read by Pillow, which detects truncated files; volumes
-(NIfTI, NRRD, MetaImage) by `volume_files`; single DICOM pictures, such as X-rays, under
+Raster images (PNG, JPEG, TIFF, ...) are read by Pillow, which detects truncated files; volumes
+(NIfTI, NRRD, MetaImage) by `volume_files`; single DICOM images, such as X-rays, under
 any name by `dicom.pixels`. For DICOM series, see `scans`.
 """
 
@@ -16,14 +16,14 @@ from PIL import ExifTags, Image, ImageFile, ImageOps
 from quorum.core.arrays import Array
 from quorum.core.errors import reading
 from quorum.images import tiff_files, volume_files
-from quorum.images.dicom.pixels import read_picture, read_picture_header
+from quorum.images.dicom.pixels import read_header_2d, read_image_2d
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
-from quorum.images.suffixes import IMAGE_SUFFIXES, PHOTOGRAPH_SUFFIXES, VOLUME_SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES, VOLUME_SUFFIXES
 from quorum.images.volume_files import ImageHeader
 
 _EXPECTED = f"a complete image file ({', '.join(IMAGE_SUFFIXES)}, or DICOM)"
-_PHOTOGRAPH_FORMATS = ("PNG", "JPEG", "TIFF", "GIF", "BMP", "PPM")
+_RASTER_FORMATS = ("PNG", "JPEG", "TIFF", "GIF", "BMP", "PPM")
 # Pillow's modes that are used as they are, and those that are converted.
 _PLAIN_MODES = {"L", "RGB", "I", "F", "I;16", "I;16L", "I;16B", "I;16N"}
 _CONVERTED_MODES = {"1": "L", "LA": "L", "P": "RGB", "PA": "RGB", "RGBA": "RGB", "CMYK": "RGB"}
@@ -37,8 +37,8 @@ def read_image(path: str | Path) -> tuple[Array, Geometry]:
     """Return a file's values (channel, z, y, x) and their geometry; 2D images have z = 1.
 
     Values keep their type. Palettes become colours, transparency is dropped, pages of a TIFF file
-    become slices, and the fourth axis of a NIfTI file becomes channels. Photographs are turned as
-    their EXIF tag says, and have a spacing of 1 unless a TIFF has one. The geometry is in LPS.
+    become slices, and the fourth axis of a NIfTI file becomes channels. Raster images are rotated
+    as their EXIF tag says, and have a spacing of 1 unless a TIFF has one. The geometry is in LPS.
 
     Raises:
         InputError: If the file is unusable or too large.
@@ -49,11 +49,11 @@ def read_image(path: str | Path) -> tuple[Array, Geometry]:
             return volume_files.read_voxels(path)
         if tiff_files.is_array(path):
             return tiff_files.read_array(path)
-        if path.name.lower().endswith(PHOTOGRAPH_SUFFIXES):
-            with _open_photograph(path) as (image, geometry):
+        if path.name.lower().endswith(RASTER_SUFFIXES):
+            with _open_raster_image(path) as (image, geometry):
                 pages = [_read_page(image, page) for page in range(geometry.shape[0])]
                 return np.stack(pages, axis=1), geometry
-        return read_picture(path)
+        return read_image_2d(path)
 
 
 def read_header(path: str | Path) -> ImageHeader:
@@ -64,11 +64,11 @@ def read_header(path: str | Path) -> ImageHeader:
             return volume_files.read_any_header(path)
         if tiff_files.is_array(path):
             return tiff_files.read_header(path)
-        if path.name.lower().endswith(PHOTOGRAPH_SUFFIXES):
-            with _open_photograph(path) as (image, geometry):
+        if path.name.lower().endswith(RASTER_SUFFIXES):
+            with _open_raster_image(path) as (image, geometry):
                 mode = _CONVERTED_MODES.get(image.mode, image.mode)
                 return ImageHeader(Image.getmodebands(mode), geometry)
-        header, geometry = read_picture_header(path)
+        header, geometry = read_header_2d(path)
         return ImageHeader(header.samples_per_pixel, geometry)
 
 
@@ -89,13 +89,13 @@ def as_itk(array: Array, geometry: Geometry) -> sitk.Image:
 
 
 @contextlib.contextmanager
-def _open_photograph(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geometry]]:
-    """Open a photograph whose size is within bounds; yield it with its geometry (pages, y, x)."""
+def _open_raster_image(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geometry]]:
+    """Open a raster image of an acceptable size, and yield it with its geometry (pages, y, x)."""
     with (
         unreadable(Image.DecompressionBombError),
-        # Given a path, Pillow maps the file into memory, which scrambles a turned TIFF.
+        # Given a path, Pillow maps the file into memory, which scrambles a rotated TIFF.
         open(path, "rb") as stream,
-        Image.open(stream, formats=_PHOTOGRAPH_FORMATS) as image,
+        Image.open(stream, formats=_RASTER_FORMATS) as image,
     ):
         # The frames of other formats are an animation.
         num_pages = getattr(image, "n_frames", 1) if image.format == "TIFF" else 1
@@ -104,7 +104,7 @@ def _open_photograph(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geometry
         # Pillow would read 16-bit colour as 8 bits. Only its decoder's mode shows the true depth.
         if image.mode == "RGB" and ";16" in str(image.tile[0].args):
             raise BadFile("16-bit colour", "8 bits per channel expected; save it as TIFF")
-        # Pillow turns a TIFF by itself.
+        # Pillow rotates a TIFF by itself.
         if image.format != "TIFF" and image.getexif().get(_ORIENTATION) in _SIDEWAYS:
             shape = (num_pages, image.width, image.height)
         yield image, Geometry.regular(shape, (1, 1, 1))
@@ -118,5 +118,5 @@ def _read_page(image: ImageFile.ImageFile, page: int) -> Array:
     upright = ImageOps.exif_transpose(image)
     values = np.array(upright.convert(_CONVERTED_MODES.get(image.mode, image.mode)))
     channels = np.moveaxis(np.atleast_3d(values), -1, 0)
-    # With each channel in one piece, all that is computed across channels is many times faster.
+    # With contiguous channels, all that is computed across channels is many times faster.
     return np.ascontiguousarray(channels, values.dtype.newbyteorder("="))

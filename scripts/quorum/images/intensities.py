@@ -101,8 +101,8 @@ def _border_values(values: Array) -> Array:
 
 
 def _count_levels(values: Array) -> int:
-    some = np.linspace(0, values.size - 1, min(values.size, _NUM_COMPARED_VOXELS)).astype(int)
-    return int(np.count_nonzero(np.diff(_ascending(values.ravel()[some])))) + 1
+    indices = np.linspace(0, values.size - 1, min(values.size, _NUM_COMPARED_VOXELS)).astype(int)
+    return int(np.count_nonzero(np.diff(_ascending(values.ravel()[indices])))) + 1
 
 
 def _ascending(values: Array) -> Array:

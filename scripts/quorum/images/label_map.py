@@ -32,7 +32,7 @@ class LabelMap:
 
     @staticmethod
     def empty(shape: tuple[int, ...], num_structures: int = 1) -> "LabelMap":
-        """Return the map of an image (z, y, x) in which nothing is drawn."""
+        """Return the map of an image (z, y, x) in which nothing is labelled."""
         return LabelMap(np.zeros(shape, np.uint8), np.zeros((1, num_structures), np.uint8))
 
     @staticmethod
@@ -40,9 +40,9 @@ class LabelMap:
         """Return the map of masks (structure, z, y, x) with a bit per reader; bool for one."""
         bits = readers.astype(np.uint8) if readers.dtype == bool else readers
         builder = LabelMapBuilder(bits.shape[1:], len(bits), bits.dtype)
-        for structure, own_bits in enumerate(bits):
-            for reader in _readers_in(own_bits):
-                builder.add(Mask.of((own_bits >> reader & 1) > 0), structure, reader)
+        for structure, structure_bits in enumerate(bits):
+            for reader in _readers_in(structure_bits):
+                builder.add(Mask.of((structure_bits >> reader & 1) > 0), structure, reader)
         return builder.build()
 
     @property
@@ -112,11 +112,11 @@ class LabelMap:
         """
         builder = LabelMapBuilder(grid.shape, self.num_structures, self.table.dtype)
         for reader in _readers_in(self.table):
-            table, own_values = np.unique(self.table >> reader & 1, axis=0, return_inverse=True)
-            labels = own_values.astype(label_dtype(len(table)))[self.values]
-            own = LabelMap(resample_labels(labels, geometry, grid), table)
+            table, new_values = np.unique(self.table >> reader & 1, axis=0, return_inverse=True)
+            labels = new_values.astype(label_dtype(len(table)))[self.values]
+            reader_map = LabelMap(resample_labels(labels, geometry, grid), table)
             for structure in range(self.num_structures):
-                builder.add(own.mask(structure), structure, reader)
+                builder.add(reader_map.mask(structure), structure, reader)
         return builder.build()
 
     @functools.cached_property

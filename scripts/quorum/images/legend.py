@@ -77,13 +77,13 @@ class Legend:
     ignored: tuple[int, ...] = ()
     """The masks' values where nothing is known."""
     has_skipped_slices: bool = False
-    """Whether the empty slices between drawn ones aren't drawn, rather than background."""
+    """Whether the empty slices between labelled ones are unlabelled, rather than background."""
     has_spacing: bool | None = None
     """Whether the size of the images' pixels is known."""
     planes: tuple[Plane, ...] = ()
     """The typical planes of the images' slices; none if they are nearly isotropic volumes."""
     common_size_px: tuple[int, int] | None = None
-    """For pictures that are all resized alike: the height and width that each is taken to have."""
+    """For 2D images that are resized alike: the height and width that each is taken to have."""
     repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
     """The reader and the repeat behind each name in `readers` that is a repeated reading."""
     image_patterns: dict[str, str] = field(default_factory=dict)

@@ -128,9 +128,9 @@ def read_index(
     dicom_files = [file for file in files if file.kind != "volume"]
     if annotated_uids is None:
         dicom_files = _with_unique_series(dicom_files)
-    instances, copies = _choose_instances(root, dicom_files)
+    instances, duplicates = _choose_instances(root, dicom_files)
     volumes, spare_volumes = _choose_volumes(files)
-    return FileIndex.of(instances + volumes, unused + copies + spare_volumes)
+    return FileIndex.of(instances + volumes, unused + duplicates + spare_volumes)
 
 
 def volume_file(root: Path, name: str, series_uid: str) -> ImageFile:
@@ -323,9 +323,9 @@ def _with_unique_series(files: list[ImageFile]) -> list[ImageFile]:
 def _choose_instances(
     root: Path, files: list[ImageFile]
 ) -> tuple[list[ImageFile], list[UnusedFile]]:
-    """Return the files without copies, and those as unused files.
+    """Return the files without duplicates, and those as unused files.
 
-    A copy has another file's UIDs, and either its content or a damaged one.
+    A duplicate has another file's UIDs, and either its content or a damaged one.
     """
     files_by_instance = defaultdict(list)
     for file in files:

@@ -53,8 +53,8 @@ class Mask:
         """Return the mask in any box of the grid. Each slice needs a start and a stop."""
         array = np.zeros([side.stop - side.start for side in box], bool)
         shared = [
-            slice(max(own.start, other.start), min(own.stop, other.stop))
-            for own, other in zip(self.box, box, strict=True)
+            slice(max(side.start, other.start), min(side.stop, other.stop))
+            for side, other in zip(self.box, box, strict=True)
         ]
         if all(side.start < side.stop for side in shared):
             array[_relative(shared, box)] = self.inside[_relative(shared, self.box)]
@@ -63,7 +63,7 @@ class Mask:
     def num_shared(self, other: "Mask") -> int:
         """Return the number of voxels that are in both masks."""
         sides = zip(self.box, other.box, strict=True)
-        if any(own.stop <= side.start or side.stop <= own.start for own, side in sides):
+        if any(first.stop <= second.start or second.stop <= first.start for first, second in sides):
             return 0
         return int(np.count_nonzero(self.inside & other.within(self.box)))
 

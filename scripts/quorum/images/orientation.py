@@ -1,11 +1,12 @@
-"""Turn images so that a network sees every patient alike, however the axes are stored.
+"""Reorient images so that a network sees every patient alike, however the axes are stored.
 
 Axes are only swapped and reversed, never resampled. The choice depends on where they point in the
 patient, and never on their order in the file.
 
-Nearly isotropic volumes are turned to the patient's axes. Thick slices stay in their own plane, so
-z runs across them. Within that plane, they are turned to a typical image of their data set: oblique
-slices are often near 45 degrees, where the nearest of the patient's axes jumps from case to case.
+Nearly isotropic volumes are reoriented to the patient's axes. Thick slices stay in their own
+plane, so z runs across them. Within that plane, they are reoriented to a typical image of their
+data set: oblique slices are often near 45 degrees, where the nearest of the patient's axes
+jumps from case to case.
 """
 
 from collections.abc import Sequence
@@ -49,7 +50,7 @@ _Scalar = TypeVar("_Scalar", bound=np.generic)
 
 @dataclass(frozen=True)
 class Orientation:
-    """How to turn an image's arrays.
+    """How to reorient an image's arrays.
 
     Attributes:
         order: The stored axis that becomes z, the one that becomes y, and the one that becomes x.
@@ -60,22 +61,22 @@ class Orientation:
     flips: tuple[bool, ...]
 
     def apply(self, array: NDArray[_Scalar]) -> NDArray[_Scalar]:
-        """Return a turned view of an array (.., z, y, x)."""
+        """Return a reoriented view of an array (.., z, y, x)."""
         # Axes are counted from the end, because others, such as channels, may come first.
         moved = np.moveaxis(array, [axis - 3 for axis in self.order], [-3, -2, -1])
         return flip_array(moved, self.flips)
 
     def undo(self, array: NDArray[_Scalar]) -> NDArray[_Scalar]:
-        """Return a view of a turned array (.., z, y, x) with the stored axes."""
+        """Return a view of a reoriented array (.., z, y, x) with the stored axes."""
         unflipped = flip_array(array, self.flips)
         return np.moveaxis(unflipped, [-3, -2, -1], [axis - 3 for axis in self.order])
 
     def apply_to_geometry(self, geometry: Geometry) -> Geometry:
-        """Return the geometry of the turned arrays. Every voxel keeps its place in the patient."""
+        """Return the geometry of the reoriented arrays. Every voxel keeps its LPS position."""
         return geometry.transposed(self.order).flipped(self.flips)
 
     def apply_to_boxes(self, boxes: ArrayLike, shape_vox: Sequence[int]) -> FloatArray:
-        """Return the turned boxes (n, 6), z0 y0 x0 z1 y1 x1, of an array of this stored size."""
+        """Return reoriented boxes (n, 6), z0 y0 x0 z1 y1 x1, of an array of this stored size."""
         corners = np.reshape(boxes, (-1, 2, 3))[:, :, self.order]
         mirrored = np.take(shape_vox, self.order) - corners[:, ::-1]
         return np.where(self.flips, mirrored, corners).reshape(-1, 6)
@@ -84,7 +85,7 @@ class Orientation:
 def find_orientation(
     geometry: Geometry, planes: Sequence[Plane], grid_spacing_mm: Sequence[float] | None = None
 ) -> Orientation:
-    """Return how to turn an image for a data set, or for a model that was trained on it.
+    """Return how to reorient an image for a data set, or for a model that was trained on it.
 
     An image keeps its own slices, with one exception. If the data set has a single plane and its
     grid has no thick slices, the network sees volumes, and every image is cut in that plane.
@@ -114,7 +115,7 @@ def upright_orientation(geometry: Geometry) -> Orientation:
 
 
 def orientation_to(geometry: Geometry, parallel: Geometry) -> Orientation:
-    """Return how to turn an image so that its axes point where those of a parallel grid do."""
+    """Return how to reorient an image so that its axes point where those of a parallel grid do."""
     return _nearest(geometry, _vectors(parallel))
 
 
@@ -136,7 +137,7 @@ def find_planes(geometries: Sequence[Geometry]) -> tuple[Plane, ...]:
     while True:
         normal = planes[-1][0]
         remaining = [
-            one for one in remaining if angle_deg(one.vector(0), normal) > _MAX_SAME_PLANE_DEG
+            grid for grid in remaining if angle_deg(grid.vector(0), normal) > _MAX_SAME_PLANE_DEG
         ]
         if len(remaining) < max(_MIN_PLANE_IMAGES, _MIN_PLANE_SHARE * len(geometries)):
             return tuple(planes)
@@ -177,7 +178,7 @@ def angle_deg(first: ArrayLike, second: ArrayLike) -> float:
 
 
 def _nearest(geometry: Geometry, plane: ArrayLike, normal: int | None = None) -> Orientation:
-    """Return the turn that brings the axes closest to a plane's; the axis `normal` becomes z."""
+    """Return the orientation that is closest to a plane's axes; the axis `normal` becomes z."""
     # Row: the plane's axis; column: the array's.
     cosines = (np.array(plane) + _TIE_BREAKER) @ _vectors(geometry).T
     orders = [order for order in permutations(range(3)) if normal in (None, order[0])]

@@ -15,9 +15,9 @@ _MIN_COVERED_SHARE = 0.5
 
 
 def nominal_geometry(geometry: Geometry, legend: Legend) -> Geometry:
-    """Return a picture's geometry with pixels so large that it has the data set's common size.
+    """Return a 2D image's geometry with pixels so large that it has the data set's common size.
 
-    Resampling to the samples' spacing then makes all pictures equally large. Without a common size,
+    Resampling to the samples' spacing then makes all images equally large. Without a common size,
     the geometry is returned as it is.
     """
     if legend.common_size_px is None:
@@ -74,10 +74,10 @@ def coverage_to_grid(coverage: Array, native: Geometry, grid: Geometry) -> BoolA
     return resample_all(coverage, native, grid) >= _MIN_COVERED_SHARE
 
 
-def as_stored(own: Geometry, stored: Geometry) -> Geometry:
+def as_stored(native: Geometry, stored: Geometry) -> Geometry:
     """Return the geometry to which a sample is resampled to get its image's own voxels back.
 
-    That is the image's `own`, unless it has kept its voxels. Both are in the sample's orientation.
+    That is the `native` one, unless the voxels were kept. Both are in the sample's orientation.
     """
-    is_unchanged = own.shape == stored.shape and keeps_voxels(own, stored)
-    return stored if is_unchanged else own
+    is_unchanged = native.shape == stored.shape and keeps_voxels(native, stored)
+    return stored if is_unchanged else native

@@ -314,7 +314,7 @@ def scans_of(rows: pd.DataFrame, root: str | Path) -> list[Scan]:
 
 
 @dataclass(frozen=True)
-class NodulePlace:
+class NoduleLocation:
     """A nodule's centre, and the box around its contours: columns of the table `nodules`."""
 
     center_row_px: float
@@ -328,7 +328,7 @@ class NodulePlace:
     max_z_mm: float
 
 
-def choose_scan(scans: Sequence[Scan], nodule: NodulePlace) -> Scan:
+def choose_scan(scans: Sequence[Scan], nodule: NoduleLocation) -> Scan:
     """Return the scan that contains a nodule's centre, and most of the box around its contours.
 
     Args:
@@ -459,7 +459,7 @@ def _upright_raster(geometry: Geometry, corners_lps_mm: FloatArray, shifts_px: A
     return Raster(upright, min_down_px, min_right_px, tuple(lean))
 
 
-def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
+def _scanned_share(raster: Raster, nodule: NoduleLocation) -> float:
     """Return which share of the box around a nodule's contours is within a scan.
 
     It is 0 if the nodule's centre lies outside the scan.

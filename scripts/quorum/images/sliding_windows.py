@@ -168,7 +168,9 @@ class _Axis:
 
     def core(self, window: int) -> slice:
         """Return the voxels that are nearer to a window's centre than to any other's."""
-        middles = [(one + other + self.size) // 2 for one, other in itertools.pairwise(self.starts)]
+        middles = [
+            (left + right + self.size) // 2 for left, right in itertools.pairwise(self.starts)
+        ]
         borders = [0, *middles, self.length]
         return slice(borders[window], borders[window + 1])
 
@@ -205,7 +207,7 @@ def _bands(spans: Sequence[_Span], max_voxels: float) -> list[list[_Span]]:
     """Return successive spans in groups of at most `max_voxels`, or of a single span."""
     bands: list[list[_Span]] = [[]]
     for span in spans:
-        if bands[-1] and sum(len(one.source) for one in (*bands[-1], span)) > max_voxels:
+        if bands[-1] and sum(len(member.source) for member in (*bands[-1], span)) > max_voxels:
             bands.append([])
         bands[-1].append(span)
     return bands
@@ -219,7 +221,7 @@ def _stitch_spans(
 ) -> Iterator[Tile]:
     """Yield the tiles of some spans along z, y and x. Only the windows that they need are run."""
     # For each axis: the spans that each window covers, by its number.
-    spans_of = [_by_window(own_spans) for own_spans in spans]
+    spans_of = [_by_window(axis_spans) for axis_spans in spans]
     all_numbers = list(itertools.product(*spans_of))
     windows = [
         Window(

@@ -1,6 +1,6 @@
-"""Sparse masks: scribbles, and masks on every few slices. Most of their voxels aren't drawn.
+"""Sparse masks: scribbles, and masks on every few slices. Most of their voxels are unlabelled.
 
-All arrays are (z, y, x). `is_undrawn` marks the voxels of which nothing is known.
+All arrays are (z, y, x). `is_unlabelled` marks the voxels of which nothing is known.
 """
 
 import itertools
@@ -16,51 +16,51 @@ from quorum.images.label_map import LabelMap
 from quorum.images.mask import Mask
 from quorum.images.resampling import grid_weights
 
-# ASSUME: a mask is sparse if at least half of its outline borders on undrawn voxels (choice).
+# ASSUME: a mask is sparse if at least half of its outline borders on unlabelled voxels (choice).
 _MIN_OPEN_SHARE = 0.5
-# ASSUME: slices were skipped if at least half of the drawn ones stand alone, and those on both
+# ASSUME: slices were skipped if at least half of the labelled ones stand alone, and those on both
 # sides of a gap usually show the same thing: the smaller is half inside the larger (choice).
 _MIN_LONE_SHARE = 0.5
 _MIN_CONTAINMENT = 0.5
 # ASSUME: a structure extends beyond its scribbles by at most a quarter of their length (choice).
 _MARGIN_SHARE = 0.25
-# ASSUME: so many dots of background per drawn voxel are enough to learn from, and few enough for
+# ASSUME: so many dots of background per labelled voxel are enough to learn from, and few enough for
 # the strokes to prevail where an unmarked structure looks like a marked one (choice).
-_DOTS_PER_DRAWN_VOXEL = 0.5
+_DOTS_PER_LABELLED_VOXEL = 0.5
 # ASSUME: a brush stroke is at least this many times as long as it is wide (choice).
 _MIN_STROKE_ELONGATION = 3
-_UNDRAWN = -1
+_UNLABELLED = -1
 
 
 class SparseMasks(NamedTuple):
-    """Masks, with the voxels that aren't drawn. These are background in the label map."""
+    """Masks, with the voxels that are unlabelled. These are background in the label map."""
 
     label_map: LabelMap
-    is_undrawn: BoolArray
+    is_unlabelled: BoolArray
 
     def resampled(self, geometry: Geometry, grid: Geometry) -> "SparseMasks":
         """Return the masks, which have `geometry`, on a parallel grid.
 
         Interpolation would erase thin scribbles and lone slices. Instead, a new voxel takes the
-        label of the nearest old one or, if that isn't drawn, of any drawn one that it contains.
+        label of the nearest old one or, if that is unlabelled, of any labelled one inside it.
         """
-        values = np.where(self.is_undrawn, np.int32(_UNDRAWN), self.label_map.values)
+        values = np.where(self.is_unlabelled, np.int32(_UNLABELLED), self.label_map.values)
         for axis, weights in enumerate(grid_weights(geometry, grid)):
             values = _resample_axis(values, axis, weights)
-        drawn_values = values.clip(min=0).astype(self.label_map.values.dtype)
-        return SparseMasks(LabelMap(drawn_values, self.label_map.table), values == _UNDRAWN)
+        labelled_values = values.clip(min=0).astype(self.label_map.values.dtype)
+        return SparseMasks(LabelMap(labelled_values, self.label_map.table), values == _UNLABELLED)
 
     def completed(self, spacing_mm: tuple[float, ...]) -> LabelMap:
-        """Return masks in which undrawn voxels near the structures take the nearest drawn label.
+        """Return masks in which unlabelled voxels near the structures take the nearest label.
 
-        That gives the structures' rough size, thickness and place. It is too crude to learn from.
+        That gives their rough size, thickness and position, but is too crude to learn from.
         """
         values = self.label_map.values.copy()
         if not values.any():
             return self.label_map
         box = _surroundings(values > 0, spacing_mm)
         nearest = scipy.ndimage.distance_transform_edt(
-            self.is_undrawn[box], spacing_mm, return_distances=False, return_indices=True
+            self.is_unlabelled[box], spacing_mm, return_distances=False, return_indices=True
         )
         values[box] = values[box][tuple(nearest)]
         return LabelMap(values, self.label_map.table)
@@ -79,36 +79,36 @@ class SparseMasks(NamedTuple):
         distance_mm = scipy.ndimage.distance_transform_edt(
             ~is_segmented.any(axis=0), spacing_mm[1:]
         )
-        is_undrawn = self.is_undrawn.copy()
-        for undrawn, segmented in zip(is_undrawn, is_segmented, strict=True):
-            num_dots = int(_DOTS_PER_DRAWN_VOXEL * np.count_nonzero(~undrawn))
-            if not num_dots or not undrawn.any():
+        is_unlabelled = self.is_unlabelled.copy()
+        for unlabelled, segmented in zip(is_unlabelled, is_segmented, strict=True):
+            num_dots = int(_DOTS_PER_LABELLED_VOXEL * np.count_nonzero(~unlabelled))
+            if not num_dots or not unlabelled.any():
                 continue
             nearest = scipy.ndimage.distance_transform_edt(
-                undrawn, spacing_mm[1:], return_distances=False, return_indices=True
+                unlabelled, spacing_mm[1:], return_distances=False, return_indices=True
             )
             is_far = ~segmented[*nearest] & (distance_mm > distance_mm[*nearest])
             is_far[rows, columns] = False
             far = np.flatnonzero(is_far)
             chosen = np.linspace(0, len(far) - 1, min(num_dots, len(far))).astype(int)
-            undrawn.flat[far[chosen]] = False
-        return SparseMasks(self.label_map, is_undrawn)
+            unlabelled.flat[far[chosen]] = False
+        return SparseMasks(self.label_map, is_unlabelled)
 
 
-def is_sparse(is_segmented: BoolArray, is_undrawn: BoolArray) -> bool:
+def is_sparse(is_segmented: BoolArray, is_unlabelled: BoolArray) -> bool:
     """Return whether masks leave open where their structures end.
 
-    Masks within a field of view aren't sparse, and neither are those with a thin undrawn rim.
+    Masks within a field of view aren't sparse, and neither are those with a thin unlabelled rim.
     """
     if not is_segmented.any():
-        # Only background is drawn. It is sparse if it is thin, like a scribble or a single slice.
-        is_drawn = ~is_undrawn
-        at_edge = is_drawn & scipy.ndimage.binary_dilation(is_undrawn)
-        return bool(at_edge.sum() >= _MIN_OPEN_SHARE * is_drawn.sum())
+        # Only background is labelled. It is sparse if it is thin, like a scribble or one slice.
+        is_labelled = ~is_unlabelled
+        at_edge = is_labelled & scipy.ndimage.binary_dilation(is_unlabelled)
+        return bool(at_edge.sum() >= _MIN_OPEN_SHARE * is_labelled.sum())
     box = tight_box(is_segmented, margin=1)
     outline = scipy.ndimage.binary_dilation(is_segmented[box]) & ~is_segmented[box]
-    is_outline_open = (outline & is_undrawn[box]).sum() >= _MIN_OPEN_SHARE * outline.sum()
-    is_more_than_rim = np.count_nonzero(is_undrawn) >= np.count_nonzero(is_segmented)
+    is_outline_open = (outline & is_unlabelled[box]).sum() >= _MIN_OPEN_SHARE * outline.sum()
+    is_more_than_rim = np.count_nonzero(is_unlabelled) >= np.count_nonzero(is_segmented)
     return bool(is_outline_open and is_more_than_rim)
 
 
@@ -134,20 +134,20 @@ def are_strokes(masks: Sequence[Mask]) -> bool:
 def skipped_slices(mask: Mask) -> Mask | None:
     """Return the empty slices that a reader skipped, who drew only every few; None if none.
 
-    These are the slices between the drawn ones, along any axis, and as many as the widest gap
-    has beyond both ends. There the structure must have ended, or another slice would be drawn.
+    These are the slices between the labelled ones, along any axis, and as many as the widest gap
+    has beyond both ends. There the structure must have ended, or another slice would be labelled.
     """
     for axis in range(3):
         slices = np.moveaxis(mask.inside, axis, 0)
-        drawn = np.flatnonzero(slices.any(axis=(1, 2)))
-        if not _are_every_few(slices, drawn):
+        labelled = np.flatnonzero(slices.any(axis=(1, 2)))
+        if not _are_every_few(slices, labelled):
             continue
-        drawn += mask.box[axis].start
-        widest_gap = np.diff(drawn).max() - 1
+        labelled += mask.box[axis].start
+        widest_gap = np.diff(labelled).max() - 1
         is_skipped = np.zeros(mask.shape, bool)
         along_axis = np.moveaxis(is_skipped, axis, 0)
-        along_axis[max(drawn[0] - widest_gap, 0) : drawn[-1] + widest_gap + 1] = True
-        along_axis[drawn] = False
+        along_axis[max(labelled[0] - widest_gap, 0) : labelled[-1] + widest_gap + 1] = True
+        along_axis[labelled] = False
         return Mask.of(is_skipped)
     return None
 
@@ -159,40 +159,40 @@ def skipped_in_structures(structures: Sequence[Mask]) -> Mask | None:
     shape = structures[0].shape
     if together := skipped_slices(Mask.merge(shape, structures)):
         return together
-    skipped = [found for found in map(skipped_slices, structures) if found]
+    skipped = [slices for slices in map(skipped_slices, structures) if slices]
     return Mask.merge(shape, skipped) if skipped else None
 
 
-def with_touched_components(drawn: Mask, predicted: Mask) -> Mask:
+def with_touched_components(labelled: Mask, predicted: Mask) -> Mask:
     """Return a sparse mask together with those components of a prediction that it overlaps."""
     confirmed = scipy.ndimage.binary_propagation(
-        drawn.within(predicted.box) & predicted.inside, np.ones((3, 3, 3)), predicted.inside
+        labelled.within(predicted.box) & predicted.inside, np.ones((3, 3, 3)), predicted.inside
     )
-    return Mask.merge(drawn.shape, [drawn, Mask(predicted.shape, predicted.box, confirmed)])
+    return Mask.merge(labelled.shape, [labelled, Mask(predicted.shape, predicted.box, confirmed)])
 
 
 def _is_stroke(plane: BoolArray) -> bool:
-    """Return whether the largest piece of a 2D mask is much longer than it is wide."""
-    pieces, _ = scipy.ndimage.label(plane, np.ones((3, 3)))
-    largest = pieces == np.bincount(pieces[plane]).argmax()
+    """Return whether a 2D mask's largest connected component is much longer than it is wide."""
+    components, _ = scipy.ndimage.label(plane, np.ones((3, 3)))
+    largest = components == np.bincount(components[plane]).argmax()
     width = 2 * scipy.ndimage.distance_transform_edt(np.pad(largest, 1)).max() - 1
     length = np.count_nonzero(largest) / width
     return bool(length >= _MIN_STROKE_ELONGATION * max(width, 2))
 
 
-def _are_every_few(slices: BoolArray, drawn: IntArray) -> bool:
-    """Return whether the `drawn` slices of a mask are cuts through something that goes on."""
-    after_gaps = np.flatnonzero(np.diff(drawn) > 1) + 1
+def _are_every_few(slices: BoolArray, labelled: IntArray) -> bool:
+    """Return whether the `labelled` slices of a mask are cuts through something that goes on."""
+    after_gaps = np.flatnonzero(np.diff(labelled) > 1) + 1
     if not after_gaps.size:
         return False
-    runs = np.split(drawn, after_gaps)
+    runs = np.split(labelled, after_gaps)
     containments = [
         _containment(slices[before[-1]], slices[after[0]])
         for before, after in itertools.pairwise(runs)
     ]
     # Pairs of slices count too, if they recur. Only two of them may well be two thin structures.
     max_length = 2 if len(runs) > 2 else 1
-    lone_share = sum(len(run) for run in runs if len(run) <= max_length) / len(drawn)
+    lone_share = sum(len(run) for run in runs if len(run) <= max_length) / len(labelled)
     return bool(lone_share >= _MIN_LONE_SHARE and np.median(containments) >= _MIN_CONTAINMENT)
 
 
@@ -216,5 +216,5 @@ def _resample_axis(values: IntArray, axis: int, weights: FloatArray) -> IntArray
     old = np.moveaxis(values, axis, 0)
     new: IntArray = old[weights.argmax(axis=1)]
     for old_plane, nearest in zip(old, weights.argmax(axis=0), strict=True):
-        np.copyto(new[nearest], old_plane, where=new[nearest] == _UNDRAWN)
+        np.copyto(new[nearest], old_plane, where=new[nearest] == _UNLABELLED)
     return np.moveaxis(new, 0, axis)

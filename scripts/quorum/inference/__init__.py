@@ -1,7 +1,7 @@
-"""The one way from an image to its result. It needs no torch.
+"""Inference, from an image to its result. It needs no torch.
 
     read -> orient -> normalise -> resample -> tile -> network -> stitch -> decide -> post-process
 
-A study's scores, `quorum predict` and `quorum.load_predictor` all take it. Only the call of the
+A study's scores, `quorum predict` and `quorum.load_predictor` all use it. Only the call of the
 network differs: torch, or ONNX Runtime.
 """

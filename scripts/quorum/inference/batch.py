@@ -106,13 +106,13 @@ class Batch:
     ) -> Iterator[tuple[Case, Callable[[], PredictCase]]]:
         """Yield each case with what returns it as read. Meanwhile, the next one is being read."""
         is_small = [self._num_bytes(case) <= _MAX_BYTES_READ_AHEAD for case in cases]
-        with ThreadPoolExecutor(1) as reader:
+        with ThreadPoolExecutor(1) as executor:
             ahead: Future[PredictCase] | None = None
             for index, case in enumerate(cases):
                 read = ahead.result if ahead else partial(self.read, case, self.root)
                 ahead = None
                 if is_small[index : index + 2] == [True, True]:
-                    ahead = reader.submit(self.read, cases[index + 1], self.root)
+                    ahead = executor.submit(self.read, cases[index + 1], self.root)
                 yield case, read
 
     def _file_states(self, case: Case) -> list[os.stat_result]:
@@ -134,8 +134,8 @@ class Batch:
         by_name = {result.name: result for result in results}
         rows: dict[str, list[Row]] = {}
         for result in (by_name[case.name] for case in self.cases if case.name in by_name):
-            for table, own_rows in result.rows.items():
-                rows.setdefault(table, []).extend(own_rows)
+            for table, case_rows in result.rows.items():
+                rows.setdefault(table, []).extend(case_rows)
         for table, table_rows in rows.items():
             write_table(table_rows, folder / FILE_BY_TABLE[table], table)
         return ["cases.csv", *(FILE_BY_TABLE[table] for table in rows)]
@@ -150,16 +150,16 @@ class Batch:
                 "warnings": "; ".join(result.warnings) or None,
                 "channels": result.channels or None,
             }
-        for name, why in excluded.items():
-            rows[name] = {"reason": why.reason, "detail": why.detail}
+        for name, drop in excluded.items():
+            rows[name] = {"reason": drop.reason, "detail": drop.detail}
         sources = {case.name: "; ".join(case.images) or None for case in self.cases}
         return [{"image": name, "source": sources[name], **row} for name, row in rows.items()]
 
 
 def count_reasons(excluded: Mapping[str, DropReason]) -> list[str]:
     """Return a line with an example for each reason, the commonest first."""
-    examples = {why.reason: f"{name}: {why.detail}" for name, why in excluded.items()}
-    counts = Counter(why.reason for why in excluded.values())
+    examples = {drop.reason: f"{name}: {drop.detail}" for name, drop in excluded.items()}
+    counts = Counter(drop.reason for drop in excluded.values())
     return [
         f"{count} excluded ({reason}), such as {examples[reason]}"
         for reason, count in counts.most_common()

@@ -1,4 +1,4 @@
-"""What a model says of itself to those who get only its file."""
+"""The model card that an exported file contains."""
 
 from quorum.core.data_kinds import DataKind
 from quorum.core.settings import Settings
@@ -42,4 +42,4 @@ class ModelCard(Settings):
     ranking: str
     """How well the agreement of its runs has ranked a test set, in words."""
     versions: dict[str, str]
-    """Those of Quorum, Python and the packages that affect results."""
+    """The versions of Quorum, Python and the packages that affect results."""

@@ -45,7 +45,7 @@ class ClassifiedImage:
     Attributes:
         names: All classes. Of two exclusive ones, the negative class comes first.
         probabilities: The runs' mean for each, (class,).
-        is_called: Which of them are predicted, (class,).
+        is_predicted: Which of them are predicted, (class,).
 
     Raises:
         InputError: If a network's output isn't a probability.
@@ -57,7 +57,9 @@ class ClassifiedImage:
         self._start = np.subtract(image.prepared.shape_vox, model.crop_vox) // 2
         self._crop = image.prepared.crop(self._start.tolist(), model.crop_vox, constants)
         outputs = networks.predict(self._crop[None])
-        by_run = np.concatenate([networks.backend.to_numpy(one) for one in outputs], dtype=float)
+        by_run = np.concatenate(
+            [networks.backend.to_numpy(output) for output in outputs], dtype=float
+        )
         if np.isnan(by_run).any():
             raise InputError(
                 "the model's output is not a probability (nan)",
@@ -67,27 +69,27 @@ class ClassifiedImage:
 
         thresholds = np.array(model.thresholds)
         mean = by_run.mean(0)
-        is_called = call_classes(mean[None], thresholds.mean(0), model.is_exclusive)[0]
-        calls_by_run = call_classes(by_run, thresholds, model.is_exclusive)
-        self._agreement = share_of_runs_agreeing(calls_by_run, is_called)
+        is_predicted = predict_classes(mean[None], thresholds.mean(0), model.is_exclusive)[0]
+        predicted_by_run = predict_classes(by_run, thresholds, model.is_exclusive)
+        self._agreement = share_of_runs_agreeing(predicted_by_run, is_predicted)
         # The most probable of the predicted outputs, or else of all.
-        self._explained = int(np.argmax(mean + is_called))
+        self._explained = int(np.argmax(mean + is_predicted))
 
         self.names = model.classes
         self._thresholds = thresholds.mean(0)
         if model.negative_class:
             self.names = (model.negative_class, *model.classes)
             by_run = np.hstack([1 - by_run, by_run])
-            is_called = np.append(~is_called, is_called)
+            is_predicted = np.append(~is_predicted, is_predicted)
             self._thresholds = np.append(1 - self._thresholds, self._thresholds)
         self._by_run = by_run
         self.probabilities: FloatArray = by_run.mean(0)
-        self.is_called: BoolArray = is_called
+        self.is_predicted: BoolArray = is_predicted
 
     @property
-    def called(self) -> list[str]:
+    def predicted(self) -> list[str]:
         """The predicted classes."""
-        return [name for name, is_so in zip(self.names, self.is_called, strict=True) if is_so]
+        return [self.names[index] for index in np.flatnonzero(self.is_predicted)]
 
     @property
     def share_seen(self) -> float:
@@ -110,12 +112,12 @@ class ClassifiedImage:
         evidence = f"probability of {name} {self.probabilities[index]:.2f}"
         if not self._model.is_exclusive:
             evidence += f" (threshold {self._thresholds[index]:.2f})"
-        answer = ", ".join(self.called) or "none of the labels"
+        prediction = ", ".join(self.predicted) or "none of the labels"
         if self._agreement is not None:
             num_runs = self._model.num_runs
-            answer += f"; {self._agreement * num_runs:.0f} of {num_runs} runs agree"
+            prediction += f"; {self._agreement * num_runs:.0f} of {num_runs} runs agree"
         rows = list(map(self._row, range(len(self.names))))
-        return Prediction("classified_images", rows, self._agreement, [answer, evidence], {})
+        return Prediction("classified_images", rows, self._agreement, [prediction, evidence], {})
 
     def explain(self, folder: Path) -> Prediction:
         """Write a heat map into `heat_maps` in a folder, and return `summarize` with it."""
@@ -136,7 +138,7 @@ class ClassifiedImage:
             "image": self.image.case.name,
             "class": self.names[index],
             "probability": round(float(self.probabilities[index]), 4),
-            "is_called": bool(self.is_called[index]),
+            "is_called": bool(self.is_predicted[index]),
             "threshold": None if self._model.is_exclusive else threshold,
             "lowest_probability": round(float(self._by_run[:, index].min()), 4),
             "highest_probability": round(float(self._by_run[:, index].max()), 4),
@@ -151,11 +153,13 @@ class ClassifiedImage:
         sides = zip(self._model.crop_vox, coarse.shape, strict=True)
         nearest = [np.arange(side) * coarse_side // side for side, coarse_side in sides]
         in_crop = coarse.clip(min=0)[np.ix_(*nearest)]
-        heat = self.image.to_own_grid(paste(in_crop, self._start, self.image.prepared.shape_vox))
+        heat = self.image.to_original_grid(
+            paste(in_crop, self._start, self.image.prepared.shape_vox)
+        )
         return heat / (float(heat.max()) or 1)
 
 
-def call_classes(
+def predict_classes(
     probabilities: FloatArray, thresholds: FloatArray, is_exclusive: bool
 ) -> BoolArray:
     """Return which outputs are predicted, for probabilities (n, output).
@@ -164,18 +168,18 @@ def call_classes(
     """
     if not is_exclusive:
         return probabilities >= thresholds
-    is_called: BoolArray = np.arange(probabilities.shape[1]) == probabilities.argmax(1)[:, None]
-    return is_called
+    is_predicted: BoolArray = np.arange(probabilities.shape[1]) == probabilities.argmax(1)[:, None]
+    return is_predicted
 
 
-def share_of_runs_agreeing(calls_by_run: BoolArray, calls: BoolArray) -> float | None:
+def share_of_runs_agreeing(predicted_by_run: BoolArray, is_predicted: BoolArray) -> float | None:
     """Return the share of runs whose classes (run, class) are the ensemble's; None for one run."""
-    agrees = (calls_by_run == calls).all(axis=1)
+    agrees = (predicted_by_run == is_predicted).all(axis=1)
     return round(float(agrees.mean()), 3) if len(agrees) > 1 else None
 
 
 def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name: str) -> None:
-    """Write a volume's map as NIfTI, and a picture's in colour on top of it."""
+    """Write a volume's map as NIfTI, and a 2D image's in colour on top of it."""
     # It is slow to import, and only heat maps need it.
     import matplotlib as mpl
 

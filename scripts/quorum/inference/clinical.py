@@ -50,7 +50,7 @@ def clinical_columns(case: Case, model: ModelDescription) -> dict[str, Array]:
     """Return the values that an ensemble needs, each as a column (1,); nan or "" if unknown.
 
     Raises:
-        Dropped: If a number is none, or no run has seen a category.
+        Dropped: If a value isn't a number, or no run has seen a category.
     """
     columns: dict[str, Array] = {}
     for name, categories in model.clinical.items():

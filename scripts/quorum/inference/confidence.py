@@ -1,4 +1,4 @@
-"""How sure a model is of its own masks: the soft Dice confidence, 2 Σ p·m / (Σ p + Σ m).
+"""A model's confidence in its masks: the soft Dice confidence, 2 Σ p·m / (Σ p + Σ m).
 
 It is the Dice between a structure's probability p and the mask m that is made from it. It ranks
 results, but doesn't estimate their true Dice: a network can be sure of a wrong mask.

@@ -37,7 +37,7 @@ class ModelDescription(Settings):
     crop_vox: tuple[PositiveInt, PositiveInt, PositiveInt]
     """The size of the network's input along z, y and x [voxels]."""
     domain: TrainingDomain | None = None
-    """What the training images were like; None if that isn't known."""
+    """The distribution of the training images; None if that isn't known."""
     clinical: dict[str, tuple[str, ...]]
     """The categories of each clinical column that it needs; none for a column of numbers."""
 
@@ -75,7 +75,7 @@ class SegmenterDescription(ModelDescription):
     """The structures of which only the largest connected component is kept."""
 
     @model_validator(mode="after")
-    def _require_one_of_each_per_structure(self) -> Self:
+    def _require_matching_structures(self) -> Self:
         if self.thresholds is not None:
             _require_shape(self.thresholds, self.num_runs, len(self.structures))
         if len(self.legend.structures) not in (0, len(self.structures)):
@@ -91,7 +91,7 @@ class ClassifierDescription(ModelDescription):
     negative_class: str | None
     """Of two exclusive classes, the one without an output."""
     is_exclusive: bool
-    """Whether the most probable output is the answer, whatever the thresholds."""
+    """Whether the most probable output is predicted, whatever the thresholds."""
     thresholds: tuple[tuple[_Threshold, ...], ...]
     """The probability from which a class is predicted, (run, output)."""
 

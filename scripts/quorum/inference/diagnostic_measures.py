@@ -48,7 +48,7 @@ class _Subject(NamedTuple):
 
     name: str
     probability: str
-    is_called: str
+    is_predicted: str
 
 
 _SUBJECTS = (
@@ -75,7 +75,7 @@ def score_table(
     classes: Sequence[str],
     target: FloatArray,
     probabilities: FloatArray,
-    is_called: BoolArray,
+    is_predicted: BoolArray,
 ) -> pd.DataFrame:
     """Return the scores of one model: a row per class and sample, unless that label is unknown.
 
@@ -88,7 +88,7 @@ def score_table(
         "class": np.array(classes)[outputs],
         "probability": probabilities[samples, outputs],
         "is_true": target[samples, outputs] > 0,
-        "is_called": is_called[samples, outputs],
+        "is_called": is_predicted[samples, outputs],
     }
     return pd.DataFrame(columns, index=samples)
 
@@ -136,8 +136,8 @@ def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
     if is_exclusive:
         keys = ["sample_id", "fold", "seed"]
         true_classes = scores.loc[scores["is_true"], [*keys, "class"]]
-        called_classes = scores.loc[scores["is_called"], [*keys, "class"]]
-        pairs = true_classes.merge(called_classes, on=keys, suffixes=("_true", "_called"))
+        predicted_classes = scores.loc[scores["is_called"], [*keys, "class"]]
+        pairs = true_classes.merge(predicted_classes, on=keys, suffixes=("_true", "_called"))
     else:
         negation = "not " + scores["class"]
         pairs = pd.DataFrame(
@@ -151,7 +151,7 @@ def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
 
 @np.errstate(invalid="ignore")
 def measure_class(
-    is_true: BoolArray, probability: FloatArray, is_called: BoolArray, weights: IntArray
+    is_true: BoolArray, probability: FloatArray, is_predicted: BoolArray, weights: IntArray
 ) -> _Measures:
     """Return `MEASURES` of one class for each row of the weights; nan where one is undefined.
 
@@ -159,8 +159,8 @@ def measure_class(
     `Bootstrap.weights`.
     """
     total = weights.sum(1)
-    true_positives = weights @ (is_called & is_true)
-    true_negatives = weights @ (~is_called & ~is_true)
+    true_positives = weights @ (is_predicted & is_true)
+    true_negatives = weights @ (~is_predicted & ~is_true)
     sensitivity = true_positives / (weights @ is_true)
     specificity = true_negatives / (weights @ ~is_true)
     # The calibration error has no interval, so only row 0, the data as they are, gets a value.
@@ -171,8 +171,8 @@ def measure_class(
         "average_precision": average_precision(is_true, probability, weights),
         "sensitivity": sensitivity,
         "specificity": specificity,
-        "ppv": true_positives / (weights @ is_called),
-        "npv": true_negatives / (weights @ ~is_called),
+        "ppv": true_positives / (weights @ is_predicted),
+        "npv": true_negatives / (weights @ ~is_predicted),
         "balanced_accuracy": (sensitivity + specificity) / 2,
         "accuracy": (true_positives + true_negatives) / total,
         "calibration_in_the_large": weights @ (probability - is_true) / total,
@@ -211,17 +211,17 @@ def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntA
     It is nan for a row without a positive sample.
     """
     order = np.argsort(-probability, kind="stable")
-    # Each distinct probability is a threshold. It calls the samples in `order` up to the last one
+    # Each distinct probability is a threshold. It accepts the samples in `order` up to the last
     # with that probability: the one before the next drop, or the very last.
     before_drops = np.flatnonzero(np.diff(probability[order]))
     last_of_ties = np.append(before_drops, len(order) - 1)
     # The counts are (1 + resamples, thresholds).
-    num_called = weights[:, order].cumsum(1)[:, last_of_ties]
+    num_predicted = weights[:, order].cumsum(1)[:, last_of_ties]
     num_hits = (weights * is_true)[:, order].cumsum(1)[:, last_of_ties]
     new_hits = np.diff(num_hits, axis=1, prepend=0)
     num_positives = num_hits[:, -1]
     with np.errstate(invalid="ignore"):
-        precisions = np.nan_to_num(num_hits / num_called)
+        precisions = np.nan_to_num(num_hits / num_predicted)
         averages: FloatArray = (new_hits * precisions).sum(1) / num_positives
     return averages
 
@@ -263,14 +263,14 @@ def _measure_confusion(scores: pd.DataFrame, bootstrap: Bootstrap) -> _Measures:
     grades = order_grades(classes)
     numbered = scores.assign(number=scores["class"].map((grades or classes).index))
     true_rows = numbered[numbered["is_true"]].set_index("sample_id")
-    called_rows = numbered[numbered["is_called"]].set_index("sample_id").loc[true_rows.index]
+    predicted_rows = numbered[numbered["is_called"]].set_index("sample_id").loc[true_rows.index]
     weights = bootstrap.weights(true_rows["patient_id"])
     # (1 + resamples, true class, predicted class)
     matrices = np.zeros((len(weights), len(classes), len(classes)))
-    for sample, (true, called) in enumerate(
-        zip(true_rows["number"], called_rows["number"], strict=True)
+    for sample, (true, predicted) in enumerate(
+        zip(true_rows["number"], predicted_rows["number"], strict=True)
     ):
-        matrices[:, true, called] += weights[:, sample]
+        matrices[:, true, predicted] += weights[:, sample]
 
     num_correct = matrices.diagonal(axis1=1, axis2=2)
     measures = {
@@ -316,7 +316,7 @@ def _measure_subjects(scores: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, _
         subject.name: measure_class(
             scores["is_true"].to_numpy(bool),
             scores[subject.probability].to_numpy(),
-            scores[subject.is_called].to_numpy(bool),
+            scores[subject.is_predicted].to_numpy(bool),
             weights,
         )
         for subject in _subjects_in(scores)

@@ -1,4 +1,4 @@
-"""What a model's training images were like, and warnings for a new image that is far from them."""
+"""The distribution of a model's training images, and warnings for out-of-distribution images."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, Self, SupportsFloat, TypeAlias
@@ -16,15 +16,15 @@ from quorum.images.orientation import AXIAL, angle_deg
 # ASSUME: an image is far from the training images if its field of view is twice as long as the
 # longest, or half as long as the shortest. Without a spacing, size is scale, so less is (choice).
 _MAX_EXTENT_RATIO = 2
-_MAX_PICTURE_RATIO = 1.5
+_MAX_PIXEL_EXTENT_RATIO = 1.5
 # ASSUME: or if its voxels are three times as coarse as the network's, if it is tilted by 30 degrees
 # more than any training image, or if its intensities are off by 0.3 of their range (choice).
 _MAX_SPACING_RATIO = 3
 _MAX_EXTRA_TILT_DEG = 30
 _MAX_INTENSITY_SHIFT = 0.3
-# ASSUME: of four or more training images, one or up to a tenth may be strays (choice).
-_MIN_IMAGES_FOR_STRAYS = 4
-_MAX_STRAY_SHARE = 0.1
+# ASSUME: of four or more training images, one or up to a tenth may be outliers (choice).
+_MIN_IMAGES_FOR_OUTLIERS = 4
+_MAX_OUTLIER_SHARE = 0.1
 _MAX_MEASURED_VOXELS = 1 << 18
 _AXES = ("across its slices", "vertically in its plane", "horizontally in its plane")
 
@@ -64,8 +64,8 @@ class ChannelDomain(Settings):
         width = _rounded(np.median(brightest - darkest))
         margin = _MAX_INTENSITY_SHIFT * width
         return cls(
-            darkest=_range(darkest[_are_usual(darkest, margin)]),
-            median=_range(median[_are_usual(median, margin)]),
+            darkest=_range(darkest[_are_inliers(darkest, margin)]),
+            median=_range(median[_are_inliers(median, margin)]),
             width=width,
         )
 
@@ -73,16 +73,16 @@ class ChannelDomain(Settings):
     def union(cls, domains: Sequence[Self]) -> Self:
         """Return the range that holds one channel of several runs."""
         return cls(
-            darkest=_range([one.darkest for one in domains]),
-            median=_range([one.median for one in domains]),
-            width=max(one.width for one in domains),
+            darkest=_range([domain.darkest for domain in domains]),
+            median=_range([domain.median for domain in domains]),
+            width=max(domain.width for domain in domains),
         )
 
 
 class TrainingDomain(Settings):
     """The range of a model's training images, on its grid. It names none of them.
 
-    Each range leaves out strays: a few images that the others would give a warning.
+    Each range leaves out outliers: a few images that are far from all others.
     """
 
     min_extent_mm: _Lengths
@@ -102,8 +102,8 @@ class TrainingDomain(Settings):
         measured = [(*_extent_mm(grid), _tilt_deg(grid, legend.planes)) for grid in grids]
         *sides_mm, tilts_deg = np.array(measured).T
         margin = np.log(_max_extent_ratio(legend))
-        sides_mm = [side[_are_usual(np.log(side), margin)] for side in sides_mm]
-        tilts_deg = tilts_deg[_are_usual(tilts_deg, _MAX_EXTRA_TILT_DEG)]
+        sides_mm = [side[_are_inliers(np.log(side), margin)] for side in sides_mm]
+        tilts_deg = tilts_deg[_are_inliers(tilts_deg, _MAX_EXTRA_TILT_DEG)]
         return cls(
             min_extent_mm=_lengths(side.min() for side in sides_mm),
             max_extent_mm=_lengths(side.max() for side in sides_mm),
@@ -114,11 +114,11 @@ class TrainingDomain(Settings):
     @classmethod
     def union(cls, domains: Sequence[Self]) -> Self:
         """Return the range that holds the training images of several runs of one experiment."""
-        by_channel = zip(*(one.channels for one in domains), strict=True)
+        by_channel = zip(*(domain.channels for domain in domains), strict=True)
         return cls(
-            min_extent_mm=_lengths(np.min([one.min_extent_mm for one in domains], axis=0)),
-            max_extent_mm=_lengths(np.max([one.max_extent_mm for one in domains], axis=0)),
-            max_tilt_deg=max(one.max_tilt_deg for one in domains),
+            min_extent_mm=_lengths(np.min([domain.min_extent_mm for domain in domains], axis=0)),
+            max_extent_mm=_lengths(np.max([domain.max_extent_mm for domain in domains], axis=0)),
+            max_tilt_deg=max(domain.max_tilt_deg for domain in domains),
             channels=tuple(ChannelDomain.union(channel) for channel in by_channel),
         )
 
@@ -129,8 +129,8 @@ def domain_warnings(
     """Return a sentence for each way in which an image is far from a model's training images.
 
     Args:
-        domain: What those were like.
-        legend: The model's.
+        domain: The distribution of the training images.
+        legend: The model's legend.
         image: As the network sees it, (channel, z, y, x).
         grid: Its geometry.
         native: Its geometry before resampling, in the same orientation.
@@ -173,13 +173,13 @@ def _spacing_warnings(grid: Geometry, native: Geometry) -> Iterator[str]:
 
 def _intensity_warnings(domain: TrainingDomain, legend: Legend, image: Array) -> Iterator[str]:
     for number, (trained, values) in enumerate(zip(domain.channels, image, strict=False)):
-        found = Intensities.of(values)
+        intensities = Intensities.of(values)
         margin = _MAX_INTENSITY_SHIFT * trained.width
         name = legend.channels[number].name if number < len(legend.channels) else number
         where = f" in the channel {name}" if len(image) > 1 else ""
         compared = {
-            "darkest": (found.darkest, trained.darkest),
-            "typical": (found.median, trained.median),
+            "darkest": (intensities.darkest, trained.darkest),
+            "typical": (intensities.median, trained.median),
         }
         for kind, (value, (lowest, highest)) in compared.items():
             if not lowest - margin <= value <= highest + margin:
@@ -189,18 +189,18 @@ def _intensity_warnings(domain: TrainingDomain, legend: Legend, image: Array) ->
                 )
 
 
-def _are_usual(values: Array, margin: float) -> BoolArray:
+def _are_inliers(values: Array, margin: float) -> BoolArray:
     """Return which values are within a margin of the range that is left without the outermost."""
     num_outermost = 0
-    if len(values) >= _MIN_IMAGES_FOR_STRAYS:
-        num_outermost = max(1, int(_MAX_STRAY_SHARE * len(values)))
+    if len(values) >= _MIN_IMAGES_FOR_OUTLIERS:
+        num_outermost = max(1, int(_MAX_OUTLIER_SHARE * len(values)))
     lowest, highest = np.sort(values)[[num_outermost, -1 - num_outermost]]
-    are_usual: BoolArray = (lowest - margin <= values) & (values <= highest + margin)
-    return are_usual
+    are_inliers: BoolArray = (lowest - margin <= values) & (values <= highest + margin)
+    return are_inliers
 
 
 def _max_extent_ratio(legend: Legend) -> float:
-    return _MAX_PICTURE_RATIO if legend.has_spacing is False else _MAX_EXTENT_RATIO
+    return _MAX_PIXEL_EXTENT_RATIO if legend.has_spacing is False else _MAX_EXTENT_RATIO
 
 
 def _tilt_deg(grid: Geometry, planes: Sequence[Plane]) -> float:

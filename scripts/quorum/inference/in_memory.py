@@ -19,13 +19,13 @@ _RAS_TO_LPS = np.diag([-1.0, -1.0, 1.0])
 _MM_PER_UNIT = {"meter": 1000.0, "micron": 0.001}
 # Headers round their directions by far less.
 _MAX_SHEAR = 1e-3
-# A picture's last axis holds one grey, or colours, and perhaps its opacity.
+# A 2D image's last axis holds grey or RGB, and perhaps alpha.
 _MAX_COLOURS = 4
 _VOLUME_AXES = (
     "an array has no orientation, so its axes were taken as (z, y, x), running towards the head, "
     "the back and the patient's left; to be sure, pass a path, or a SimpleITK or nibabel image"
 )
-_PICTURE_AXES = "the array's axes were taken as (row, column), from the picture's top left"
+_IMAGE_2D_AXES = "the array's axes were taken as (row, column), from the image's top left"
 
 
 class Axes(NamedTuple):
@@ -42,8 +42,8 @@ class Axes(NamedTuple):
         return values.T if self.is_reversed else values
 
 
-class GivenImage(NamedTuple):
-    """An image in Quorum's terms."""
+class InMemoryImage(NamedTuple):
+    """An image with Quorum's order of axes, and its geometry."""
 
     values: Array
     """(channel, z, y, x)."""
@@ -52,7 +52,7 @@ class GivenImage(NamedTuple):
     assumptions: tuple[str, ...] = ()
 
 
-def from_itk(image: sitk.Image) -> GivenImage:
+def from_itk(image: sitk.Image) -> InMemoryImage:
     """Return an image of SimpleITK. A pixel's components, or a fourth axis, are its channels.
 
     Raises:
@@ -65,10 +65,10 @@ def from_itk(image: sitk.Image) -> GivenImage:
     if num_components > 1:
         values = np.moveaxis(values, -1, 0)
     values = values.reshape(num_channels, *geometry.shape)
-    return GivenImage(_as_numbers(values), geometry, Axes(is_2d=image.GetDimension() == 2))
+    return InMemoryImage(_as_numbers(values), geometry, Axes(is_2d=image.GetDimension() == 2))
 
 
-def from_nibabel(image: "SpatialImage") -> GivenImage:
+def from_nibabel(image: "SpatialImage") -> InMemoryImage:
     """Return an image of nibabel, placed as its file would be. A fourth axis holds its channels.
 
     Raises:
@@ -101,10 +101,14 @@ def from_nibabel(image: "SpatialImage") -> GivenImage:
             "pass the folder of its DICOM files, or resample it",
         )
     geometry = Geometry.regular(shape, spacing_mm, origin_lps_mm, direction)
-    return GivenImage(values.reshape(-1, *shape), geometry, Axes(image.ndim == 2, is_reversed=True))
+    return InMemoryImage(
+        values.reshape(-1, *shape), geometry, Axes(image.ndim == 2, is_reversed=True)
+    )
 
 
-def from_array(array: Array, spacing_mm: Sequence[float] | None, num_channels: int) -> GivenImage:
+def from_array(
+    array: Array, spacing_mm: Sequence[float] | None, num_channels: int
+) -> InMemoryImage:
     """Return an array (z, y, x) or (y, x), whose first or last axis may hold its channels.
 
     Args:
@@ -137,7 +141,9 @@ def from_array(array: Array, spacing_mm: Sequence[float] | None, num_channels: i
     is_2d = num_axes == 2
     values = _as_numbers(array[:, None] if is_2d else array)
     geometry = Geometry.regular(values.shape[1:], steps_mm)
-    return GivenImage(values, geometry, Axes(is_2d), (_PICTURE_AXES if is_2d else _VOLUME_AXES,))
+    return InMemoryImage(
+        values, geometry, Axes(is_2d), (_IMAGE_2D_AXES if is_2d else _VOLUME_AXES,)
+    )
 
 
 def spacing_zyx_mm(spacing_mm: Sequence[float]) -> tuple[float, float, float]:
@@ -153,7 +159,7 @@ def spacing_zyx_mm(spacing_mm: Sequence[float]) -> tuple[float, float, float]:
 
 
 def _as_numbers(values: Array) -> Array:
-    """Return a copy in one piece and in this machine's byte order, as files are read."""
+    """Return a contiguous copy in this machine's byte order, as files are read."""
     if values.dtype.kind not in "iuf":
         raise InputError(f"the image has values of {values.dtype}", "real numbers", "convert it")
     dtype = np.float32 if values.dtype == np.float16 else values.dtype.newbyteorder("=")

@@ -47,7 +47,7 @@ _EXPECTED = f"an image file ({', '.join(IMAGE_SUFFIXES)}), DICOM, or a folder of
 _FIX = "correct the path of the images"
 _MASK = "mask"
 _UNCLEAR_CHANNELS = "unclear channels"
-# ASSUME: files that are numbered beyond this are a series of pictures, not channels (choice).
+# ASSUME: files that are numbered beyond this are a series of 2D images, not channels (choice).
 _MAX_NUMBERED_CHANNELS = 8
 _BY_NUMBERS = "only the numbers of its files say which is which channel, unlike in training"
 _DETAIL_BY_REASON = {
@@ -88,7 +88,7 @@ def list_images(
         cases = _list_folder(query, model)
         _warn_of_outside_files(cases, root)
         if model.num_channels == 1:
-            cases = _with_doubts_about_numbers(cases)
+            cases = _flag_possible_channels(cases)
         for path, reason, detail in query.unreadable:
             dropped = DropReason(reason, detail)
             cases.append(Case(path, path, images=(str(root / path),), dropped=dropped))
@@ -98,7 +98,9 @@ def list_images(
     else:
         rows = [FileRow(path, "image") for path in query.paths if may_be_dicom(path)]
         table = unlabelled.list_files(query, rows, _channel_names(model))
-        cases = [one for one in _to_cases(table, query, model) if location.name in one.all_files()]
+        cases = [
+            case for case in _to_cases(table, query, model) if location.name in case.all_files()
+        ]
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
     return cases
@@ -166,7 +168,7 @@ def _folded(names: Sequence[str]) -> list[str]:
 
 
 def _channel_names(model: ModelDescription) -> list[str]:
-    """Return the channels that may each be a file. A picture's colours never are."""
+    """Return the channels that may each be a file. A 2D image's colours never are."""
     names = [channel.name for channel in model.legend.channels]
     if tuple(names) == COLOURS or (not names and model.num_channels == 1):
         return [UNNAMED_CHANNEL]
@@ -179,7 +181,7 @@ def _is_slice(path: Path) -> bool:
 
 
 def _list_folder(query: FolderQuery, model: ModelDescription) -> list[Case]:
-    if table := _users_table(query):
+    if table := _user_defined_table(query):
         return _to_cases(_with_cases(table, query), query, model)
     # What fits training's layout only in part, as two files for one image do, is read by its names.
     for find_table in (partial(_table_by_training_patterns, model=model), _table_with_masks):
@@ -197,13 +199,13 @@ def _list_folder(query: FolderQuery, model: ModelDescription) -> list[Case]:
 
 def _warn_of_outside_files(cases: Sequence[Case], root: Path) -> None:
     # A case's files start with the root, but those of its series don't.
-    files = (path for one in cases if not one.is_series for path in one.images)
+    files = (path for case in cases if not case.is_series for path in case.images)
     paths = [os.path.relpath(path, root) for path in files]
-    paths += [path for one in cases for slices in one.series_files for path in slices]
+    paths += [path for case in cases for slices in case.series_files for path in slices]
     warn_of_outside_files(root, paths)
 
 
-def _with_doubts_about_numbers(cases: Sequence[Case]) -> list[Case]:
+def _flag_possible_channels(cases: Sequence[Case]) -> list[Case]:
     """Note in each case if it may be only one channel of an image, as x_0000 and x_0001 are."""
     numbered: dict[tuple[Path, str], dict[int, Case]] = defaultdict(dict)
     for case in cases:
@@ -212,18 +214,21 @@ def _with_doubts_about_numbers(cases: Sequence[Case]) -> list[Case]:
         path = Path(case.images[0])
         if number := CHANNEL_NUMBER.search(image_stem(path) or ""):
             numbered[path.parent, number.string[: number.start()]][int(number[1])] = case
-    doubted: dict[str, Case] = {}
+    flagged: dict[str, Case] = {}
     for (_, stem), by_number in numbered.items():
         if {0, 1} <= by_number.keys() and max(by_number) < _MAX_NUMBERED_CHANNELS:
-            doubt = (
+            warning = (
                 f"{stem}_0000 and {stem}_0001 may be channels of one image, but the model takes "
                 "only one, so each is predicted by itself; choose with --pattern"
             )
-            doubted |= {one.name: replace(one, assumptions=(doubt,)) for one in by_number.values()}
-    return [doubted.get(case.name, case) for case in cases]
+            flagged |= {
+                member.name: replace(member, assumptions=(warning,))
+                for member in by_number.values()
+            }
+    return [flagged.get(case.name, case) for case in cases]
 
 
-def _users_table(query: FolderQuery) -> FileTable | None:
+def _user_defined_table(query: FolderQuery) -> FileTable | None:
     """Return the files by the user's patterns or table. The masks that these name may be absent."""
     settings = query.settings
     if not settings.images:
@@ -234,7 +239,7 @@ def _users_table(query: FolderQuery) -> FileTable | None:
 
 
 def _table_by_training_patterns(query: FolderQuery, model: ModelDescription) -> FileTable | None:
-    # The model may be a stranger's, so its patterns are limited once more.
+    # The model is untrusted, so its patterns are limited once more.
     stored = FolderSettings.with_patterns(images=_entries(model.legend.image_patterns))
     patterns = reusable_patterns(stored.images or ())
     limited = FolderSettings.with_patterns(images=_entries(patterns))
@@ -281,8 +286,8 @@ def _table_with_masks(query: FolderQuery) -> FileTable | None:
 def _without_masks(rows: list[FileRow], root: Path, suspects: Container[str] = ()) -> list[FileRow]:
     """Set aside the files that have a mask's values, and either its name or a suspect's path."""
     for row in rows:
-        is_named_so = not may_be_dicom(row.path) and is_mask_name(row.path)
-        if (is_named_so or row.path in suspects) and looks_like_mask(root / row.path):
+        has_mask_name = not may_be_dicom(row.path) and is_mask_name(row.path)
+        if (has_mask_name or row.path in suspects) and looks_like_mask(root / row.path):
             row.set_unused(_MASK)
     return rows
 
@@ -346,25 +351,25 @@ def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Seq
     """
     if any(row.reason for row in rows):
         return False
-    found = sorted({row.channel for row in rows}, key=natural_order)
-    if found == [""] or (len(found) == 1 and list(names) == [UNNAMED_CHANNEL]):
+    channels = sorted({row.channel for row in rows}, key=natural_order)
+    if channels == [""] or (len(channels) == 1 and list(names) == [UNNAMED_CHANNEL]):
         stored, needed = _folded(declared), _folded(names)
         if stored != needed and sorted(stored) == sorted(needed):
             _exclude(rows, f"its one file has {', '.join(declared)}; store {', '.join(names)}")
         return False
 
-    name_of = _pair_by_name(found, found, names)
-    has_known_name = not set(_folded(found)).isdisjoint(_folded([*names, *declared]))
-    if not has_known_name and len(declared) == len(found):
-        name_of = _pair_by_name(found, declared, names)
-    is_by_position = not name_of and _are_numbers(found, len(names))
+    name_of = _pair_by_name(channels, channels, names)
+    has_known_name = not set(_folded(channels)).isdisjoint(_folded([*names, *declared]))
+    if not has_known_name and len(declared) == len(channels):
+        name_of = _pair_by_name(channels, declared, names)
+    is_by_position = not name_of and _are_numbers(channels, len(names))
     if is_by_position:
-        name_of = dict(zip(found, names, strict=True))
+        name_of = dict(zip(channels, names, strict=True))
 
     for name in names:
         files = {row.series or row.path for row in rows if name_of.get(row.channel) == name}
         if len(files) != 1:
-            _exclude(rows, _why_unclear(name, len(files), found, names))
+            _exclude(rows, _why_unclear(name, len(files), channels, names))
             return False
     for row in rows:
         if row.channel in name_of:
@@ -375,26 +380,26 @@ def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Seq
 
 
 def _pair_by_name(
-    found: Sequence[str], called: Sequence[str], names: Sequence[str]
+    channels: Sequence[str], aliases: Sequence[str], names: Sequence[str]
 ) -> dict[str, str]:
-    """Return the model's name for each found channel that is `called` so, in any letter case."""
+    """Return the model's name for each channel whose alias matches it, ignoring case."""
     by_folded = {name.casefold(): name for name in names}
-    pairs = zip(found, _folded(called), strict=True)
+    pairs = zip(channels, _folded(aliases), strict=True)
     return {channel: by_folded[folded] for channel, folded in pairs if folded in by_folded}
 
 
-def _are_numbers(found: Sequence[str], num_channels: int) -> bool:
+def _are_numbers(channels: Sequence[str], num_channels: int) -> bool:
     """Return whether channels count from 0000 as in nnU-Net, or plainly from 0 or 1."""
     numbers = range(num_channels)
     countings = ([f"{k:04d}" for k in numbers], [f"{k}" for k in numbers])
-    return list(found) in (*countings, [f"{k + 1}" for k in numbers])
+    return list(channels) in (*countings, [f"{k + 1}" for k in numbers])
 
 
-def _why_unclear(name: str, num_files: int, found: Sequence[str], names: Sequence[str]) -> str:
+def _why_unclear(name: str, num_files: int, channels: Sequence[str], names: Sequence[str]) -> str:
     if num_files:
         return f"{num_files} files or series are {name}; keep one, or choose it with --pattern"
     return (
-        f"it has {', '.join(found)}, but the model needs {', '.join(names)}; "
+        f"it has {', '.join(channels)}, but the model needs {', '.join(names)}; "
         "name its files or folders so, or describe them with --pattern"
     )
 
@@ -433,7 +438,7 @@ def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[Case]:
 
 
 def _unmatched_dicom(table: FileTable, query: FolderQuery) -> Iterator[Case]:
-    """Yield an excluded case for each DICOM series or picture that a table doesn't list."""
+    """Yield an excluded case for each DICOM series or 2D image that a table doesn't list."""
     listed = {row.path for row in table.rows if row.reason != NO_ROLE}
     unmatched = set(filter(may_be_dicom, query.paths)) - listed
     if not unmatched:

@@ -12,7 +12,7 @@ from PIL import Image, ImageColor
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
-from quorum.folders.cuts import WHITE
+from quorum.folders.soft_masks import WHITE
 from quorum.folders.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
@@ -64,7 +64,7 @@ class SegmentedImage:
     Attributes:
         legend: The structures, with the labels of the training masks.
         masks: On the image's own grid.
-        removals: What post-processing took from them.
+        removals: What post-processing removed from them.
     """
 
     def __init__(
@@ -77,7 +77,7 @@ class SegmentedImage:
         self.image = image
         self.legend = structure_legend(segmenter.model)
         self._has_labels = all(structure.values for structure in self.legend.structures)
-        weights = grid_weights(image.prepared_grid, image.upright_grid)
+        weights = grid_weights(image.prepared_grid, image.reoriented_grid)
         segmentation = segmenter.segment(
             image.prepared, constants, weights=weights, storage=storage
         )
@@ -85,9 +85,9 @@ class SegmentedImage:
         self._agreements = segmentation.agreements
         self._confidences = segmentation.confidences
         self.removals = segmentation.removals
-        upright = segmentation.masks
-        values = np.ascontiguousarray(image.orientation.undo(upright.values))
-        self.masks = LabelMap(values, upright.table).without(~image.original.coverage)
+        reoriented = segmentation.masks
+        values = np.ascontiguousarray(image.orientation.undo(reoriented.values))
+        self.masks = LabelMap(values, reoriented.table).without(~image.original.coverage)
         if self._has_labels:
             self.masks = LabelMap(self.masks.values, self._as_label_file(self.masks.table))
 
@@ -100,7 +100,7 @@ class SegmentedImage:
     def warnings(self) -> list[str]:
         """The removals that may have been real findings, in words."""
         unit = self._size_unit
-        return [one.describe(unit) for one in self.removals if one.is_large(unit)]
+        return [removal.describe(unit) for removal in self.removals if removal.is_large(unit)]
 
     def labels(self) -> IntArray:
         """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""
@@ -167,7 +167,10 @@ class SegmentedImage:
                     "removed_ml": unit.volume_ml(num_removed),
                 }
             )
-        contours = {one.name: partial(self.masks.mask, k) for k, one in enumerate(structures)}
+        contours = {
+            structure.name: partial(self.masks.mask, number)
+            for number, structure in enumerate(structures)
+        }
         return Prediction("segmented_images", rows, self._expected_quality, [], contours, shown)
 
     @property
@@ -189,7 +192,9 @@ class SegmentedImage:
         """
         structures = self.legend.structures
         labels = np.full(len(table), self.legend.background[0])
-        for number in np.argsort([-len(one.values) for one in structures], kind="stable"):
+        for number in np.argsort(
+            [-len(structure.values) for structure in structures], kind="stable"
+        ):
             label = structures[number].label if self._has_labels else number + 1
             labels[table[:, number] > 0] = label
         return labels
@@ -213,6 +218,6 @@ def _add_palette(path: Path, labels: Sequence[int]) -> None:
     for number, label in enumerate(labels):
         palette[label] = ImageColor.getrgb(structure_color(number))
     with Image.open(path) as stored:
-        picture = stored.copy()
-    picture.putpalette(palette.tobytes())
-    picture.save(path)
+        png = stored.copy()
+    png.putpalette(palette.tobytes())
+    png.save(path)

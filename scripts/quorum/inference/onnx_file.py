@@ -1,4 +1,4 @@
-"""An ensemble as one ONNX file: its graph, and metadata with all the rest of its way to a result.
+"""An ensemble as one ONNX file: its graph, and metadata for pre- and post-processing.
 
 The graph has the input `image`: one crop (1, channel, z, y, x) of `NetworkImage.crop`. Its outputs:
 
@@ -93,9 +93,11 @@ def load_onnx_predictor(paths: Sequence[Path], threads: int) -> Predictor:
         InputError: If a file is damaged, unsafe or of another kind, or two have the same task.
     """
     files = [OnnxNetworks(path, threads) for path in paths]
-    segmenters = [Segmenter(one.metadata.segmenter, one) for one in files if one.metadata.segmenter]
+    segmenters = [
+        Segmenter(file.metadata.segmenter, file) for file in files if file.metadata.segmenter
+    ]
     classifiers = [
-        Classifier(one.metadata.classifier, one) for one in files if one.metadata.classifier
+        Classifier(file.metadata.classifier, file) for file in files if file.metadata.classifier
     ]
     if len(segmenters) > 1 or len(classifiers) > 1:
         raise InputError(
@@ -103,11 +105,11 @@ def load_onnx_predictor(paths: Sequence[Path], threads: int) -> Predictor:
             "at most one that segments, and one that classifies",
             "name the files that you want",
         )
-    files.sort(key=lambda one: one.metadata.segmenter is None)
+    files.sort(key=lambda file: file.metadata.segmenter is None)
     return Predictor(
         next(iter(segmenters), None),
         next(iter(classifiers), None),
-        tuple(one.metadata.card for one in files),
+        tuple(file.metadata.card for file in files),
     )
 
 
@@ -156,7 +158,7 @@ class OnnxNetworks(Networks):
             outputs: list[FloatArray] = self._session.run(
                 run_outputs(model.num_runs), {"image": crops}
             )
-            if any(one.shape != shape or one.dtype != np.float32 for one in outputs):
+            if any(output.shape != shape or output.dtype != np.float32 for output in outputs):
                 raise ValueError(f"its output isn't {list(shape)} probabilities")
         return iter(outputs)
 
@@ -210,25 +212,27 @@ def _read_checked_metadata(content: bytes) -> ModelMetadata:
         return ModelMetadata.model_validate(fields)
     except ValidationError as error:
         problem = error.errors()[0]
-        place = ".".join(map(str, problem["loc"]))
-        message = f"its metadata are wrong at {place!r}: {problem['msg']}"
+        key = ".".join(map(str, problem["loc"]))
+        message = f"its metadata are wrong at {key!r}: {problem['msg']}"
         raise ValueError(message[:_MAX_MESSAGE_LENGTH]) from error
 
 
 def _require_safe_graph(graph: _Message) -> None:
-    _require_inner_weights(graph, _GRAPH_WEIGHTS, _GRAPH_SPARSE_WEIGHTS)
+    _require_embedded_weights(graph, _GRAPH_WEIGHTS, _GRAPH_SPARSE_WEIGHTS)
     for node in graph.messages(_GRAPH_NODES):
         if any(node.values(_NODE_DOMAIN)):
             raise ValueError("it has an operator outside ONNX's standard")
         for attribute in node.messages(_NODE_ATTRIBUTES):
-            _require_inner_weights(attribute, _ATTRIBUTE_TENSOR, _ATTRIBUTE_SPARSE_TENSOR)
+            _require_embedded_weights(attribute, _ATTRIBUTE_TENSOR, _ATTRIBUTE_SPARSE_TENSOR)
             for branch in attribute.messages(_ATTRIBUTE_GRAPH):
                 if node.values(_NODE_OPERATOR) != [b"If"]:
                     raise ValueError("it has a loop")
                 _require_safe_graph(branch)
 
 
-def _require_inner_weights(owner: _Message, dense_field: int, sparse_field: int) -> None:
-    is_external = any(one.values(_TENSOR_EXTERNAL_DATA) for one in owner.messages(dense_field))
+def _require_embedded_weights(owner: _Message, dense_field: int, sparse_field: int) -> None:
+    is_external = any(
+        tensor.values(_TENSOR_EXTERNAL_DATA) for tensor in owner.messages(dense_field)
+    )
     if is_external or owner.values(sparse_field):
         raise ValueError("it has weights that are sparse, or in another file")

@@ -1,4 +1,4 @@
-"""The page of predictions, with the most doubtful first."""
+"""The page of predictions, with the most uncertain first."""
 
 import bisect
 import functools
@@ -52,7 +52,7 @@ class ReviewPage:
         self._max_pictured = max_pictured
 
     def order(self, case: CaseResult) -> tuple[bool, float, str]:
-        """Return an image's sort key: those with warnings first, then the most doubtful."""
+        """Return an image's sort key: those with warnings first, then the most uncertain."""
         quality = math.inf if case.expected_quality is None else case.expected_quality
         return not case.warnings, quality, case.name
 

@@ -14,9 +14,9 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.mask import Mask
 
-# ASSUME: losing a tenth of a structure is more than a stray speck, and needs a look (choice).
+# ASSUME: losing a tenth of a structure is more than a small false positive, so warn (choice).
 _LARGE_SHARE = 0.1
-# ASSUME: so does a piece as large as a ball of 10 mm, RECIST 1.1's smallest measurable lesion (doi
+# ASSUME: likewise for a component of 10 mm diameter, RECIST 1.1's smallest measurable lesion (doi
 # 10.1016/j.ejca.2008.10.026), unless it is less than a hundredth of the structure (choice).
 _MEASURABLE_ML = 0.5
 _MIN_MEASURABLE_SHARE = 0.01
@@ -53,7 +53,7 @@ class SizeUnit:
 
 @dataclass(frozen=True)
 class Removal:
-    """What post-processing took from one structure in one image."""
+    """What post-processing removed from one structure in one image."""
 
     structure: str
     num_components: int
@@ -64,7 +64,7 @@ class Removal:
     """The size of the largest removed component."""
 
     def is_large(self, unit: SizeUnit) -> bool:
-        """Return whether it may be a real finding, such as a second tumour, which needs a look."""
+        """Return whether it may be a real finding, such as a second tumour, to be reviewed."""
         is_measurable = (unit.volume_ml(self.largest_vox) or 0) >= _MEASURABLE_ML
         largest_share = self.share * self.largest_vox / self.num_voxels
         if is_measurable and largest_share >= _MIN_MEASURABLE_SHARE:
@@ -73,10 +73,12 @@ class Removal:
 
     def describe(self, unit: SizeUnit) -> str:
         """Return a sentence without a full stop, for the console, tables and pages."""
-        pieces = "1 piece" if self.num_components == 1 else f"{self.num_components} pieces"
+        components = (
+            "1 component" if self.num_components == 1 else f"{self.num_components} components"
+        )
         return (
             f"post-processing removed {unit.describe(self.num_voxels)} of {self.structure} "
-            f"({pieces}, {100 * self.share:.2g} % of it), and kept only its largest piece"
+            f"({components}, {100 * self.share:.2g} % of it), and kept only the largest one"
         )
 
 

@@ -26,7 +26,7 @@ from quorum.inference.clinical import clinical_columns, clinical_constants
 from quorum.inference.description import ModelDescription
 from quorum.inference.in_memory import (
     Axes,
-    GivenImage,
+    InMemoryImage,
     from_array,
     from_itk,
     from_nibabel,
@@ -50,7 +50,7 @@ _SPACING_TOLERANCE = 1e-3
 
 @dataclass(frozen=True, eq=False)
 class Result:
-    """What a `Predictor` says of one image.
+    """A `Predictor`'s result for one image.
 
     Its arrays are on the image's own grid. They have the axes of the array that you passed, those
     of `get_fdata` for a nibabel image, and otherwise SimpleITK's: (z, y, x), or (y, x) in 2D.
@@ -67,7 +67,7 @@ class Result:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """Why the result needs a look, what was assumed, and what `write` couldn't do as asked."""
+        """Why the result needs review, what was assumed, and what `write` couldn't do as asked."""
         return _join_warnings(self._warnings, self._segmented, self._classified)
 
     @property
@@ -102,7 +102,7 @@ class Result:
     @property
     def classes(self) -> tuple[str, ...]:
         """The predicted classes; none without a classifier."""
-        return tuple(self._classified.called) if self._classified else ()
+        return tuple(self._classified.predicted) if self._classified else ()
 
     @property
     def class_probabilities(self) -> dict[str, float]:
@@ -207,7 +207,7 @@ class Predictor:
     @property
     def models(self) -> list[ModelDescription]:
         """What the ensembles expect of an image, in the order of `cards`."""
-        return [one.model for one in (self.segmenter, self.classifier) if one]
+        return [ensemble.model for ensemble in (self.segmenter, self.classifier) if ensemble]
 
     @property
     def contour_names(self) -> list[str]:
@@ -251,10 +251,10 @@ class Predictor:
                     prepared = self._read_path(Path(image), case, spacing_mm)
                     axes = Axes(is_2d=prepared[0].original.geometry.shape[0] == 1)
                 else:
-                    given = _take(image, spacing_mm, self.models[0].num_channels)
-                    warnings += given.assumptions
-                    prepared = self._prepare_given(given, case, spacing_mm is not None)
-                    axes = given.axes
+                    in_memory = _from_memory(image, spacing_mm, self.models[0].num_channels)
+                    warnings += in_memory.assumptions
+                    prepared = self._prepare_in_memory(in_memory, case, spacing_mm is not None)
+                    axes = in_memory.axes
                 storage = io.BytesIO() if probabilities else None
                 segmented, classified = self._apply(prepared, storage)
         except Dropped as error:
@@ -281,7 +281,7 @@ class Predictor:
     def _predict_case(
         self,
         prepared: Sequence[NewImage],
-        of_reading: Sequence[str],
+        reading_warnings: Sequence[str],
         channels: str,
         outputs: Outputs,
         folder: Path,
@@ -299,10 +299,12 @@ class Predictor:
                 predictions.append(
                     classified.explain(folder) if outputs.heat_maps else classified.summarize()
                 )
-        contours = {name: mask for one in predictions for name, mask in one.contours.items()}
+        contours = {
+            name: mask for prediction in predictions for name, mask in prediction.contours.items()
+        }
         all_names = [*self.contour_names, HOT_REGION]
         draw = partial(draw_contours, shown.case, shown.original, contours, all_names)
-        all_warnings = _join_warnings([*of_reading, *warnings], segmented, classified)
+        all_warnings = _join_warnings([*reading_warnings, *warnings], segmented, classified)
         return CasePredictions(predictions, draw, all_warnings, channels)
 
     def _apply(
@@ -310,7 +312,9 @@ class Predictor:
     ) -> tuple[SegmentedImage | None, ClassifiedImage | None]:
         """Apply each ensemble to the image as it is prepared for the same one of the `models`."""
         case = prepared[0].case
-        constants = [clinical_constants(clinical_columns(case, one), one) for one in self.models]
+        constants = [
+            clinical_constants(clinical_columns(case, model), model) for model in self.models
+        ]
         segmented = classified = None
         if self.segmenter:
             segmented = SegmentedImage(self.segmenter, prepared[0], constants[0], storage)
@@ -337,19 +341,21 @@ class Predictor:
             _require_spacing(path, prepared[0].original.geometry, spacing_mm)
         return prepared
 
-    def _prepare_given(self, given: GivenImage, blank: Case, has_spacing: bool) -> list[NewImage]:
+    def _prepare_in_memory(
+        self, in_memory: InMemoryImage, blank: Case, has_spacing: bool
+    ) -> list[NewImage]:
         # It is treated like a file of the format that its masks would get.
-        is_picture = given.axes.is_2d or (bool(given.assumptions) and not has_spacing)
+        is_raster_image = in_memory.axes.is_2d or (bool(in_memory.assumptions) and not has_spacing)
         case = replace(
             blank,
-            images=("image.png" if is_picture else "image.nii.gz",),
-            spacing_mm=given.geometry.spacing_mm if has_spacing else None,
+            images=("image.png" if is_raster_image else "image.nii.gz",),
+            spacing_mm=in_memory.geometry.spacing_mm if has_spacing else None,
         )
         prepared = []
         for model in self.models:
-            own_case = with_channels(case, model)
-            original = to_case_image(given.values, given.geometry, own_case.legend)
-            prepared.append(check_and_prepare(own_case, original, (), model))
+            model_case = with_channels(case, model)
+            original = to_case_image(in_memory.values, in_memory.geometry, model_case.legend)
+            prepared.append(check_and_prepare(model_case, original, (), model))
         return prepared
 
     def _clinical_labels(self, clinical: Mapping[str, str | float]) -> dict[str, CaseLabel]:
@@ -363,7 +369,9 @@ class Predictor:
         return dict(clinical)
 
 
-def _take(image: object, spacing_mm: Sequence[float] | None, num_channels: int) -> GivenImage:
+def _from_memory(
+    image: object, spacing_mm: Sequence[float] | None, num_channels: int
+) -> InMemoryImage:
     if isinstance(image, np.ndarray):
         return from_array(image, spacing_mm, num_channels)
     if spacing_mm is None and isinstance(image, sitk.Image):
@@ -401,7 +409,7 @@ def _join_warnings(
 
 
 def _move_files(source: Path, folder: Path) -> list[Path]:
-    """Move all files below one folder to the same places below another; return their new paths."""
+    """Move all files below one folder to the same paths below another; return their new paths."""
     paths = []
     for file in sorted(filter(Path.is_file, source.rglob("*"))):
         path = folder / file.relative_to(source)

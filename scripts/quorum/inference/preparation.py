@@ -11,7 +11,7 @@ import numpy as np
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.folders.cases import Case
-from quorum.folders.channels import require_like
+from quorum.folders.channels import require_same_unit
 from quorum.folders.grids import has_spacing
 from quorum.folders.reading import CaseImage, open_scans, read_channels
 from quorum.folders.settings import SETTINGS_FILE
@@ -29,7 +29,7 @@ from quorum.images.sample_grid import (
     sample_grid,
 )
 from quorum.images.scans import Scan
-from quorum.images.suffixes import IMAGE_SUFFIXES, PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.volume_files import MAX_VALUES
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import ModelDescription
@@ -49,19 +49,19 @@ class NewImage:
     """Its DICOM series, if it is one."""
     prepared: NetworkImage
     prepared_grid: Geometry
-    upright_grid: Geometry
+    reoriented_grid: Geometry
     """The original voxels, in the orientation and the unit of length of `prepared_grid`."""
     orientation: Orientation
-    """How the original was turned to `upright_grid`."""
+    """How the original was mapped to `reoriented_grid`."""
     warnings: tuple[str, ...]
     """What was assumed about it, and how it is far from the model's training images."""
 
     @property
     def suffix(self) -> str:
-        """The extension for its masks: PNG or TIFF for pictures, and NIfTI for volumes."""
+        """The extension for its masks: PNG or TIFF for raster images, and NIfTI for volumes."""
         path = self.case.images[0].lower()
-        is_dicom_picture = self.scan is None and not path.endswith(IMAGE_SUFFIXES)
-        if is_dicom_picture or path.endswith(PHOTOGRAPH_SUFFIXES):
+        is_2d_dicom = self.scan is None and not path.endswith(IMAGE_SUFFIXES)
+        if is_2d_dicom or path.endswith(RASTER_SUFFIXES):
             return ".png" if self.original.geometry.shape[0] == 1 else ".tif"
         return ".nii.gz"
 
@@ -70,10 +70,10 @@ class NewImage:
         """Whether the size of its pixels is known."""
         return _is_spacing_known(self.case, self.original.geometry)
 
-    def to_own_grid(self, values: FloatArray) -> FloatArray:
+    def to_original_grid(self, values: FloatArray) -> FloatArray:
         """Return values (.., z, y, x) of the prepared grid on the original; 0 without coverage."""
-        upright = resample_all(values, self.prepared_grid, self.upright_grid)
-        return np.where(self.original.coverage, self.orientation.undo(upright), 0)
+        reoriented = resample_all(values, self.prepared_grid, self.reoriented_grid)
+        return np.where(self.original.coverage, self.orientation.undo(reoriented), 0)
 
 
 def read_new_image(case: Case, root: Path, model: ModelDescription) -> NewImage:
@@ -104,7 +104,7 @@ def check_and_prepare(
         Dropped: If it has other channels, units or scale than in training.
     """
     if model.num_channels == 1 and (original.values[1:] == original.values[0]).all():
-        # A grey picture that was saved in colour.
+        # A greyscale image that was saved in colour.
         original = original._replace(values=original.values[:1])
     if len(original.values) != model.num_channels:
         detail = f"it has {len(original.values)}, but the model was trained on {model.num_channels}"
@@ -113,9 +113,9 @@ def check_and_prepare(
         case = replace(case, legend=Legend(_plain_channels(model, EIGHT_BIT)))
     modalities = case.channel_names if len(scans) == model.num_channels else ()
     for channel, values, modality in zip_longest(case.legend.channels, original.values, modalities):
-        require_like(channel, ChannelValues.of(values), modality)
+        require_same_unit(channel, ChannelValues.of(values), modality)
     _, geometry = _as_trained(original.geometry, model)
-    _require_like_spacing(case, original.geometry, geometry, model)
+    _require_similar_spacing(case, original.geometry, geometry, model)
     if 1 in geometry.shape and 1 not in model.crop_vox:
         raise Dropped("single slice", "the model was trained on volumes")
 
@@ -146,7 +146,7 @@ def prepare_image(
         scan=scan,
         prepared=NetworkImage(image, coverage),
         prepared_grid=grid,
-        upright_grid=as_stored(native, grid),
+        reoriented_grid=as_stored(native, grid),
         orientation=orientation,
         warnings=warnings,
     )
@@ -162,20 +162,20 @@ def _plain_channels(model: ModelDescription, other_unit: str) -> tuple[Channel, 
 
 
 def _as_trained(stored: Geometry, model: ModelDescription) -> tuple[Orientation, Geometry]:
-    """Return how to turn an image, and its geometry then, in the model's unit of length."""
+    """Return how to reorient an image, and its new geometry in the model's unit of length."""
     if model.legend.has_spacing is False:
         stored = Geometry.regular(stored.shape, (1, 1, 1), direction=stored.direction)
     orientation = find_orientation(stored, model.legend.planes, model.spacing_zyx_mm)
     return orientation, nominal_geometry(orientation.apply_to_geometry(stored), model.legend)
 
 
-def _require_like_spacing(
-    case: Case, stored: Geometry, turned: Geometry, model: ModelDescription
+def _require_similar_spacing(
+    case: Case, stored: Geometry, reoriented: Geometry, model: ModelDescription
 ) -> None:
     trained = f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
     if model.legend.has_spacing and not _is_spacing_known(case, stored):
         remedy = f"add the line `spacing_mm: [z, y, x]` to {SETTINGS_FILE} in the folder"
         raise Dropped("no spacing", f"{trained}; {remedy}")
-    ratios = np.divide(turned.spacing_mm, model.spacing_zyx_mm)[np.greater(turned.shape, 1)]
+    ratios = np.divide(reoriented.spacing_mm, model.spacing_zyx_mm)[np.greater(reoriented.shape, 1)]
     if (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any():
-        raise Dropped("other spacing", f"its voxels have {turned.spacing_mm} mm, but {trained}")
+        raise Dropped("other spacing", f"its voxels have {reoriented.spacing_mm} mm, but {trained}")

@@ -1,4 +1,4 @@
-"""What ensembles say of one new image."""
+"""The ensembles' results for one new image."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
@@ -24,7 +24,7 @@ class StructureRow(NamedTuple):
     name: str
     size: str
     removed: str
-    """What post-processing took, if anything."""
+    """What post-processing removed, if anything."""
     confidence: float
     dice_between_runs: float | None
 
@@ -48,9 +48,9 @@ class CasePredictions(NamedTuple):
 
     predictions: list[Prediction]
     draw: Callable[[], list[Markup]]
-    """Returns their pictures, which only the most doubtful images need."""
+    """Returns their pictures, which only the most uncertain images need."""
     warnings: Sequence[str] = ()
-    """Why the results need a look."""
+    """Why the results need review."""
     channels: str = ""
     """Which file became which channel; empty for grey and colour images."""
 
@@ -80,8 +80,8 @@ class CaseResult(NamedTuple):
             rows.setdefault(prediction.table, []).extend(prediction.rows)
         return CaseResult(
             name,
-            expected_quality=lowest(one.expected_quality for one in predictions),
-            remarks=[remark for one in predictions for remark in one.remarks],
+            expected_quality=lowest(prediction.expected_quality for prediction in predictions),
+            remarks=[remark for prediction in predictions for remark in prediction.remarks],
             warnings=list(results.warnings),
             rows=rows,
             channels=results.channels,

@@ -88,11 +88,13 @@ class Segmenter(NamedTuple):
             if maps:
                 maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
 
-        found = builder.build()
-        masks, removals = keep_largest_components(found, model.structures, model.largest_component)
+        raw_masks = builder.build()
+        masks, removals = keep_largest_components(
+            raw_masks, model.structures, model.largest_component
+        )
         if maps:
-            for number in (model.structures.index(one.structure) for one in removals):
-                maps.erase(number, _difference(found.mask(number), masks.mask(number)))
+            for number in (model.structures.index(removal.structure) for removal in removals):
+                maps.erase(number, _difference(raw_masks.mask(number), masks.mask(number)))
         return Segmentation(masks, maps, runs.agreements(), removals, confidence.by_structure())
 
 
@@ -129,7 +131,7 @@ class MaskRule(NamedTuple):
         Raises:
             InputError: If one is nan.
         """
-        # Of many structures, few come into question in one place. The others aren't interpolated.
+        # Of many structures, few are candidates in any one tile. The others aren't interpolated.
         highest = backend.highest(probabilities)
         if np.isnan(highest).any():
             raise InputError(
@@ -155,14 +157,14 @@ class MaskRule(NamedTuple):
         values = (to_target(backend.to_numpy(probabilities[k])) for k in candidates)
         pairs = zip(candidates, values, strict=True)
         if not self.is_exclusive:
-            yield from ((number, own >= limits[number]) for number, own in pairs)
+            yield from ((number, probability >= limits[number]) for number, probability in pairs)
             return
         winner = np.array(-1, np.int32)
-        for number, own in pairs:
-            wins = own > to_beat
+        for number, probability in pairs:
+            wins = probability > to_beat
             if self.thresholds is not None:
-                wins &= own >= limits[number]
-            to_beat = np.where(wins, own, to_beat)
+                wins &= probability >= limits[number]
+            to_beat = np.where(wins, probability, to_beat)
             winner = np.where(wins, number, winner)
         yield from ((number, winner == number) for number in candidates)
 

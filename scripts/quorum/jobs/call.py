@@ -92,8 +92,8 @@ class SnakemakeCall:
         """
         assignments = []
         for name, block in blocks.items():
-            if given := {key: value for key, value in block.items() if value is not None}:
-                assignments.append(f"{name}={json.dumps(given, ensure_ascii=False)}")
+            if settings := {key: value for key, value in block.items() if value is not None}:
+                assignments.append(f"{name}={json.dumps(settings, ensure_ascii=False)}")
         return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", *assignments)))
 
     def needed_calls(self, study: Study) -> list[tuple[Study, "SnakemakeCall"]]:
@@ -129,7 +129,7 @@ class SnakemakeCall:
         return str(self._known_flags().executor or self._in_profile("executor") or "local")
 
     @property
-    def has_own_software(self) -> bool:
+    def uses_software_deployment(self) -> bool:
         """Whether jobs run in a conda environment or a container, and not with this Python."""
         names = {flag.partition("=")[0] for flag in self.flags}
         return any(f"--{key}" in names or self._in_profile(key) for key in _DEPLOYMENT_KEYS)
@@ -225,8 +225,8 @@ class SnakemakeCall:
 def failure_message(exit_status: int, output: str) -> str:
     """Return why Snakemake failed if no job did: Quorum's own error line, or else all `output`."""
     lines = output.splitlines()
-    if own_errors := [line for line in lines if line.startswith("error: ")]:
-        return own_errors[-1]
+    if quorum_errors := [line for line in lines if line.startswith("error: ")]:
+        return quorum_errors[-1]
     if is_lock_error(output):
         return (
             "error: another run has locked this study's files; expected no lock; to fix it, run "
@@ -312,7 +312,6 @@ def _split_before_flags(words: Sequence[str]) -> list[list[str]]:
 
 
 def _wrong_flag_error(complaint: str) -> InputError:
-    """Return the error for flags that neither Quorum nor Snakemake accepts."""
     return InputError(
         f"the flags are wrong ({complaint})",
         "this command's flags, or Snakemake's, such as --cores, --config and --dry-run",

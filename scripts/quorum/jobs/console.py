@@ -22,12 +22,12 @@ def other_study_lines(study: Study, folder: Path) -> list[str]:
     `folder` is the run's working directory.
     """
     lines = []
-    for each in [study, *study.other_studies()]:
-        for name, reason in each.paper_studies.left_out.items():
+    for related in [study, *study.other_studies()]:
+        for name, reason in related.paper_studies.left_out.items():
             lines.append(f"the paper {name} is skipped: {reason}")
-        lines += outdated_sample_lines(each, folder)
-        if each is not study:
-            results = each.config.results
+        lines += outdated_sample_lines(related, folder)
+        if related is not study:
+            results = related.config.results
             lines += [f"{results}: {line}" for line in _data_lines(folder / results)]
     return lines
 
@@ -60,7 +60,7 @@ def outcome_lines(results: Path) -> list[str]:
         lines.append(f"samples: {(results / 'make_samples').resolve()}")
     preview = results / "preview_masks" / "index.html"
     if preview.is_file() and not _retrained_since(preview, results):
-        lines.append(f"masks of undrawn images: {preview.resolve()}")
+        lines.append(f"masks of unlabelled images: {preview.resolve()}")
     for label, rule in (("comparison", "write_comparison"), ("papers", "reproduce_papers")):
         page = results / rule / "index.html"
         if page.is_file():

@@ -18,7 +18,7 @@ from quorum.jobs.status import Job, RunStatus, format_duration
 _REMIND_EVERY_S = 600.0
 _MAX_NAMED_JOBS = 5
 _MAX_WARNINGS_PER_RULE = 3
-# With less, a failure is put down to the disk.
+# With less free space, a failure is attributed to a full disk.
 _MIN_FREE_BYTES = 1 << 20
 
 

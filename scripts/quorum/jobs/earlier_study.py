@@ -99,38 +99,38 @@ class EarlierStudy:
         ]
         return frozenset(learned + locked)
 
-    def hand_down(self, experiment: Experiment, given: Block) -> Experiment:
+    def inherit_settings(self, experiment: Experiment, overrides: Block) -> Experiment:
         """Return an experiment with the weights, network and window of the same task's model.
 
         Args:
             experiment: One that trains a network.
-            given: The study's block `train_model`. What it or the experiment sets isn't changed.
+            overrides: The study's block `train_model`. What it or the experiment sets is kept.
 
         Raises:
             InputError: If no model has learned the experiment's task.
         """
         folder, run = self._run_for(experiment)
         earlier = run.settings.to_dict()
-        given = merge(given, experiment.changes)
+        overrides = merge(overrides, experiment.changes)
         keys = ["intensity_window"]
         inherited: Block = {}
-        changes = given.get("network", {})
+        changes = overrides.get("network", {})
         name = run.settings.network.name
         if isinstance(changes, dict) and changes.get("name", name) == name:
             inherited["network"] = merge(earlier["network"], changes)
-        if not given.keys() & {"network", "crop_vox", "training_crop_vox"}:
+        if not overrides.keys() & {"network", "crop_vox", "training_crop_vox"}:
             keys += ["crop_vox", "training_crop_vox"]
             if isinstance(run.settings.task, ImageLevelTaskConfig):
                 downsampling = {"downsampling": earlier["task"]["downsampling"]}
-                inherited["task"] = merge(downsampling, given.get("task", {}))
-        inherited |= {key: earlier[key] for key in keys if key not in given}
-        if not given["start_from"].get("weights"):
+                inherited["task"] = merge(downsampling, overrides.get("task", {}))
+        inherited |= {key: earlier[key] for key in keys if key not in overrides}
+        if not overrides["start_from"].get("weights"):
             inherited["start_from"] = {"weights": str(folder / "model.pt")}
         settings = experiment.settings.with_changes(inherited, str(self.results))
         return experiment.replace(settings=settings)
 
     def _run_for(self, experiment: Experiment) -> tuple[Path, RunSpec]:
-        """Return the run of the experiment's namesake, or else the last one of the same task."""
+        """Return the run of the experiment with the same name, or else the last one of the task."""
         task = experiment.settings.task.name
         runs = {folder: run for folder, run in self.runs.items() if run.settings.task.name == task}
         if not runs:
@@ -139,6 +139,8 @@ class EarlierStudy:
                 "an earlier model of the same task",
                 f"correct {_KEY}, or remove {experiment.name} from experiments",
             )
-        namesakes = [one for one, run in runs.items() if run.experiment.name == experiment.name]
-        folder = (namesakes or list(runs))[-1]
+        same_name_runs = [
+            path for path, run in runs.items() if run.experiment.name == experiment.name
+        ]
+        folder = (same_name_runs or list(runs))[-1]
         return folder, runs[folder]

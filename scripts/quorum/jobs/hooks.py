@@ -28,7 +28,7 @@ from quorum.jobs.environment import (
     explaining_missing_packages,
     set_job_environment,
 )
-from quorum.jobs.locks import sign_in, wait_for_leftover_jobs
+from quorum.jobs.locks import register_run, wait_for_leftover_jobs
 from quorum.jobs.profiles import Site
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
@@ -64,7 +64,7 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface") -> None:
 
 def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     """Claim the results folders before the first job, or stop if the run wouldn't be safe."""
-    configs = [each.config for each in (study, *study.paper_studies.ready.values())]
+    configs = [included.config for included in (study, *study.paper_studies.ready.values())]
     executor = workflow.executor_plugin.name
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
@@ -78,7 +78,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         if any(config.results.is_dir() for config in configs):
             check_reruns()
         wait_for_leftover_jobs(Path(), wait_s=0)
-        sign_in(config.results for config in configs)
+        register_run(config.results for config in configs)
         for config in configs:
             claim_results(config.results, config.source)
             check_rule_folders(config.results)
@@ -88,8 +88,8 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
 
 def finish_run(study: Study) -> list[str]:
     """Remove leftover images, and return the lines that tell the user the outcome."""
-    for each in [study, *study.paper_studies.ready.values()]:
-        _remove_leftover_images(each)
+    for included in [study, *study.paper_studies.ready.values()]:
+        _remove_leftover_images(included)
     return other_study_lines(study, Path()) + outcome_lines(study.config.results)
 
 

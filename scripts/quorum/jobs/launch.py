@@ -55,16 +55,16 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
         for path in replacing_files():
             say(f"{path} replaces Quorum's experiment {path.stem}")
     needed_calls = call.needed_calls(study)
-    for each, each_call in [*needed_calls, (study, call)]:
+    for current, current_call in [*needed_calls, (study, call)]:
         if needed_calls:
-            role = "this study" if each is study else "a study that is needed first"
-            say(f"{role}: {each.config.results}")
-        results = call.folder / each.config.results
+            role = "this study" if current is study else "a study that is needed first"
+            say(f"{role}: {current.config.results}")
+        results = call.folder / current.config.results
         if not call.is_dry_run:
             locks.refuse_other_writer(results)
-            _recover_from_kill(each_call, wait_s)
-            _check_hardware(each_call, warnings)
-        if exit_status := _run_snakemake(each_call, results, warnings):
+            _recover_from_kill(current_call, wait_s)
+            _check_hardware(current_call, warnings)
+        if exit_status := _run_snakemake(current_call, results, warnings):
             return exit_status
 
     results = call.folder / study.config.results
@@ -100,7 +100,7 @@ def _check_hardware(call: SnakemakeCall, warnings: Warnings) -> None:
         return  # The run itself will fail, and say why.
     if call.executor == "slurm":
         check_requests(itertools.chain(*plan.submitted_groups()))
-    if not call.has_own_software and (warning := check_gpus(plan.jobs, call.executor)):
+    if not call.uses_software_deployment and (warning := check_gpus(plan.jobs, call.executor)):
         warnings.show([warning])
 
 

@@ -1,8 +1,8 @@
-"""What Snakemake's lock lacks: who is at work in a directory, and whether a lock is stale.
+"""What Snakemake's lock lacks: which runs are active in a directory, and whether a lock is stale.
 
 Snakemake locks a run's files, so studies with different outputs run side by side. But its lock
 names no owner, and only covers one working directory. Every run that ends also removes the locks
-of the others (seen in 9.22 to 9.27). So each run signs in, in `.snakemake/runs` and its results.
+of the others (seen in 9.22 to 9.27). So each run is recorded in `.snakemake/runs` and its results.
 """
 
 import atexit
@@ -60,7 +60,7 @@ class Run(BaseModel, frozen=True):
         return not (self.slurm_job and slurm.has_job_ended(self.slurm_job))
 
 
-def sign_in(results_folders: Iterable[Path]) -> None:
+def register_run(results_folders: Iterable[Path]) -> None:
     """Record, until this process ends, that it runs the workflow and writes to these folders.
 
     Raises:
@@ -90,7 +90,7 @@ def refuse_other_writer(results: Path) -> None:
 
 
 def require_idle(folder: Path) -> None:
-    """Check that no run and no job is at work in a working directory.
+    """Check that no run and no job is active in a working directory.
 
     Raises:
         InputError: If one is.
@@ -107,8 +107,8 @@ def active_runs(folder: Path) -> list[Run]:
         with contextlib.suppress(psutil.Error):
             if _is_run(process.cmdline()) and RUN_VARIABLE not in process.environ():
                 local_runs.append(Run(pid=process.pid, folder=folder.resolve()))
-    signed_in = _read_runs((folder / RUNS_FOLDER).glob("*.json"))
-    return local_runs + [run for run in signed_in if run.may_run_elsewhere()]
+    registered = _read_runs((folder / RUNS_FOLDER).glob("*.json"))
+    return local_runs + [run for run in registered if run.may_run_elsewhere()]
 
 
 def leftover_jobs(folder: Path) -> list[psutil.Process]:

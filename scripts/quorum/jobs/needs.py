@@ -42,9 +42,9 @@ def find_prerequisites(study: Study, targets: Collection[str] = ()) -> list[Prer
 
     prerequisites: list[Prerequisite] = []
     for needed in study.needed_studies():
-        own_files = [file for file in files if Path(file).is_relative_to(needed.config.results)]
-        if own_files:
-            prerequisites.insert(0, Prerequisite(needed, list(dict.fromkeys(own_files))))
+        needed_files = [file for file in files if Path(file).is_relative_to(needed.config.results)]
+        if needed_files:
+            prerequisites.insert(0, Prerequisite(needed, list(dict.fromkeys(needed_files))))
             files += _data_files(needed) + _model_files(needed)
     return prerequisites
 

@@ -24,7 +24,7 @@ SLURM_PROFILE = PROJECT / "workflow" / "profiles" / "slurm"
 # first is a guess, with which `--study full` takes about nnU-Net's day per fold.
 _GPU_GFLOP_PER_S = 10_000
 _CPU_GFLOP_PER_S = 50
-# ASSUME: a training gets half as much again as its estimate, and an hour to load and calibrate.
+# ASSUME: a training gets 1.5 times its estimated time, and an hour to load and calibrate.
 _TIME_MARGIN = 1.5
 _OVERHEAD_MIN = 60
 _UNPLANNED_TRAINING_MIN = 240
@@ -156,14 +156,15 @@ class Profile:
         """Return the resources of `CPU jobs`, of `GPU jobs`, and of each rule in set-resources."""
         site = Site.parse(self.entries("default-resources"))
         on_gpu = site.defaults | site.gpu_resources()
-        own_by_rule: dict[str, ResourceValues] = {}
+        overrides_by_rule: dict[str, ResourceValues] = {}
         for entry in self.entries("set-resources"):
             rule, _, assignment = entry.partition(":")
             name, value = _parse_assignment(assignment)
-            own_by_rule.setdefault(rule, {})[name] = value
+            overrides_by_rule.setdefault(rule, {})[name] = value
         by_rule = {
-            rule: (on_gpu if own.get("gpu") or own.get("gres") else site.defaults) | own
-            for rule, own in own_by_rule.items()
+            rule: (on_gpu if overrides.get("gpu") or overrides.get("gres") else site.defaults)
+            | overrides
+            for rule, overrides in overrides_by_rule.items()
         }
         return {"CPU jobs": site.defaults, "GPU jobs": on_gpu, **by_rule}
 

@@ -118,7 +118,7 @@ def check_disk(results: Path, budget_gb: float | None) -> Check:
     move = "choose another folder with the setting pathvars.results"
     if not (folder.is_dir() and os.access(folder, os.W_OK)):
         remedy = f"change its permissions, or {move}"
-        return Check("disk", f"{folder} is no folder that can be written", Level.ERROR, remedy)
+        return Check("disk", f"{folder} isn't a writable folder", Level.ERROR, remedy)
 
     free_gb = shutil.disk_usage(folder).free / 1e9
     outcome = f"{free_gb:.1f} GB free in {folder}"
@@ -134,8 +134,8 @@ def check_disk(results: Path, budget_gb: float | None) -> Check:
 def check_servers(study: Study) -> list[Check]:
     """Check the servers that a study and its other studies download from; if none, the bucket."""
     checks = []
-    for each in [study, *study.other_studies()]:
-        source = each.config.source
+    for related in [study, *study.other_studies()]:
+        source = related.config.source
         if source.download_url and not source.root:
             checks.append(_check_file(source.download_url))
         elif source.series_rule == "download_images":
@@ -322,7 +322,7 @@ def _find_server_problem(url: str, *, is_listing: bool) -> str | None:
         try:
             start = client.read_start(url, _START_BYTES)
             is_wrong = is_listing and b"ListBucketResult" not in start
-            outcomes.append("the answer is no listing" if is_wrong else None)
+            outcomes.append("the response isn't a bucket listing" if is_wrong else None)
         except (TransferError, OSError) as error:
             outcomes.append(str(error).removeprefix(f"{url} "))
 

@@ -25,7 +25,7 @@ def outdated_sample_lines(study: Study, folder: Path) -> list[str]:
         current = code_digest(step_module(rule), *plugins)
         paths = results.glob(f"{rule}/*.csv-metadata.json")
         made_by = [json.loads(path.read_bytes())["made_by"] for path in paths]
-        if any(each.get("code_digest", current) != current for each in made_by):
+        if any(provenance.get("code_digest", current) != current for provenance in made_by):
             return [_kept_samples_warning(rule, results)]
     return []
 
@@ -40,7 +40,6 @@ def _outdated_reading_lines(results: Path) -> list[str]:
 
 
 def _kept_samples_warning(rule: str, results: Path) -> str:
-    """Return the warning that a rule isn't repeated, although its code has changed."""
     return (
         f"warning: the code of {rule} has changed since it made the results in {results}. "
         "They are kept, because remaking them would download their images again. "

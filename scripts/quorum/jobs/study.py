@@ -73,7 +73,7 @@ class Study:
             overrides: The part of `content` that the user gave for this run; by default all of it.
                 The rest is from config/config.yaml. If the source has defaults of its own, they
                 win over that rest, but not over `overrides`.
-            depth: The length of the chain of studies that need this one, to detect a circle.
+            depth: The length of the chain of studies that need this one, to detect a cycle.
 
         Raises:
             InputError: If a setting is wrong, or settings contradict each other.
@@ -90,10 +90,10 @@ class Study:
         if defaults:
             # Snakemake takes the folders from the configuration files, whatever the defaults are.
             folders = {"pathvars": content.get("pathvars", {})}
-            given = content if overrides is None else merge(folders, overrides)
-            if "run_folds" in given:
+            user_settings = content if overrides is None else merge(folders, overrides)
+            if "run_folds" in user_settings:
                 defaults["cross_validates_probes"] = False
-            content = merge(merge(content, defaults), given)
+            content = merge(merge(content, defaults), user_settings)
         config = StudyConfig.parse(content, origin="the configuration")
         study = cls(
             config,
@@ -116,7 +116,7 @@ class Study:
         if name not in self._experiments:
             experiment = self.config.experiment(name)
             if self.earlier and experiment.settings.method == "network":
-                experiment = self.earlier.hand_down(experiment, self._content["train_model"])
+                experiment = self.earlier.inherit_settings(experiment, self._content["train_model"])
             self._experiments[name] = experiment
         return self._experiments[name]
 
@@ -146,7 +146,9 @@ class Study:
 
     def is_from_needed_study(self, path: str | Path) -> bool:
         """Return whether a path is in the results of a study that this one needs."""
-        return any(Path(path).is_relative_to(each.config.results) for each in self.needed_studies())
+        return any(
+            Path(path).is_relative_to(study.config.results) for study in self.needed_studies()
+        )
 
     def num_threads(self, name: str) -> int:
         """Return the number of threads for an experiment's jobs.
@@ -283,7 +285,11 @@ class Study:
             self.config.judge_fifth_reader.opens_test_set and self.config.source.is_lidc_nodules
         ):
             return
-        names = [each.name for each in self.experiments() if each.settings.task.predicts_masks]
+        names = [
+            experiment.name
+            for experiment in self.experiments()
+            if experiment.settings.task.predicts_masks
+        ]
         if names and planned_network() not in names:
             raise InputError(
                 f"the analysis plan gives the verdict on the test set to {planned_network()}, "

@@ -138,8 +138,10 @@ def scatter(
         _draw_dots(canvas, axes, dots, series_color(0), opacity=0.55)
         for label, level in levels.items():
             axes.axhline(level, color=INK, linewidth=1.2, linestyle="dashed")
-            place = axes.get_yaxis_transform()  # x = 1 is the right edge; y is in the data's unit
-            axes.text(1, level, label, transform=place, ha="right", va="bottom", weight="bold")
+            transform = (
+                axes.get_yaxis_transform()
+            )  # x = 1 is the right edge; y is in the data's unit
+            axes.text(1, level, label, transform=transform, ha="right", va="bottom", weight="bold")
         # The description ends with the labels of the horizontal lines.
         sentences = [f"{y_label} against {x_label}, {len(dots)} dots", *levels]
         return canvas.finish(title, ". ".join(sentences) + ".")
@@ -288,9 +290,11 @@ def confusion_matrix(name: str, title: str, confusion: pd.DataFrame, experiment:
                 tick_label.set(rotation=38, ha="left", rotation_mode="anchor")
         for row, column in np.ndindex(len(classes), len(classes)):
             _draw_confusion_cell(canvas, axes, counts, row, column, experiment)
-        num_right = np.trace(counts)
+        num_correct = np.trace(counts)
         total = counts.to_numpy().sum()
-        return canvas.finish(title, f"{num_right} of {total} answers of {experiment} are right.")
+        return canvas.finish(
+            title, f"{num_correct} of {total} predictions of {experiment} are correct."
+        )
 
 
 def short_label(label: str) -> str:
@@ -327,7 +331,6 @@ def _num_legend_columns(labels: Sequence[str]) -> int:
 
 
 def _draw_legend(canvas: Canvas, axes: Axes, labels: Sequence[str]) -> None:
-    """Draw a legend of the axes' lines at the top of the figure."""
     canvas.figure.legend(
         axes.get_lines(),
         labels,

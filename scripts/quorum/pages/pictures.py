@@ -20,7 +20,7 @@ from quorum.pages.templating import read_style, render_fragment
 GAP_GREY = 110
 UNCOVERED_GREY = 38
 NUM_READER_COLORS = 8
-"""contours.css has so many."""
+"""The number of reader colours in contours.css."""
 
 # Bright enough for any grey, and the most distinct first. The first is `tone0` of contours.css.
 _STRUCTURE_COLORS = (

@@ -9,7 +9,7 @@ from quorum.core.tables import Row
 from quorum.screening.follow_up.earlier_scans import FollowUp
 from quorum.screening.follow_up.growth import Change
 from quorum.screening.guidelines.applying import recommend, risk_of
-from quorum.screening.guidelines.ordering import in_order_of_concern
+from quorum.screening.guidelines.ordering import sort_by_severity
 from quorum.screening.guidelines.recommendations import Recommendation
 from quorum.screening.guidelines.risk import Risk, RiskFactors
 from quorum.screening.measurements.lesions import Lesion
@@ -76,7 +76,7 @@ def assess(
     }
     findings = []
     new_by_old_rank = {}
-    for rank, lesion in enumerate(in_order_of_concern(lesions, advice), start=1):
+    for rank, lesion in enumerate(sort_by_severity(lesions, advice), start=1):
         ranked = dataclasses.replace(lesion, rank=rank)
         history = followed.get(lesion.rank)
         finding = Finding(

@@ -1,4 +1,4 @@
-"""Places in a patient."""
+"""Locations in a patient."""
 
 from typing import TypeAlias
 

@@ -19,11 +19,11 @@ from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
 from quorum.screening.caveats import KNOWN_MISSES, TOO_MANY_CANDIDATES
 from quorum.screening.findings import Finding, assess, fixed_columns
-from quorum.screening.follow_up.earlier_scans import FollowUp, follow_back
+from quorum.screening.follow_up.earlier_scans import FollowUp, compare_with_earlier
 from quorum.screening.follow_up.records import record_scan
 from quorum.screening.guidelines.risk import RiskFactors
 from quorum.screening.lungs.extent import Lungs, limitations_of, lungs_of
-from quorum.screening.masks.regions import Corners, candidate_regions, users_regions
+from quorum.screening.masks.regions import Corners, candidate_regions, requested_regions
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.collecting import (
     LesionCollector,
@@ -98,7 +98,7 @@ def read_scan(
     The series is checked and resampled like the training data. The detector finds candidates in
     the lungs, and a network segments the crop around each. No candidate is lost: one inside an
     earlier finding is added to that finding's `candidates`, and where no whole nodule of at least
-    3 mm can be segmented, the finding has only its place. A second network finds masses. If the
+    3 mm can be segmented, the finding has only its location. A second network finds masses. If the
     first can't segment one whole, it is an indeterminate opacity, with the second's coarser mask.
 
     Example:
@@ -193,7 +193,9 @@ class ScanReader:
 
         on_stage("masks")
         segmenter = RegionSegmenter(models.segmentation)
-        regions = users_regions(scan, segmenter.metadata, points_lps_mm, boxes_lps_mm, whole_scan)
+        regions = requested_regions(
+            scan, segmenter.metadata, points_lps_mm, boxes_lps_mm, whole_scan
+        )
         regions += candidate_regions(scan, segmenter.metadata, masses, candidates)
         collector = LesionCollector(scan, lungs, origin_of(scan, segmenter.metadata))
         # One region after the other, because a candidate inside a known lesion needs no mask.
@@ -211,7 +213,9 @@ class ScanReader:
         if earlier:
             on_stage("follow-up")
             record = record_scan(scan, lungs, lesions)
-            follow_up = follow_back(record, earlier, segmenter, is_same_patient=same_patient)
+            follow_up = compare_with_earlier(
+                record, earlier, segmenter, is_same_patient=same_patient
+            )
             limitations += follow_up.limitations
 
         on_stage("guidelines")

@@ -38,8 +38,8 @@ def test_a_cube_has_its_own_nodule_and_ignores_other_marks(tmp_path, monkeypatch
     rated = rated.assign(series_uid="1.2", patient_id="p", num_annotations=3, volume_mm3=113)
     monkeypatch.setattr(images, "read_table", lambda *_: rated)
 
-    listed, astray = images.list_cubes(tmp_path, REFERENCE, tmp_path / "nodules.csv")
-    assert astray.dropped.reason == "no nodule"
+    listed, misplaced = images.list_cubes(tmp_path, REFERENCE, tmp_path / "nodules.csv")
+    assert misplaced.dropped.reason == "no nodule"
     sample = images.read_marked(listed, ScanIndex(), spacing_mm=1)
     (box,) = sample.labels["nodules"]
     assert sample.image[0, *box.reshape(2, 3).mean(0).astype(int)] == 40
@@ -52,7 +52,7 @@ def test_a_cube_has_its_own_nodule_and_ignores_other_marks(tmp_path, monkeypatch
 def test_a_scan_without_complete_marks_is_never_scored(tmp_path):
     write_chest(tmp_path / "9.9.nii.gz")
     scan = ListedSample("9.9", "p", ScanRecipe(tmp_path / "9.9.nii.gz"))
-    listed = images.with_marks(scan, REFERENCE, spots=[(*NODULE_LPS_MM, 18)])
+    listed = images.with_marks(scan, REFERENCE, ignore_regions=[(*NODULE_LPS_MM, 18)])
     sample = images.read_marked(listed, ScanIndex(), spacing_mm=1)
     assert sample.labels["only_trained"]
     assert not sample.coverage[voxel_at(sample, NODULE_LPS_MM)]

@@ -123,7 +123,7 @@ def test_nnunets_images_keep_their_thick_slices_and_their_hu(from_nnunet):
     assert from_nnunet.samples.image(0).min() < -50, "the background is noise around -50 HU"
 
 
-def test_nnunets_labels_become_nested_structures_of_their_drawn_size(from_nnunet):
+def test_nnunets_labels_become_nested_structures_of_their_labelled_size(from_nnunet):
     samples = from_nnunet.samples
     assert samples.structures == ["liver", "tumour"]
     liver, tumour = samples.readers(0)
@@ -177,15 +177,15 @@ def test_a_case_of_another_spacing_is_resampled_to_the_median_with_its_mask(nnun
 
 @pytest.fixture(scope="module")
 def from_csv(tmp_path_factory) -> FolderSamples:
-    """The samples of a CSV that lists four colour pictures of two patients, named 0 to 3.
+    """The samples of a CSV that lists four colour images of two patients, named 0 to 3.
 
-    Ann's masks are 10 pixels wide, and Bob's are their left half. Picture 3 has no mask by Ann.
+    Ann's masks are 10 pixels wide, and Bob's are their left half. Image 3 has no mask by Ann.
     """
     root = tmp_path_factory.mktemp("csv") / "data"
     rows = ["image,patient,mask_ann,mask_bob,class,boxes,age,sex"]
     for number in range(4):
-        picture = np.random.default_rng(number).integers(0, 255, (20, 30, 3))
-        write(root / f"{number}.png", picture)
+        image_2d = np.random.default_rng(number).integers(0, 255, (20, 30, 3))
+        write(root / f"{number}.png", image_2d)
         for reader, width in (("ann", 10), ("bob", 5)):
             mask = np.zeros((20, 30))
             mask[5:15, 5 : 5 + width] = 255

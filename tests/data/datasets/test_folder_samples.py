@@ -1,4 +1,4 @@
-"""A folder's samples keep what its files hold, learn only what was drawn, and don't leak."""
+"""A folder's samples keep what its files hold, learn only what was labelled, and don't leak."""
 
 import numpy as np
 import pytest
@@ -23,11 +23,11 @@ from sample_steps import list_data_set, make_data_set, make_single_shard, shard_
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.data.samples.checks import check_copies, summarize_content
+from quorum.data.samples.checks import check_duplicates, summarize_content
 from quorum.data.samples.round_trip import require_no_losses
 from quorum.learning.tasks.segmentation.loss import total_loss
 from quorum.learning.tasks.segmentation.whole_images import validation_dice
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.store import load_store
 from quorum.learning.training.task import create_task
 from quorum.steps.samples.require_samples import require_samples
@@ -100,7 +100,7 @@ def test_a_channel_that_is_rounded_or_clipped_away_stops_the_run(data, unit, pea
     make(data, channels={"PET": "SUV"})
 
 
-def test_what_is_not_drawn_or_ignored_is_neither_learned_nor_validated(data):
+def test_what_is_unlabelled_or_ignored_is_neither_learned_nor_validated(data):
     one_slice = np.full(SHAPE, 9, np.uint8)
     one_slice[SLICE] = LABELS[SLICE]
     save_pairs(data, [ORGAN, 0 * LABELS, one_slice])
@@ -108,7 +108,7 @@ def test_what_is_not_drawn_or_ignored_is_neither_learned_nor_validated(data):
     run = tiny_run_spec(crop_vox=SHAPE, training_crop_vox=None, target="soft")
     run = run.replace(structures=samples.structures)
     store = load_store(samples, range(3), columns=["places"])
-    batch = create_task(run).make_batch(store, plain_draw([0, 1, 2], [[0, 0, 0]] * 3))
+    batch = create_task(run).make_batch(store, fixed_spec([0, 1, 2], [[0, 0, 0]] * 3))
     logits = torch.zeros_like(batch.target, requires_grad=True)
     total_loss({"dice": 1, "cross_entropy": 1}, logits, batch.target, batch.counted).backward()
 
@@ -116,11 +116,11 @@ def test_what_is_not_drawn_or_ignored_is_neither_learned_nor_validated(data):
     assert learned_slices.tolist() == [[8, 0], [8, 8], [1, 1]]
     assert not torch.equal(batch.inputs[2, 0, 0], batch.inputs[2, 0, SLICE]), "it sees all slices"
     dice = validation_dice(lambda inputs: inputs.repeat(1, 2, 1, 1, 1) + 9, store, run, [0.5])
-    assert dice[0, 1].isnan(), "not drawn"
-    assert dice[1, 1] == 0, "drawn as empty"
+    assert dice[0, 1].isnan(), "unlabelled"
+    assert dice[1, 1] == 0, "labelled as empty"
 
 
-def test_copies_share_a_part_although_resized(data):
+def test_duplicates_share_a_part_although_resized(data):
     save_pairs(data, [ORGAN[SLICE]] * 6, photo, ".png")
     for number in range(6):
         save(
@@ -134,7 +134,7 @@ def test_copies_share_a_part_although_resized(data):
     assert all(parts[f"c{number}"] == parts[f"d{number}"] for number in range(6))
 
 
-def test_a_published_split_stays_and_its_copies_are_reported(data):
+def test_a_published_split_stays_and_its_duplicates_are_reported(data):
     save_pairs(data / "train", [ORGAN] * 3)
     save(data / "test/images/t.nii", ct(1))
     save(data / "test/masks/t.nii", ORGAN)
@@ -142,7 +142,9 @@ def test_a_published_split_stays_and_its_copies_are_reported(data):
     parts = split(data.parent / "out")
     assert list(parts[parts == "test"].index) == ["t"]
     contents = [summarize_content(samples, index) for index in range(4)]
-    check = check_copies({one.sample_id: one.fingerprint for one in contents}, parts.to_dict())
+    check = check_duplicates(
+        {content.sample_id: content.perceptual_hash for content in contents}, parts.to_dict()
+    )
     assert check.detail == f"c1 ({parts['c1']}) = t (test)"
 
 

@@ -68,6 +68,11 @@ def test_an_archive_with_another_checksum_is_not_unpacked(published, tmp_path):
 
 
 def test_its_recipe_is_that_of_an_own_folder(published):
-    own = Study.from_config({"source": {"kind": "folder", "root": str(published / TASK)}}).config
+    folder_config = Study.from_config(
+        {"source": {"kind": "folder", "root": str(published / TASK)}}
+    ).config
     bundled = Study.from_config({"source": {"kind": "hippocampus"}}).config
-    assert (bundled.train_model, bundled.make_samples) == (own.train_model, own.make_samples)
+    assert (bundled.train_model, bundled.make_samples) == (
+        folder_config.train_model,
+        folder_config.make_samples,
+    )

@@ -53,7 +53,7 @@ def test_each_reads_mask_joins_its_nodule_whatever_the_order_of_the_segments(tmp
 
 
 def test_nodules_without_one_mask_per_read_are_dropped_with_their_reason(tmp_path):
-    # The last read has LOWER in two pieces, which makes 3 + 2 segments. Two reads lack UPPER.
+    # The last read has LOWER in two fragments, which makes 3 + 2 segments. Two reads lack UPPER.
     halves = [Ball((12, 14, 32), radius_mm=2), Ball((12, 14, 38), radius_mm=2)]
     _, (low, high) = list_scan(tmp_path, [[LOWER, UPPER], [LOWER, UPPER], [LOWER], halves])
     assert low.dropped == ("divided by a reader", "5 segments overlap")
@@ -73,8 +73,8 @@ def test_a_listed_scan_is_accounted_for_only_by_its_own_nodules():
     listed = pd.DataFrame({"sample_id": ["a", "b"]})
     dropped = pd.DataFrame({"sample_id": ["a_nodule2"], "reason": ["divided by a reader"]})
     checks = {check.check: check for check in check_counts(listed, ["c_nodule1"], dropped)}
-    assert checks["none vanishes"].detail.endswith(": b")
-    assert checks["none appears"].detail.endswith(": c_nodule1")
+    assert checks["no missing samples"].detail.endswith(": b")
+    assert checks["no unexpected samples"].detail.endswith(": c_nodule1")
 
 
 def test_a_seg_whose_description_matches_several_ct_series_is_refused(tmp_path):

@@ -29,7 +29,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 
 GRID_POINT_MM = np.array([10.3, 20.6])
-DRAWN = Ball(100, 200, -50, 8)
+ANNOTATED = Ball(100, 200, -50, 8)
 PUBLISHED = Ball(-60.6, 29.5, -50.1, 8.2)
 
 
@@ -77,21 +77,21 @@ def test_each_series_with_a_nodule_in_luna16_has_cubes():
 
 
 def test_the_origin_is_rounded_to_the_cubes_grid():
-    assert find_origin([PUBLISHED], [DRAWN], GRID_POINT_MM) == pytest.approx([-160.7, -170.4])
+    assert find_origin([PUBLISHED], [ANNOTATED], GRID_POINT_MM) == pytest.approx([-160.7, -170.4])
 
 
 def test_twins_on_one_slice_are_told_apart_if_both_are_published():
     published = [PUBLISHED._replace(x_mm=-20.6), PUBLISHED]
-    drawn = [DRAWN, DRAWN._replace(x_mm=140)]
-    assert find_origin(published, drawn, GRID_POINT_MM) == pytest.approx([-160.7, -170.4])
+    annotated = [ANNOTATED, ANNOTATED._replace(x_mm=140)]
+    assert find_origin(published, annotated, GRID_POINT_MM) == pytest.approx([-160.7, -170.4])
     with pytest.raises(Dropped, match="more than one way"):
-        find_origin([PUBLISHED], drawn, GRID_POINT_MM)
+        find_origin([PUBLISHED], annotated, GRID_POINT_MM)
 
 
 @pytest.mark.parametrize("change", [{"x_mm": 99.6}, {"z_mm": -49}, {"diameter_mm": 12}])
 def test_a_doubtful_origin_is_not_guessed(change):
     with pytest.raises(Dropped, match="closely enough"):
-        find_origin([PUBLISHED], [DRAWN._replace(**change)], GRID_POINT_MM)
+        find_origin([PUBLISHED], [ANNOTATED._replace(**change)], GRID_POINT_MM)
 
 
 @pytest.mark.parametrize("sign", [1, -1])
@@ -118,7 +118,7 @@ def test_a_damaged_cube_is_dropped_by_name(tmp_path):
 
 def test_patients_keep_their_part_of_the_benchmark():
     samples = [ListedSample("a", "LIDC-IDRI-0001"), ListedSample("b", "LIDC-IDRI-0002")]
-    assert [each.published_part for each in with_benchmark_parts(samples)] == ["fold4", None]
+    assert [sample.published_part for sample in with_benchmark_parts(samples)] == ["fold4", None]
 
 
 @pytest.mark.slow
@@ -133,7 +133,9 @@ def test_no_real_series_gets_a_wrong_origin(real_data, real_cubes, tmp_path):
     known = pd.read_csv(real_data / "lidc-vois/volumes.csv").groupby("series_uid").first()
 
     outcomes = place_series(tables, real_cubes, list(known.index))
-    placed = {uid: each for uid, each in outcomes.items() if isinstance(each, PlacedSeries)}
+    placed = {
+        uid: outcome for uid, outcome in outcomes.items() if isinstance(outcome, PlacedSeries)
+    }
     assert len(placed) >= 0.98 * len(known)
     true_mm = known.loc[list(placed), ["series_origin_x_mm", "series_origin_y_mm"]]
-    assert np.allclose([each.grid.origin_mm for each in placed.values()], true_mm, atol=0.01)
+    assert np.allclose([outcome.grid.origin_mm for outcome in placed.values()], true_mm, atol=0.01)

@@ -76,7 +76,7 @@ def has_whole_lesion(sample) -> bool:
 # Series.
 
 
-def add_copies(paths):
+def add_duplicates(paths):
     """Copy two slices of a series under new names and SOPInstanceUIDs, as a second export does."""
     for number, path in enumerate(paths[2:4]):
         (path.parent / f"{path.stem} (1).dcm").write_bytes(path.read_bytes())
@@ -116,7 +116,7 @@ def list_sources_twice(paths):
 @pytest.mark.parametrize(
     ("change", "repair"),
     [
-        (add_copies, "2 duplicate slices dropped"),
+        (add_duplicates, "2 duplicate slices dropped"),
         (add_localizer, "1 images skipped"),
     ],
 )

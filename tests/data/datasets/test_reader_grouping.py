@@ -31,7 +31,7 @@ from quorum.core.tables import read_table
 from quorum.data.datasets.lidc.marks import make_mark, mark_voxels, measure_overlap
 from quorum.data.datasets.lidc.reader_grouping import Override, group_readers
 from quorum.data.datasets.lidc.reader_nodules import read_overrides
-from quorum.images.contours import Contour, pieces_of
+from quorum.images.contours import Contour, split_annotation_id
 from quorum.steps.filter.group_annotations import group_annotations
 
 SLICES = LOWEST_Z_MM + SPACING_MM * np.arange(NUM_SLICES)
@@ -108,7 +108,7 @@ def test_one_readers_two_marks_are_joined_when_the_others_see_one_nodule():
     assert [d.decision for d in groups.decisions] == ["joined_pieces"]
 
 
-def test_pieces_are_not_joined_when_most_others_see_two():
+def test_fragments_are_not_joined_when_most_others_see_two():
     """Reader a's one large mark overlaps two nodules of b, c and d, whose first is the larger."""
     marks = [block("a", 1, 60, half=14)]
     for k, name in enumerate("bcd", 2):
@@ -145,8 +145,8 @@ def test_one_reader_twice_on_the_same_spot_keeps_the_larger():
 def test_overrides_join_what_nothing_links():
     marks = [block("a", 1, 30), block("b", 2, 90)]
     assert names(group_readers(marks, SLICES, [Override("together", ["a", "b"])])) == [["a", "b"]]
-    pieces = [block("a1", 1, 30), block("a2", 1, 90), block("b", 2, 30)]
-    groups = group_readers(pieces, SLICES, [Override("together", ["a1", "a2", "b"])])
+    fragments = [block("a1", 1, 30), block("a2", 1, 90), block("b", 2, 30)]
+    groups = group_readers(fragments, SLICES, [Override("together", ["a1", "a2", "b"])])
     assert names(groups) == [["a1+a2", "b"]]
 
 
@@ -182,20 +182,25 @@ def blocks(shapes) -> list:
 
 def assert_no_mark_is_lost(groups, marks):
     """Check that each mark is in exactly one nodule, or was excluded as drawn twice."""
-    pieces = [piece for nodule in groups.nodules for name in nodule for piece in pieces_of(name)]
+    fragments = [
+        fragment
+        for nodule in groups.nodules
+        for name in nodule
+        for fragment in split_annotation_id(name)
+    ]
     twice = [d.annotation_ids[1] for d in groups.decisions if d.decision == "drawn_twice"]
-    assert sorted(pieces + twice) == sorted(mark.annotation_id for mark in marks)
+    assert sorted(fragments + twice) == sorted(mark.annotation_id for mark in marks)
 
 
 def assert_each_reader_once_and_in_order(groups, marks):
-    """Check this of every nodule, and that only pieces by the same reader were joined."""
+    """Check this of every nodule, and that only fragments by the same reader were joined."""
     session_of = {mark.annotation_id: mark.session for mark in marks}
     for nodule_names in groups.nodules:
-        readers = [session_of[pieces_of(name)[0]] for name in nodule_names]
+        readers = [session_of[split_annotation_id(name)[0]] for name in nodule_names]
         assert len(set(readers)) == len(readers)
         assert readers == sorted(readers)
         for name in nodule_names:
-            assert len({session_of[piece] for piece in pieces_of(name)}) == 1
+            assert len({session_of[fragment] for fragment in split_annotation_id(name)}) == 1
 
 
 @settings(deadline=None, max_examples=80)
@@ -269,8 +274,8 @@ def test_readers_of_a_nodule_come_first_in_the_order_of_their_bits(tmp_path):
     assert nodules["reader_status"].tolist() == [[1, 1, 2]]
 
 
-def test_pieces_become_one_annotation_of_the_nodule(tmp_path):
-    """The third reader drew two pieces. The others drew the whole, with the default ratings, 3."""
+def test_fragments_become_one_annotation_of_the_nodule(tmp_path):
+    """The third reader drew two fragments, the others the whole, with the default ratings, 3."""
     whole = nodule("w", cube_contours(slice_index=20, row=100, column=150, half=14))
     parts = [
         nodule("x", cube_contours(slice_index=20, row=92, column=150, half=5), ratings=(1,) * 9),
@@ -279,10 +284,10 @@ def test_pieces_become_one_annotation_of_the_nodule(tmp_path):
     text = message([session([whole]), session([whole]), session(parts), session()])
     row = group_xml(tmp_path, text).iloc[0]
     assert row["num_annotations"] == 3
-    assert row["annotation_ids"][2].count("+") == 1, "the ids of the two pieces are joined by +"
-    assert row["subtlety_values"] == [3.0, 3.0, 2.0]  # those of the larger piece
+    assert row["annotation_ids"][2].count("+") == 1, "the ids of the two fragments are joined by +"
+    assert row["subtlety_values"] == [3.0, 3.0, 2.0]  # those of the larger fragment
     annotations = read_table(tmp_path / "annotations.csv", "annotations")
-    # A session is one reader's: their pieces add up, and the nodule gets the readers' mean.
+    # A session is one reader's: their fragments add up, and the nodule gets the readers' mean.
     volumes = annotations.groupby("session")["volume_mm3"].sum()
     assert row["volume_mm3"] == pytest.approx(volumes.mean())
 
@@ -322,7 +327,7 @@ def test_each_real_nodule_lists_its_readers_once_and_those_who_drew_it_first(rea
     annotations = read_table(real["annotations"], "annotations")
     session_of = dict(zip(annotations["annotation_id"], annotations["session"], strict=True))
     for ids, readers in zip(nodules["annotation_ids"], nodules["reader_sessions"], strict=True):
-        sessions = [int(session_of[pieces_of(name)[0]]) for name in ids]
+        sessions = [int(session_of[split_annotation_id(name)[0]]) for name in ids]
         assert len(set(sessions)) == len(sessions)
         assert readers[: len(sessions)] == sessions
     assert nodules["reader_status"].map(len).isin([3, 4]).all(), "scans have 3 or 4 sessions"

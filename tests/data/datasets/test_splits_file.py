@@ -68,14 +68,14 @@ def test_a_fold_is_only_held_out_if_its_patients_give_an_interval(
     assert study.config.run_folds == run_folds
 
 
-def test_dicom_patients_are_counted_and_undrawn_series_are_found(tmp_path, monkeypatch):
+def test_dicom_patients_are_counted_and_unlabelled_series_are_found(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     series_with_segmentations(tmp_path / "mine")
     (tmp_path / "mine/0.dcm").unlink()
     config = Study.from_config({"source": {"kind": "folder", "root": "mine"}}).config
     assert config.run_folds == ()
-    (undrawn,) = config.source.undrawn_cases()
-    assert undrawn.images == (f"{HOSPITAL_ID_PREFIX}.1",)
+    (unlabelled,) = config.source.unlabelled_cases()
+    assert unlabelled.images == (f"{HOSPITAL_ID_PREFIX}.1",)
 
 
 @pytest.mark.parametrize("folder", ["nnUNet_raw", "nnUNet_preprocessed"])

@@ -17,8 +17,13 @@ def count_annotations(marks, contours) -> Counter:
     counts = Counter()
     for mark in marks.fillna(dict.fromkeys(RATINGS, 0)).to_dict("records"):
         drawing = sorted(
-            (round(each.z_mm, 3), each.is_inclusion, each.rows.tolist(), each.columns.tolist())
-            for each in contours_of[mark["annotation_id"]]
+            (
+                round(contour.z_mm, 3),
+                contour.is_inclusion,
+                contour.rows.tolist(),
+                contour.columns.tolist(),
+            )
+            for contour in contours_of[mark["annotation_id"]]
         )
         ratings = tuple(mark[name] for name in RATINGS)
         counts[ratings, mark["series_uid"], mark["mark_id"], str(drawing)] += 1

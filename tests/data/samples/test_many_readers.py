@@ -54,7 +54,7 @@ def test_every_reader_counts_in_every_target(tmp_path, num_readers):
             name,
             store.readers[:, 0],
             present=store.drawn_by[:, 0],
-            drawn_reader=torch.tensor([num_readers - 1]),
+            sampled_reader=torch.tensor([num_readers - 1]),
             staple=labels.look_up(store.columns[STAPLE_TABLE])[:, 0],
             num_readers=num_readers,
         )

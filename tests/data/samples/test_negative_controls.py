@@ -22,7 +22,7 @@ pytestmark = pytest.mark.integration
 
 AXES = "zyx"
 # Three nodules each, in both lungs, free or attached as the scanner decides.
-PLACES = ((280, 120), (230, 160), (270, 385))
+POSITIONS = ((280, 120), (230, 160), (270, 385))
 
 
 def scan_of(number: int) -> dict[str, object]:
@@ -38,10 +38,10 @@ def scan_of(number: int) -> dict[str, object]:
             "row": row + 5 * number,
             "column": column,
             "z_mm": -200.0 + 4 * (number % 3),
-            "radius_mm": 5.0 + (number * 3 + place) % 6,
-            "texture": (5.0, 4.0, 2.0)[(number + place) % 3],
+            "radius_mm": 5.0 + (number * 3 + position) % 6,
+            "texture": (5.0, 4.0, 2.0)[(number + position) % 3],
         }
-        for place, (row, column) in enumerate(PLACES)
+        for position, (row, column) in enumerate(POSITIONS)
     ]
     return {
         "patient_id": patient_id,
@@ -87,7 +87,7 @@ def failed(arrays, masks) -> set[str]:
 
 
 def test_every_nodule_became_a_cube(cubes):
-    assert len(cubes) == 4 * len(PLACES), "four scans"
+    assert len(cubes) == 4 * len(POSITIONS), "four scans"
     assert cubes.data_kind == "phantom"
 
 
@@ -135,23 +135,23 @@ def test_agreement_with_the_true_surface_falls_with_every_control(arrays):
         return np.mean([dice(*pair) for pair in zip(masks, arrays["latent"], strict=True)])
 
     masks = arrays["consensus"]
-    in_place = agreement(masks)
-    assert in_place > 0.8
+    aligned = agreement(masks)
+    assert aligned > 0.8
     for axis in range(3):
-        assert agreement([shifted(mask, axis, shift_vox=1) for mask in masks]) < in_place - 0.02
-        assert agreement([np.flip(mask, axis) for mask in masks]) < in_place - 0.02
-    assert agreement(masks[1:] + masks[:1]) < in_place - 0.2
+        assert agreement([shifted(mask, axis, shift_vox=1) for mask in masks]) < aligned - 0.02
+        assert agreement([np.flip(mask, axis) for mask in masks]) < aligned - 0.02
+    assert agreement(masks[1:] + masks[:1]) < aligned - 0.2
 
 
 def test_masks_of_a_series_with_reversed_axes_fit_better_than_their_mirror_images(cubes, arrays):
     # Patient 0291's rows and columns are reversed: without flipping, its masks would be mirrored.
-    turned = np.flatnonzero(cubes.patient_id == "LIDC-IDRI-0291")
-    assert len(turned) == len(PLACES)
-    for index in turned:
+    rotated = np.flatnonzero(cubes.patient_id == "LIDC-IDRI-0291")
+    assert len(rotated) == len(POSITIONS)
+    for index in rotated:
         image = arrays["images"][index]
         mask = arrays["consensus"][index]
-        in_place = alignment_score(image, mask)
-        assert in_place > alignment_score(image, np.flip(mask, (1, 2))) > 0
+        aligned = alignment_score(image, mask)
+        assert aligned > alignment_score(image, np.flip(mask, (1, 2))) > 0
 
 
 def test_too_few_nodules_are_not_judged(arrays):
@@ -173,7 +173,7 @@ def test_the_alignment_score_is_the_masks_contrast_and_nan_without_voxels():
 
 def test_the_peak_of_a_parabola_is_found():
     """The values are at the shifts -2 to 2. If they only fall, the peak is at the first."""
-    for place in (-0.4, 0.0, 0.25):
-        values = [-((shift - place) ** 2) for shift in (-2, -1, 0, 1, 2)]
-        np.testing.assert_allclose(peak_offset(values), place, atol=1e-12)
+    for position in (-0.4, 0.0, 0.25):
+        values = [-((shift - position) ** 2) for shift in (-2, -1, 0, 1, 2)]
+        np.testing.assert_allclose(peak_offset(values), position, atol=1e-12)
     assert peak_offset([5, 4, 3, 2, 1]) == -2.0

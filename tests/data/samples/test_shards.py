@@ -138,7 +138,7 @@ def test_samples_of_any_kind_and_size_are_read_as_they_were_written(
     assert len(stored) == len(samples)
     assert stored.shape_vox == largest
     for index, sample in enumerate(samples):
-        # Cut-out samples are flipped by the writer, and whole images turned before it.
+        # Cut-out samples are flipped by the writer, and whole images reoriented before it.
         flips = sample.geometry.canonical_flips() if is_size_given else (False,) * 3
         assert_same_arrays(stored, index, sample, flips)
         assert np.array_equal(
@@ -206,12 +206,12 @@ def test_an_empty_shard_is_valid(tmp_path):
 def bright_sample(name, shape):
     """Return a sample with an image of 1 to 99, in a grid of 1 mm that begins at 0.
 
-    Its label `places` is a box around its first voxel.
+    Its label `locations` is a box around its first voxel.
     """
     image = np.random.default_rng(len(name)).integers(1, 100, (1, *shape)).astype(np.int16)
     geometry = Geometry.regular(shape, (1, 1, 1))
-    places = np.array([[0, 0, 0, 1, 1, 1.0]])
-    return Sample(name, name, image, geometry=geometry, labels={"places": places})
+    locations = np.array([[0, 0, 0, 1, 1, 1.0]])
+    return Sample(name, name, image, geometry=geometry, labels={"places": locations})
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from quorum.images.sparse_masks import (
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
 SHAPE = (24, 40, 40)
-UNDRAWN = 9
+UNLABELLED = 9
 Z, Y, X = np.indices(SHAPE)
 RADIUS = np.sqrt((Z - 12) ** 2 + (Y - 20) ** 2 + (X - 20) ** 2)
 BALL = RADIUS < 9
@@ -27,7 +27,7 @@ BALL = RADIUS < 9
 
 def scribbles() -> np.ndarray:
     """Return a line through the ball in every third slice, and a ring of background around it."""
-    labels = np.full(SHAPE, UNDRAWN, np.uint8)
+    labels = np.full(SHAPE, UNLABELLED, np.uint8)
     labels[(Z % 3 == 0) & (Y == 21) & (RADIUS < 8)] = 1
     labels[(Z % 3 == 0) & (np.abs(RADIUS - 11) < 0.5)] = 0
     return labels
@@ -50,51 +50,51 @@ def make(folder, masks, **settings):
     ("labels", "expected"),
     [
         (scribbles(), True),
-        (every_fourth_slice(UNDRAWN), True),
-        (np.where(scribbles() == 0, 0, UNDRAWN), True),
-        (np.where(RADIUS < 12, BALL, UNDRAWN), False),
-        (np.where(RADIUS < 12, 0, UNDRAWN), False),
-        (np.where(np.abs(RADIUS - 9) < 0.6, UNDRAWN, BALL), False),
+        (every_fourth_slice(UNLABELLED), True),
+        (np.where(scribbles() == 0, 0, UNLABELLED), True),
+        (np.where(RADIUS < 12, BALL, UNLABELLED), False),
+        (np.where(RADIUS < 12, 0, UNLABELLED), False),
+        (np.where(np.abs(RADIUS - 9) < 0.6, UNLABELLED, BALL), False),
     ],
     ids=["scribbles", "slices", "empty scribbles", "field of view", "empty field of view", "rim"],
 )
 def test_masks_are_sparse_if_they_leave_the_outline_open(labels, expected):
-    assert is_sparse(labels == 1, labels == UNDRAWN) == expected
+    assert is_sparse(labels == 1, labels == UNLABELLED) == expected
 
 
-@pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNDRAWN)])
-def test_coarser_voxels_keep_what_was_drawn_and_invent_nothing(tmp_path, labels):
-    samples = make(tmp_path, [labels], ignore=UNDRAWN, spacing_mm=(2, 2, 2))
+@pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNLABELLED)])
+def test_coarser_voxels_keep_what_was_labelled_and_invent_nothing(tmp_path, labels):
+    samples = make(tmp_path, [labels], ignore=UNLABELLED, spacing_mm=(2, 2, 2))
     assert samples.is_sparse.tolist() == [True]
-    stored = np.where(samples.coverage(0), samples.readers(0)[0], UNDRAWN)
+    stored = np.where(samples.coverage(0), samples.readers(0)[0], UNLABELLED)
     # The eight old voxels of each new one are along the axes 1, 3 and 5.
     blocks = labels.reshape(12, 2, 20, 2, 20, 2)
-    is_undrawn = (blocks == UNDRAWN).all(axis=(1, 3, 5))
+    is_unlabelled = (blocks == UNLABELLED).all(axis=(1, 3, 5))
     is_kept = (blocks == stored[:, None, :, None, :, None]).any(axis=(1, 3, 5))
     # Outside the ball, there are dots of background.
     near = BALL.reshape(blocks.shape).any(axis=(1, 3, 5))
-    assert np.array_equal((stored == UNDRAWN)[near], is_undrawn[near])
+    assert np.array_equal((stored == UNLABELLED)[near], is_unlabelled[near])
     assert is_kept[near].all()
-    assert is_kept[~is_undrawn].all()
+    assert is_kept[~is_unlabelled].all()
 
 
 def test_dots_of_background_are_few_and_far_from_the_structure(tmp_path):
     labels = scribbles()
-    samples = make(tmp_path, [labels], ignore=UNDRAWN)
-    is_drawn = labels != UNDRAWN
-    is_dot = (samples.coverage(0) > 0) & ~is_drawn
-    assert 0.4 < is_dot.sum() / is_drawn.sum() <= 0.5
+    samples = make(tmp_path, [labels], ignore=UNLABELLED)
+    is_labelled = labels != UNLABELLED
+    is_dot = (samples.coverage(0) > 0) & ~is_labelled
+    assert 0.4 < is_dot.sum() / is_labelled.sum() <= 0.5
     assert RADIUS[is_dot].min() > 9
-    assert not is_dot[~is_drawn.any(axis=(1, 2))].any(), "a slice without strokes stays unknown"
+    assert not is_dot[~is_labelled.any(axis=(1, 2))].any(), "a slice without strokes stays unknown"
     assert not samples.readers(0)[0][is_dot].any()
 
 
-@pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNDRAWN)])
+@pytest.mark.parametrize("labels", [scribbles(), every_fourth_slice(UNLABELLED)])
 def test_the_fingerprint_sees_the_structure_and_not_the_strokes(tmp_path, labels):
     save_pairs(tmp_path / "data", [labels, BALL.astype(np.uint8)], noisy_ball)
     # With check_samples, which takes the fingerprint of both together.
     samples, _ = make_data_set(
-        tmp_path / "out", kind="folder", root=tmp_path / "data", ignore=UNDRAWN
+        tmp_path / "out", kind="folder", root=tmp_path / "data", ignore=UNLABELLED
     )
     sparse, full = (extract_fingerprint(samples, [index], (0, 1)) for index in range(2))
     assert sparse.has_sparse_masks
@@ -104,7 +104,7 @@ def test_the_fingerprint_sees_the_structure_and_not_the_strokes(tmp_path, labels
     assert ratios.min() > 0.5
 
 
-def test_empty_slices_between_drawn_ones_stop_the_run_until_they_are_explained(tmp_path):
+def test_empty_slices_between_labelled_ones_stop_the_run_until_they_are_explained(tmp_path):
     masks = [every_fourth_slice(0), BALL.astype(np.uint8)]
     with pytest.raises(InputError, match="empty_slices: not_drawn"):
         make(tmp_path, masks)
@@ -125,18 +125,18 @@ def test_scribbles_without_a_declared_label_are_offered_the_line_that_ignores_it
 
 @pytest.mark.parametrize(
     "labels",
-    [np.where(X < 2, UNDRAWN, every_fourth_slice(0)), BALL & (Z % 6 < 2)],
+    [np.where(X < 2, UNLABELLED, every_fourth_slice(0)), BALL & (Z % 6 < 2)],
     ids=["beside an ignored margin", "in pairs"],
 )
 def test_other_ways_of_skipping_slices_stop_the_run_too(tmp_path, labels):
     save_pairs(tmp_path, [labels.astype(np.uint8)], noisy_ball)
     with pytest.raises(InputError, match="empty_slices: not_drawn"):
-        describe_folder(tmp_path, FolderSettings(ignore=UNDRAWN))
+        describe_folder(tmp_path, FolderSettings(ignore=UNLABELLED))
 
 
 def test_an_undeclared_label_on_whole_slices_is_offered_the_line_that_ignores_it(tmp_path):
-    # The first slice is drawn, so the corners differ.
-    labels = np.where(Z % 4 == 0, BALL, UNDRAWN).astype(np.uint8)
+    # The first slice is labelled, so the corners differ.
+    labels = np.where(Z % 4 == 0, BALL, UNLABELLED).astype(np.uint8)
     save_pairs(tmp_path, [labels, BALL.astype(np.uint8)], noisy_ball)
     follow_advice(tmp_path, "9 fills whole slices")
     assert describe_folder(tmp_path).sparse_cases == {"c0"}
@@ -167,7 +167,7 @@ def test_one_slice_of_most_volumes_is_warned_of(tmp_path, others):
     masks = [BALL & (Z == 12)] * 2 + others
     save_pairs(tmp_path, [mask.astype(np.uint8) for mask in masks], noisy_ball)
     (warning,) = describe_folder(tmp_path).warnings
-    assert "one slice of each volume" in warning
+    assert "one slice per volume" in warning
 
 
 def test_a_single_case_that_skips_slices_is_named(tmp_path):
@@ -187,14 +187,14 @@ def test_one_sparse_structure_is_enough_and_a_single_slice_is_named(tmp_path):
     assert warning.endswith("such as c1")
 
 
-def test_only_fully_drawn_patients_are_held_out(tmp_path):
+def test_only_fully_labelled_patients_are_held_out(tmp_path):
     root = tmp_path / "data"
     save_pairs(root, [scribbles()] * 2 + [BALL.astype(np.uint8)] * 3, noisy_ball)
-    list_data_set(tmp_path / "out", kind="folder", root=root, ignore=UNDRAWN, joins_copies=False)
+    list_data_set(tmp_path / "out", kind="folder", root=root, ignore=UNLABELLED, joins_copies=False)
     parts = split(tmp_path / "out", num_folds=3)
     assert parts[["c0", "c1"]].tolist() == ["train", "train"]
     assert sorted(parts[["c2", "c3", "c4"]]) == ["fold0", "fold1", "fold2"]
-    with pytest.raises(InputError, match="no fully drawn case"):
+    with pytest.raises(InputError, match="no fully labelled case"):
         split(tmp_path / "out", num_folds=4)
 
 
@@ -205,7 +205,7 @@ def test_sparse_masks_do_not_count_towards_a_scored_first_run(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("quorum.data.datasets.folder.study._MIN_PATIENTS_TO_HOLD_OUT", 2)
     save_pairs(tmp_path / "data", [labels.astype(np.uint8)] * 2, noisy_ball)
-    source = FolderSource(kind="folder", root=str(tmp_path / "data"), ignore=UNDRAWN)
+    source = FolderSource(kind="folder", root=str(tmp_path / "data"), ignore=UNLABELLED)
     assert source.study_defaults().get("run_folds") == run_folds
 
 
@@ -233,7 +233,7 @@ def test_separate_structures_are_no_skipped_slices(mask):
     assert skipped_slices(Mask.of(mask)) is None
 
 
-def test_a_scribble_confirms_the_predicted_pieces_that_it_touches():
-    stray = (Z < 2) & (X < 5)
-    confirmed = with_touched_components(Mask.of(scribbles() == 1), Mask.of(BALL | stray))
+def test_a_scribble_confirms_the_predicted_components_that_it_touches():
+    false_positive = (Z < 2) & (X < 5)
+    confirmed = with_touched_components(Mask.of(scribbles() == 1), Mask.of(BALL | false_positive))
     assert np.array_equal(confirmed.to_array(), BALL)

@@ -99,7 +99,7 @@ def test_a_test_set_of_patients_who_were_trained_on_is_refused(tmp_path):
         split(tmp_path, cases(range(20)), test_fraction=0.2)
 
 
-@pytest.mark.parametrize("link", [{"copy_group": 0}, {"patient_id": "both"}])
+@pytest.mark.parametrize("link", [{"duplicate_group": 0}, {"patient_id": "both"}])
 def test_a_link_between_parts_stops_for_the_test_set_and_warns_for_folds(tmp_path, caplog, link):
     first = split(tmp_path, cases(range(20)))
 

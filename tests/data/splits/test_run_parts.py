@@ -28,7 +28,7 @@ def test_the_order_of_shards_changes_no_order_of_samples(cohort):
     assert sample_ids(cohort.shards) == sample_ids(cohort.shards[::-1])
 
 
-def test_the_key_for_pseudonyms_changes_neither_batches_nor_drawn_patients(cohort, tmp_path):
+def test_the_key_for_pseudonyms_changes_neither_batches_nor_sampled_patients(cohort, tmp_path):
     def orders(key_name):
         rename = np.vectorize(Pseudonyms(tmp_path / key_name).of)
         splits = read_table(cohort.splits, "splits")

@@ -84,6 +84,22 @@ def test_a_truncated_lossless_frame_is_refused_despite_its_end_marker(dtype, bit
         _decode(data[:-num_lost_bytes] + end_marker, uid.JPEGLossless, pixels, bits)
 
 
+@pytest.mark.parametrize(
+    ("syntax", "dtype", "bits"),
+    [(uid.JPEGBaseline8Bit, np.uint8, 8), (uid.JPEGExtended12Bit, np.uint16, 12)],
+)
+@pytest.mark.parametrize("num_lost_bytes", [100, 400])
+def test_a_truncated_lossy_frame_is_refused_despite_its_end_marker(
+    syntax, dtype, bits, num_lost_bytes
+):
+    pixels = np.random.default_rng(0).integers(0, 2**bits, RAMP.shape, dtype)
+    frame = bytes(_jpeg(pixels, bitspersample=bits))
+    assert np.abs(_decode(frame, syntax, pixels, bits).astype(int) - pixels).max() <= 2
+    data, end_marker = frame[:-2], frame[-2:]
+    with pytest.raises(RuntimeError, match="truncated"):
+        _decode(data[:-num_lost_bytes] + end_marker, syntax, pixels, bits)
+
+
 def test_a_frame_of_another_shape_is_refused():
     with pytest.raises(RuntimeError, match="the header says"):
         _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, bits=16)

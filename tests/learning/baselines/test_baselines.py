@@ -174,7 +174,7 @@ def test_ellipsoid_dice_equals_the_dice_of_the_baselines_mask(seed):
         ("coverage_threshold", {"axes": WHOLE_BOX.tolist(), "factor": 1, "threshold_hu": -400}),
     ],
 )
-def test_nothing_is_drawn_where_nothing_is_covered(method, numbers):
+def test_nothing_is_predicted_where_nothing_is_covered(method, numbers):
     mask = apply_baseline(method, numbers, make_case(radius=6, box=((0, 0, 0), (20, 20, 40))))
     assert mask.any()
     assert not mask[:, 20:].any()

@@ -187,7 +187,7 @@ def test_a_step_against_the_gradient_lowers_a_networks_loss(name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["compact_unet", "strided_unet", "prob_unet"])
-def test_a_network_learns_two_nodules_by_heart(name):
+def test_a_network_overfits_two_nodules(name):
     max_steps = 400
     crop_vox = small_crop(name)
     network, num_inputs = network_for_crop(name, crop_vox)

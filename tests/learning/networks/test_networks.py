@@ -128,7 +128,7 @@ def test_a_copy_of_a_2d_network_has_weights_of_its_own():
     ("crop_vox", "strides"),
     [((1, 8, 12), [2, 2]), ((1, 8, 12), [1, 2]), ((6, 8, 12), [[1, 2, 2], 2])],
 )
-def test_the_compact_unet_takes_pictures_and_thick_slices(crop_vox, strides):
+def test_the_compact_unet_takes_2d_images_and_thick_slices(crop_vox, strides):
     config = NETWORKS.parse({"name": "compact_unet", "channels": [4, 8], "strides": strides})
     network = config.for_crop(crop_vox).build(num_inputs=3, num_outputs=2)
     assert network(torch.rand(2, 3, *crop_vox)).shape == (2, 2, *crop_vox)

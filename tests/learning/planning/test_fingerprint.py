@@ -26,7 +26,7 @@ def cube_of(side_mm):
     return measure_structures([(masks, (side_mm / 2,) * 3)], ["cube"])
 
 
-def test_a_structures_size_pieces_and_place_are_measured_in_mm():
+def test_a_structures_size_components_and_position_are_measured_in_mm():
     masks = np.zeros((3, 10, 20, 40), bool)
     masks[0, 2:6, 5:15, 0:20] = True
     masks[1, 0, 0, [0, 1, 30, 31]] = True
@@ -101,7 +101,7 @@ def test_thick_slices_stay_as_they_are():
     assert 0.5 < y_mm == x_mm < 1
 
 
-def test_pictures_of_any_size_become_equally_large_unless_their_structures_are_thin():
+def test_2d_images_of_any_size_become_equally_large_unless_their_structures_are_thin():
     shapes = [(1, 500, 600), (1, 530, 620), (1, 1070, 1350)]
     sizes = [ImageSize(shape, (1, 1, 1)) for shape in shapes]
     resolution = choose_resolution(sizes, cube_of(150), budget=1)

@@ -52,7 +52,7 @@ def plan(fingerprint, **changes):
     return complete_experiment(experiment, fingerprint)
 
 
-PICTURES = data((1, 154, 182), num_channels=3)
+IMAGES_2D = data((1, 154, 182), num_channels=3)
 VESSELS = data((1, 584, 565), structures=[structure(thickness=5, extent=530, spread=0.02)])
 THICK_SLICES = data((9, 237, 208), (10, 1.5, 1.5))
 VOLUMES = data((128, 128, 128), (2, 2, 2))
@@ -61,18 +61,18 @@ VOLUMES = data((128, 128, 128), (2, 2, 2))
 @pytest.mark.parametrize(
     ("fingerprint", "changes", "network", "dimensions", "weights"),
     [
-        (PICTURES, {}, "dinov2_segmenter", 2, DINOV2_WEIGHTS),
-        (PICTURES, CLASSES, "dinov2_classifier", 2, DINOV2_WEIGHTS),
+        (IMAGES_2D, {}, "dinov2_segmenter", 2, DINOV2_WEIGHTS),
+        (IMAGES_2D, CLASSES, "dinov2_classifier", 2, DINOV2_WEIGHTS),
         (
-            PICTURES,
+            IMAGES_2D,
             {"start_from": {"weights": "my.safetensors"}},
             "dinov2_segmenter",
             2,
             "my.safetensors",
         ),
-        (PICTURES, {"start_from": {"weights": None}}, "compact_unet", 2, None),
-        (PICTURES, CLASSES | {"start_from": {"weights": None}}, "class_map", 2, None),
-        (PICTURES.replace(num_channels=5), {}, "compact_unet", 2, None),
+        (IMAGES_2D, {"start_from": {"weights": None}}, "compact_unet", 2, None),
+        (IMAGES_2D, CLASSES | {"start_from": {"weights": None}}, "class_map", 2, None),
+        (IMAGES_2D.replace(num_channels=5), {}, "compact_unet", 2, None),
         (data((1, 28, 28)), CLASSES, "class_map", 2, None),
         (VESSELS, {}, "compact_unet", 2, None),
         (THICK_SLICES, {}, "compact_unet", 2, None),
@@ -104,7 +104,7 @@ def test_few_or_sparse_labels_get_strong_augmentation_and_only_mr_a_bias_field()
         assert few.bias_field.probability > 0
     for other in (planned(3, is_mr=False), planned(20), planned(3, max_steps=50)):
         assert other.intensity.max_scale <= 0.2
-        assert other.occasional_augmentations() == [other.rotation, other.scaling]
+        assert other.random_transforms() == [other.rotation, other.scaling]
     angles_deg = [planned(count, flip_axes=[]).rotation.max_angle_deg[0] for count in (3, 20)]
     assert angles_deg == [30, 15]
 
@@ -130,7 +130,7 @@ def test_every_setting_is_chosen_once_with_a_reason_and_the_file_reads_back():
     assert again.to_dict() == experiment.to_dict()
 
 
-@pytest.mark.parametrize("fingerprint", [PICTURES, VESSELS, THICK_SLICES, VOLUMES])
+@pytest.mark.parametrize("fingerprint", [IMAGES_2D, VESSELS, THICK_SLICES, VOLUMES])
 @pytest.mark.parametrize("budget", [1, 6])
 def test_a_plan_spends_its_budget(fingerprint, budget):
     work = plan(fingerprint, budget=budget).plan.work_tflop * 1e12
@@ -150,8 +150,8 @@ def test_a_few_small_images_get_fewer_steps_than_the_budget_affords():
 
 
 def test_given_settings_win_and_the_others_follow_them():
-    given = {"crop_vox": [12, 32, 32], "max_steps": 80, "optimizer": {"name": "sgd"}}
-    settings = plan(VOLUMES, **given).settings
+    user_settings = {"crop_vox": [12, 32, 32], "max_steps": 80, "optimizer": {"name": "sgd"}}
+    settings = plan(VOLUMES, **user_settings).settings
     assert (settings.train_crop_vox, settings.max_steps) == ((12, 32, 32), 80)
     assert (settings.optimizer.name, settings.optimizer.learning_rate) == ("sgd", 0.01)
     assert settings.network.crop_divisors() == (2, 8, 8)
@@ -237,16 +237,16 @@ def plan_for_three_structures(num_cases, **changes):
         structure("lesion").replace(offset_spread=(0, 0.15, 0.15)),
         structure("vessels", thickness=2, spread=0.03).replace(share_in_one_piece=0.2),
     ]
-    structures = [one.replace(num_cases=num_cases) for one in structures]
+    structures = [measured.replace(num_cases=num_cases) for measured in structures]
     return plan(data((1, 64, 64), structures=structures), **changes)
 
 
-def test_with_enough_cases_no_piece_is_removed_unless_predictions_gain_from_it():
+def test_with_enough_cases_no_component_is_removed_unless_predictions_gain_from_it():
     settings = plan_for_three_structures(num_cases=40).settings
     assert settings.largest_component == ()
     assert settings.try_largest_component == ("liver", "lesion")
-    given = plan_for_three_structures(num_cases=40, largest_component=[]).settings
-    assert given.try_largest_component == ()
+    user_settings = plan_for_three_structures(num_cases=40, largest_component=[]).settings
+    assert user_settings.try_largest_component == ()
 
 
 @pytest.mark.parametrize(("num_cases", "organs"), [(6, ("liver",)), (1, ())])

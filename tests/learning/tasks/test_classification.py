@@ -169,9 +169,9 @@ def test_three_classes_exclude_each_other(runs, tmp_path):
     np.testing.assert_allclose(by_sample.astype(float), 1, atol=1e-6)
     summary = tables["classifier_summary"]
     assert set(summary["class"]) == {"all", "small", "middle", "large"}
-    is_right = scores.loc[scores["is_called"], "is_true"]
+    is_correct = scores.loc[scores["is_called"], "is_true"]
     overall_accuracy = summary["value"].iloc[0]  # the row of the class `all` comes first
-    assert overall_accuracy == pytest.approx(is_right.mean())
+    assert overall_accuracy == pytest.approx(is_correct.mean())
     # Each of the eight held-out nodules is counted once.
     assert tables["classifier_confusion"]["num_scores"].sum() == 8
 

@@ -78,8 +78,10 @@ def test_more_nodules_than_the_second_stage_classifies_fill_the_list_of_candidat
     grid = whole_geometry(geometry, 2)
     scan = open_cube(tmp_path / "lung.nii.gz")
 
-    found = finder.search_region(load_models().detection, scan, np.ones(grid.shape, bool), grid)
+    detections = finder.search_region(
+        load_models().detection, scan, np.ones(grid.shape, bool), grid
+    )
 
-    assert len(found) == MAX_CANDIDATES
-    centers_mm = np.array([candidate.center_lps_mm for candidate in found])
+    assert len(detections) == MAX_CANDIDATES
+    centers_mm = np.array([candidate.center_lps_mm for candidate in detections])
     np.testing.assert_allclose(centers_mm % period_mm, period_mm / 2, atol=1)

@@ -28,9 +28,9 @@ def test_a_finding_in_one_percent_of_the_images_is_predicted():
     model, logits = fit_calibrated(noisy_features(labels, 1.5, 0), labels, folds, 2, penalty=100)
     threshold = choose_threshold(expit(logits[:, 0]), labels)
     new_labels = np.arange(400) % 2
-    is_called = expit(model.apply(noisy_features(new_labels, 1.5, 1))[:, 0]) >= threshold
-    assert is_called[new_labels == 1].mean() > 0.7
-    assert is_called[new_labels == 0].mean() < 0.2
+    is_predicted = expit(model.apply(noisy_features(new_labels, 1.5, 1))[:, 0]) >= threshold
+    assert is_predicted[new_labels == 1].mean() > 0.7
+    assert is_predicted[new_labels == 0].mean() < 0.2
 
 
 def test_calibration_takes_the_confidence_from_a_model_that_has_overfitted_noise():

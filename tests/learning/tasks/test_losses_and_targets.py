@@ -33,7 +33,7 @@ def test_each_kind_of_target_from_four_readers_masks():
             name,
             readers,
             present=torch.tensor([present]),
-            drawn_reader=torch.tensor([2]),  # counted from 0
+            sampled_reader=torch.tensor([2]),  # counted from 0
             staple=readers.half() / 15,
         )
 
@@ -57,7 +57,7 @@ def test_the_head_of_an_absent_reader_gets_no_gradient():
     generator = torch.Generator().manual_seed(0)
     readers = torch.randint(0, 8, (2, 4, 6, 6), dtype=torch.uint8, generator=generator)
     target, has_reader = make_targets(
-        "per_reader", readers, present=torch.tensor([0b1111, 0b0111]), drawn_reader=torch.zeros(2)
+        "per_reader", readers, present=torch.tensor([0b1111, 0b0111]), sampled_reader=torch.zeros(2)
     )
     logits = torch.randn(target.shape, generator=generator).requires_grad_()
     total_loss(DEFAULT_LOSSES, logits, target, has_reader.expand_as(target)).backward()
@@ -200,7 +200,7 @@ def test_each_named_reader_has_a_head(num_readers):
         "per_reader",
         only_the_last,
         present=everybody,
-        drawn_reader=torch.zeros(1),
+        sampled_reader=torch.zeros(1),
         num_readers=num_readers,
     )
     assert targets.values.flatten().tolist() == [0] * (num_readers - 1) + [1]

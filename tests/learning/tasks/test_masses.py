@@ -33,7 +33,7 @@ def lung_beside_a_wall() -> Background:
 
 def synthetic_arrays(steps: Steps, number: int) -> dict[str, torch.Tensor]:
     """Return the arrays of the crops that are synthesized for a step's only batch."""
-    ((crops, _draw),) = steps[number].draws
+    ((crops, _spec),) = steps[number].specs
     return crops.arrays
 
 
@@ -45,7 +45,7 @@ def test_masses_are_soft_tissue_and_some_crops_have_none():
         )
         for seed in range(20)
     ]
-    in_masses_hu = torch.cat([each.image_hu[each.mass_share > 0.99] for each in examples])
+    in_masses_hu = torch.cat([crop.image_hu[crop.mass_share > 0.99] for crop in examples])
     assert -60 < in_masses_hu.median() < 110
     num_without_mass = sum(not example.mass_share.any() for example in examples)
     assert 0 < num_without_mass < len(examples)

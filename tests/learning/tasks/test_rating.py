@@ -14,7 +14,7 @@ from quorum.core.errors import InputError
 from quorum.learning.tasks.rating.calibration import KnownNodules
 from quorum.learning.tasks.rating.measures import _aurocs_for_other_readers, by_diagnosis, summarize
 from quorum.learning.tasks.rating.ordinal import shares_over
-from quorum.learning.tasks.rating.scores import drawn_diameters
+from quorum.learning.tasks.rating.scores import reader_diameters
 from quorum.screening.measurements.similar_nodules import most_similar
 
 
@@ -178,7 +178,7 @@ def test_a_diameter_is_the_longest_line_in_a_slice_of_a_readers_mask():
     readers[:, 1, 4:10, 5:13] |= 0b01
     readers[1, 2, 3:15, 6] |= 0b10
     readers[1, 4, 2, 2] |= 0b10
-    diameters_mm = drawn_diameters(readers, spacing_mm=2.0)
+    diameters_mm = reader_diameters(readers, spacing_mm=2.0)
     assert diameters_mm[:, 2:].max() == 0, "there are no further readers"
     np.testing.assert_allclose(diameters_mm[:, 0], 2 * (np.hypot(5, 7) + 1), rtol=0.002)
     assert diameters_mm[:, 1].tolist() == [0, 2 * 12]

@@ -45,7 +45,7 @@ def test_flip_sets_are_all_combinations_of_the_axes():
     ]
 
 
-def test_flips_are_turned_back():
+def test_flips_are_undone():
     """The network returns its input, so averaging over flips must change nothing."""
     flips = flip_sets(["y", "x"])
     hu = np.random.default_rng(0).integers(-900, 300, (1, *CUBE))

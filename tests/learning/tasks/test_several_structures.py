@@ -9,7 +9,7 @@ import torch
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
-from quorum.data.samples.grid import PLACES, marked_places
+from quorum.data.samples.grid import FOREGROUND_LOCATIONS, foreground_locations
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import open_shards
@@ -35,7 +35,7 @@ def discs(folder, columns, num_readers=1, shape=SHAPE):
     y, x = np.mgrid[: shape[1], : shape[2]]
     path = folder / "shard.h5"
     with ShardWriter(
-        path, spacing_mm=(1, 1, 1), structures=names, fields=(PLACES,), legend=legend
+        path, spacing_mm=(1, 1, 1), structures=names, fields=(FOREGROUND_LOCATIONS,), legend=legend
     ) as writer:
         for case in range(NUM_CASES):
             rng = np.random.default_rng(case)
@@ -50,7 +50,7 @@ def discs(folder, columns, num_readers=1, shape=SHAPE):
                 masks=masks,
                 num_readers=num_readers,
                 geometry=Geometry.regular(shape, (1, 1, 1)),
-                labels={"places": marked_places(masks)},
+                labels={"places": foreground_locations(masks)},
             )
             writer.add(sample)
     return open_shards(path)
@@ -86,9 +86,13 @@ def test_a_mirrored_pair_is_learned_with_the_planned_augmentation(tmp_path):
     model = train(task, data).model
     segmenter = WholeImageSegmenter([model], samples)
     for index in HELD_OUT:
-        found = segmenter.segment(index).masks.to_readers() > 0
+        predicted = segmenter.segment(index).masks.to_readers() > 0
         truth = samples.readers(index) > 0
-        dice = 2 * (found & truth).sum((1, 2, 3)) / (found.sum((1, 2, 3)) + truth.sum((1, 2, 3)))
+        dice = (
+            2
+            * (predicted & truth).sum((1, 2, 3))
+            / (predicted.sum((1, 2, 3)) + truth.sum((1, 2, 3)))
+        )
         assert dice.min() > 0.85
 
 

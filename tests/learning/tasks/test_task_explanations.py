@@ -26,7 +26,7 @@ def test_a_classifier_is_explained_with_its_sanity_check(classifier, tmp_path):
     assert maps.methods == ["grad_cam", "cam", "occlusion"]
     assert len(maps.sample_id) == 2, "`explain` asks for two nodules"
     margin = (SHAPE[0] - CROP[0]) // 2
-    for label, values in maps.of_nodule(maps.sample_id[0]):
+    for label, values in maps.of_sample(maps.sample_id[0]):
         assert values.shape == SHAPE, label
         assert 0 <= values.min() <= values.max() <= 1, label
         assert values[:margin].max() == 0, f"{label}: outside of the crop"

@@ -5,11 +5,11 @@ import pytest
 import torch
 from model_factory import make_images, tiny_run_spec
 
-from quorum.data.samples.grid import PLACES_PER_STRUCTURE
+from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
 from quorum.data.samples.shards import open_shards
 from quorum.learning.tasks.segmentation.calibration import calibrate_whole_images
 from quorum.learning.tasks.segmentation.whole_images import oversample_foreground
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.store import MemoryStore, load_store
 
 
@@ -36,19 +36,19 @@ def test_each_structure_has_a_threshold_of_its_own(store):
 
 def test_at_least_a_third_of_the_crops_lies_on_the_foreground_and_others_stay_random(store):
     crop_vox = np.array([4, 8, 8])
-    draw = plain_draw(sample=[0] * 60, start=[[-1, -1, -1]] * 60)
-    oversample_foreground(draw, store, crop_vox, np.random.default_rng([0]))
-    moved = draw.start[(draw.start >= 0).all(1)].numpy()
+    spec = fixed_spec(sample=[0] * 60, start=[[-1, -1, -1]] * 60)
+    oversample_foreground(spec, store, crop_vox, np.random.default_rng([0]))
+    moved = spec.start[(spec.start >= 0).all(1)].numpy()
     assert 20 < len(moved) < 40, "two structures get more crops than one"
     for start in moved:
         assert store.readers[0, :, *map(slice, start, start + crop_vox)].any()
 
 
 def test_a_rare_structure_is_preferred_in_the_sample_that_has_it():
-    locations = torch.full((10, 2, PLACES_PER_STRUCTURE, 6), torch.nan)
+    locations = torch.full((10, 2, LOCATIONS_PER_STRUCTURE, 6), torch.nan)
     locations[:, 0] = 10
     locations[0, 1] = 50
     store = MemoryStore(list("abcdefghij"), {}, {"places": locations.flatten(1, 2)}, (60, 60, 60))
-    draw = plain_draw(sample=[0] * 400, start=[[0, 0, 0]] * 400)
-    oversample_foreground(draw, store, (1, 1, 1), np.random.default_rng(0))
-    assert (draw.start == 50).sum() > 5 * (draw.start == 10).sum() > 0
+    spec = fixed_spec(sample=[0] * 400, start=[[0, 0, 0]] * 400)
+    oversample_foreground(spec, store, (1, 1, 1), np.random.default_rng(0))
+    assert (spec.start == 50).sum() > 5 * (spec.start == 10).sum() > 0

@@ -14,7 +14,7 @@ from quorum.config.augmentation import (
     ChannelContrastConfig,
     ChannelDropoutConfig,
     GammaConfig,
-    OccasionalConfig,
+    RandomTransformConfig,
     RotationConfig,
 )
 from quorum.core.errors import InputError
@@ -24,12 +24,12 @@ from quorum.learning.training.augmentation import (
     apply_bias_field,
     blur,
     correct_gamma,
-    draw_changes,
-    draw_matrices,
-    draw_occasional,
     lower_resolution,
+    sample_changes,
+    sample_matrices,
+    sample_transforms,
 )
-from quorum.learning.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
+from quorum.learning.training.batches import BatchKey, BatchSpec, Stream, fixed_spec, random_spec
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.step_sequence import Steps
 from quorum.learning.training.store import MemoryStore, Store, StreamedStore, load_store
@@ -48,23 +48,23 @@ def random_store(shape_vox: tuple[int, int, int]) -> Store:
     return made_store(readers, rng.integers(-1000, 400, (1, *shape_vox)), num_readers=4)
 
 
-def draw_for(store: Store, spacing_mm: tuple[float, float, float], **changes) -> Draw:
-    """Return a random draw of `NUM_CROPS` crops, each of the store's whole first sample."""
+def spec_for(store: Store, spacing_mm: tuple[float, float, float], **changes) -> BatchSpec:
+    """Return a random batch spec of `NUM_CROPS` crops, each of the store's whole first sample."""
     settings = tiny_settings(crop_vox=list(store.shape_vox), **changes)
-    return random_draw(
+    return random_spec(
         store, np.zeros(NUM_CROPS, np.int64), settings, BatchKey(seed=0, number=0), spacing_mm
     )
 
 
-def drawn(changes, argument: str) -> np.ndarray:
+def sampled_values(changes, argument: str) -> np.ndarray:
     """Return an argument of those changes of the images that have it."""
     arguments = (change.keywords for _, change in changes)
-    return np.array([each[argument] for each in arguments if argument in each])
+    return np.array([keywords[argument] for keywords in arguments if argument in keywords])
 
 
 def test_a_quarter_turn_moves_the_image_and_every_readers_mask():
     store = random_store((4, 10, 10))
-    plain = plain_draw(sample=[0], start=[[0, 2, 2]])
+    plain = fixed_spec(sample=[0], start=[[0, 2, 2]])
     quarter_turn = torch.tensor([[[1.0, 0, 0], [0, 0, 1], [0, -1, 0]]])
     before = crop_batch(store, plain, (4, 6, 6), tiny_settings())
     after = crop_batch(store, replace(plain, affine=quarter_turn), (4, 6, 6), tiny_settings())
@@ -74,16 +74,16 @@ def test_a_quarter_turn_moves_the_image_and_every_readers_mask():
 
 def test_a_wider_view_shows_the_surroundings_and_nothing_beyond_the_sample_counts():
     store = random_store((1, 9, 9))
-    draw = plain_draw(sample=[0], start=[[0, 1, 1]])
+    spec = fixed_spec(sample=[0], start=[[0, 1, 1]])
     # Twice the field of view: the 7 x 7 crop spans 13 pixels, so its rim is outside the sample.
-    draw.affine = torch.diag(torch.tensor([1.0, 2, 2]))[None]
-    crops = crop_batch(store, draw, (1, 7, 7), tiny_settings())
+    spec.affine = torch.diag(torch.tensor([1.0, 2, 2]))[None]
+    crops = crop_batch(store, spec, (1, 7, 7), tiny_settings())
     every_second = store.readers[..., ::2, ::2]
     assert torch.equal(crops.labels.readers[..., 1:-1, 1:-1], every_second)
     assert crops.is_valid[..., 1:-1, 1:-1].all()
     assert crops.is_valid.sum() == every_second.numel()
 
-    coverage = crop_batch(store, draw, (1, 7, 7), tiny_settings(inputs="coverage")).inputs
+    coverage = crop_batch(store, spec, (1, 7, 7), tiny_settings(inputs="coverage")).inputs
     assert torch.equal(coverage[:, 0] > 0, crops.is_valid)
 
 
@@ -107,7 +107,7 @@ def test_soft_targets_stay_shares_of_the_readers_and_follow_the_image():
 def test_rotations_are_rigid_in_millimetres():
     spacing_mm = (2.5, 1.0, 0.9)
     grid = BatchGrid(batch_size=NUM_CROPS, crop_vox=(16, 32, 32), spacing_mm=spacing_mm)
-    rotations = draw_matrices(RotationConfig(), grid, np.random.default_rng(0))
+    rotations = sample_matrices(RotationConfig(), grid, np.random.default_rng(0))
     rotations = torch.from_numpy(rotations).float()
     offset_vox = torch.tensor([3.0, -4, 5])
     length_mm = (offset_vox * torch.tensor(spacing_mm)).norm()
@@ -124,28 +124,28 @@ def test_rotations_are_rigid_in_millimetres():
 )
 def test_slices_only_change_within_their_plane(shape_vox, spacing_mm):
     store = random_store(shape_vox)
-    draw = draw_for(store, spacing_mm, **ALWAYS)
+    spec = spec_for(store, spacing_mm, **ALWAYS)
     # The first row and column of each matrix leave z alone; y and x are mixed.
     along_z = torch.tensor([1.0, 0, 0]).expand(NUM_CROPS, 3)
-    torch.testing.assert_close(draw.affine[:, 0], along_z)
-    torch.testing.assert_close(draw.affine[:, :, 0], along_z)
-    assert (draw.affine[:, 1, 2] != 0).all()
-    assert (drawn(draw.image_changes, "sigma_vox") > 0).tolist() == [
+    torch.testing.assert_close(spec.affine[:, 0], along_z)
+    torch.testing.assert_close(spec.affine[:, :, 0], along_z)
+    assert (spec.affine[:, 1, 2] != 0).all()
+    assert (sampled_values(spec.image_changes, "sigma_vox") > 0).tolist() == [
         [False, True, True]
     ] * NUM_CROPS
-    assert (drawn(draw.image_changes, "resolution") < 1).tolist() == [
+    assert (sampled_values(spec.image_changes, "resolution") < 1).tolist() == [
         [False, True, True]
     ] * NUM_CROPS
     # The middle pixel of every slice still is in the sample.
-    assert crop_batch(store, draw, shape_vox, tiny_settings()).is_valid[..., 8, 8].all()
+    assert crop_batch(store, spec, shape_vox, tiny_settings()).is_valid[..., 8, 8].all()
 
 
 @pytest.mark.parametrize(("depth", "spacing_mm"), [(1, CUBIC_MM), (4, (5.0, 0.7, 0.7))])
 def test_deformed_slices_stay_in_their_planes(depth, spacing_mm):
     store = random_store((depth, 16, 16))
-    draw = draw_for(store, spacing_mm, elastic={"max_displacement_vox": 3.0})
+    spec = spec_for(store, spacing_mm, elastic={"max_displacement_vox": 3.0})
     # Pixels that are too far from the rim to be moved over it are all still in the sample.
-    assert crop_batch(store, draw, (depth, 16, 16), tiny_settings()).is_valid[..., 4:12, 4:12].all()
+    assert crop_batch(store, spec, (depth, 16, 16), tiny_settings()).is_valid[..., 4:12, 4:12].all()
 
 
 def test_blur_is_scipys_gaussian_filter():
@@ -174,22 +174,22 @@ def test_gamma_leaves_a_uniform_image_as_it_is():
 
 def test_crops_are_changed_as_often_as_the_settings_say():
     grid = BatchGrid(batch_size=10_000, crop_vox=(1, 8, 8), spacing_mm=CUBIC_MM)
-    _, changes = draw_occasional([GammaConfig(probability=0.4)], grid, np.random.default_rng)
-    exponents = drawn(changes, "exponent")
+    _, changes = sample_transforms([GammaConfig(probability=0.4)], grid, np.random.default_rng)
+    exponents = sampled_values(changes, "exponent")
     shares = [np.sum(exponents < 1) / 10_000, np.sum(exponents > 1) / 10_000]
-    shares.append(np.mean(drawn(changes, "sign") < 0))
+    shares.append(np.mean(sampled_values(changes, "sign") < 0))
     # Half of the 40 % lie on either side of 1. By default, a quarter are inverted.
     assert shares == pytest.approx([0.2, 0.2, 0.25], abs=0.02)
 
 
 def test_an_augmentation_leaves_the_other_choices_as_they_were():
     store = random_store((4, 8, 8))
-    only_blur = draw_for(store, CUBIC_MM, blur=ALWAYS["blur"])
-    everything = draw_for(store, CUBIC_MM, **ALWAYS)
+    only_blur = spec_for(store, CUBIC_MM, blur=ALWAYS["blur"])
+    everything = spec_for(store, CUBIC_MM, **ALWAYS)
     assert not only_blur.is_warped
-    sigmas_vox = drawn(only_blur.image_changes, "sigma_vox")
+    sigmas_vox = sampled_values(only_blur.image_changes, "sigma_vox")
     assert len(sigmas_vox) == NUM_CROPS
-    assert np.array_equal(sigmas_vox, drawn(everything.image_changes, "sigma_vox"))
+    assert np.array_equal(sigmas_vox, sampled_values(everything.image_changes, "sigma_vox"))
     assert torch.equal(only_blur.is_flipped, everything.is_flipped)
 
 
@@ -202,18 +202,20 @@ def test_a_step_is_the_same_in_memory_resumed_from_streamed_samples_and_on_a_gpu
     )
     in_memory = Steps(task, load_store(cubes, range(4)), seed=0)
     for number in range(4):
-        ((whole_store, whole_draw),) = in_memory[number].draws
-        expected = task.make_batch(whole_store, whole_draw)
+        ((whole_store, whole_spec),) = in_memory[number].specs
+        expected = task.make_batch(whole_store, whole_spec)
         resumed = Steps(task, StreamedStore(cubes, range(4)), seed=0, first=number)
-        ((store, draw),) = resumed[0].draws
-        torch.testing.assert_close(task.make_batch(store, draw), expected, rtol=0, atol=0)
+        ((store, spec),) = resumed[0].specs
+        torch.testing.assert_close(task.make_batch(store, spec), expected, rtol=0, atol=0)
         with simulated_gpu() as gpu:
-            on_gpu = [tensor.cpu() for tensor in task.make_batch(store.to(gpu), draw)]
+            on_gpu = [tensor.cpu() for tensor in task.make_batch(store.to(gpu), spec)]
         torch.testing.assert_close(on_gpu, list(expected))
 
 
 def test_no_two_augmentations_share_their_random_numbers():
-    blocks = [block for _, block in AugmentationSettings() if isinstance(block, OccasionalConfig)]
+    blocks = [
+        block for _, block in AugmentationSettings() if isinstance(block, RandomTransformConfig)
+    ]
     streams = [*Stream, *(block.stream for block in blocks)]
     assert len(set(streams)) == len(streams)
 
@@ -260,9 +262,9 @@ def test_image_and_mask_stay_aligned_when_a_whole_image_is_translated_and_zoomed
     mask[..., :3] = 1
     arrays = {"image": mask[:, None], "label_map": mask, "coverage": torch.ones_like(mask)}
     store = MemoryStore(["a"], arrays, {"coverage_box": torch.tensor([[0, 0, 0, 1, 21, 21]])})
-    draw = plain_draw([0], [[0, 0, 4]])
-    draw.affine = torch.diag(torch.tensor([1.0, 2.0, 2.0]))[None]
-    crops = crop_batch(store, draw, (1, 21, 21), tiny_settings(intensity_window=[0, 1]))
+    spec = fixed_spec([0], [[0, 0, 4]])
+    spec.affine = torch.diag(torch.tensor([1.0, 2.0, 2.0]))[None]
+    crops = crop_batch(store, spec, (1, 21, 21), tiny_settings(intensity_window=[0, 1]))
     is_labelled = crops.labels.values[crops.is_valid] > 0
     assert is_labelled.any()
     assert torch.equal(crops.inputs[:, 0][crops.is_valid] > 0, is_labelled)
@@ -270,7 +272,7 @@ def test_image_and_mask_stay_aligned_when_a_whole_image_is_translated_and_zoomed
 
 def test_each_channel_gets_a_gain_of_its_own_within_the_limit():
     config = ChannelContrastConfig(max_gain=2, max_offset=0)
-    (change,) = draw_changes(config, BatchGrid(1, (1, 1, 1), (1, 1, 1)), np.random.default_rng(0))
+    (change,) = sample_changes(config, BatchGrid(1, (1, 1, 1), (1, 1, 1)), np.random.default_rng(0))
     gains = (change(torch.full((200, 1, 1, 1), -0.5)) + 1) / 0.5
     assert 0.5 <= gains.min() < 0.55
     assert 1.8 < gains.max() <= 2
@@ -278,7 +280,7 @@ def test_each_channel_gets_a_gain_of_its_own_within_the_limit():
 
 def test_any_channel_may_take_the_place_of_the_missing_ones():
     grid = BatchGrid(30, (1, 1, 1), CUBIC_MM)
-    changes = draw_changes(ChannelDropoutConfig(missing_share=1), grid, np.random.default_rng(0))
+    changes = sample_changes(ChannelDropoutConfig(missing_share=1), grid, np.random.default_rng(0))
     image = torch.arange(3.0).view(3, 1, 1, 1)
     results = {tuple(change(image).flatten().tolist()) for change in changes}
     assert results == {(0, 0, 0), (1, 1, 1), (2, 2, 2)}

@@ -17,7 +17,7 @@ from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import open_shards
 from quorum.learning.training.augmentation import normalize
-from quorum.learning.training.batches import BatchKey, plain_draw, random_draw, sample_by_epoch
+from quorum.learning.training.batches import BatchKey, fixed_spec, random_spec, sample_by_epoch
 from quorum.learning.training.crops import check_size, crop_batch
 from quorum.learning.training.store import DEFAULT_ARRAYS, load_store
 
@@ -33,13 +33,13 @@ def store(tmp_path_factory):
     return load_store(open_shards(path), range(6), arrays=(*DEFAULT_ARRAYS, "staple"))
 
 
-def draw_of(store, settings, number, *, seed=0, rank=0, world_size=1):
+def spec_of(store, settings, number, *, seed=0, rank=0, world_size=1):
     """Return the random choices of the batch with this number: its samples, crops and readers."""
     key = BatchKey(seed, number, rank, world_size)
-    return random_draw(store, sample_by_epoch(store, settings.batch_size, key), settings, key)
+    return random_spec(store, sample_by_epoch(store, settings.batch_size, key), settings, key)
 
 
-def is_same_draw(first, second) -> bool:
+def is_same_spec(first, second) -> bool:
     pairs = zip(astuple(first), astuple(second), strict=True)
     return all(torch.equal(torch.as_tensor(a), torch.as_tensor(b)) for a, b in pairs)
 
@@ -57,26 +57,26 @@ def tensors_of(crops) -> list[torch.Tensor]:
 @given(st.integers(0, 10**6), st.integers(0, 10**7))
 def test_a_draw_is_a_function_of_seed_number_and_rank(store, seed, number):
     settings = tiny_settings(max_hidden_end_slices=2)
-    draw = draw_of(store, settings, number, seed=seed)
-    assert is_same_draw(draw, draw_of(store, settings, number, seed=seed))
+    spec = spec_of(store, settings, number, seed=seed)
+    assert is_same_spec(spec, spec_of(store, settings, number, seed=seed))
     others = [
-        draw_of(store, settings, number, seed=seed + 1),
-        draw_of(store, settings, number + 1, seed=seed),
-        draw_of(store, settings, number, seed=seed, rank=1, world_size=2),
+        spec_of(store, settings, number, seed=seed + 1),
+        spec_of(store, settings, number + 1, seed=seed),
+        spec_of(store, settings, number, seed=seed, rank=1, world_size=2),
     ]
-    assert not any(is_same_draw(draw, other) for other in others)
+    assert not any(is_same_spec(spec, other) for other in others)
 
 
 @hypothesis_settings(max_examples=25, deadline=None)
 @given(st.integers(0, 10**6), st.integers(0, 10**7))
 def test_a_draw_shifts_flips_and_hides_only_what_the_settings_allow(store, seed, number):
     settings = tiny_settings(max_hidden_end_slices=2)
-    draw = draw_of(store, settings, number, seed=seed)
+    spec = spec_of(store, settings, number, seed=seed)
     # Half of what a cube (20, 40, 40) exceeds a crop (16, 32, 32) by.
     central_start = torch.tensor([2, 4, 4])
-    assert ((draw.start - central_start).abs() <= torch.tensor(settings.max_shift_vox)).all()
-    assert not draw.is_flipped[:, 0].any(), "by default, z is not flipped"
-    assert draw.hidden.max() <= 2
+    assert ((spec.start - central_start).abs() <= torch.tensor(settings.max_shift_vox)).all()
+    assert not spec.is_flipped[:, 0].any(), "by default, z is not flipped"
+    assert spec.hidden.max() <= 2
 
 
 @hypothesis_settings(max_examples=25, deadline=None)
@@ -99,8 +99,8 @@ def test_favoured_ground_glass_is_in_every_batch_each_in_turn(store):
     ratings[[1, 2], RATINGS.index("texture")] = 1
     store = replace(store, columns=store.columns | {"ratings": ratings})
     task = tiny_task(task={"favours_ground_glass": True})
-    draws = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
-    assert [draw.sample[0] for draw in draws] == [1, 2] * 3
+    specs = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
+    assert [spec.sample[0] for spec in specs] == [1, 2] * 3
 
 
 def test_nodules_at_the_wall_or_with_a_cavity_are_in_every_batch_each_in_turn(store):
@@ -119,8 +119,8 @@ def test_nodules_at_the_wall_or_with_a_cavity_are_in_every_batch_each_in_turn(st
     )
     task = tiny_task(task={"favours_hard_shapes": True})
     task.select(samples, [0, 1, 2], "training")
-    draws = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
-    assert [draw.sample[0] for draw in draws] == [1, 2] * 3
+    specs = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
+    assert [spec.sample[0] for spec in specs] == [1, 2] * 3
 
 
 def test_favouring_ground_glass_needs_a_batch_of_two_or_more():
@@ -137,7 +137,7 @@ def test_a_crop_larger_than_the_cube_is_refused():
 
 def test_a_crop_without_augmentation_is_a_cut_of_the_cubes_arrays(store):
     settings = tiny_settings()
-    crops = crop_batch(store, plain_draw(sample=[4], start=[[2, 5, 7]]), CROP, settings)
+    crops = crop_batch(store, fixed_spec(sample=[4], start=[[2, 5, 7]]), CROP, settings)
     image, labels, coverage, staple = (
         array[4, ..., 2:18, 5:37, 7:39] for array in store.arrays.values()
     )
@@ -160,9 +160,9 @@ def test_channels_and_structures_are_each_cropped_as_they_would_be_alone(store, 
         columns=store.columns | {"label_table": torch.cat([table, table + 1, table], 2)},
     )
     settings = tiny_settings(**changes)
-    draw = draw_of(store, settings, number=3)
-    alone = crop_batch(store, draw, CROP, settings)
-    crops = crop_batch(several, draw, CROP, settings)
+    spec = spec_of(store, settings, number=3)
+    alone = crop_batch(store, spec, CROP, settings)
+    crops = crop_batch(several, spec, CROP, settings)
     assert crops.inputs.shape[1] == 2
     assert torch.equal(crops.inputs[:, :1], alone.inputs)
     assert torch.allclose(crops.inputs[:, 1], alone.inputs[:, 0] + 1 / 700, atol=1e-3)
@@ -174,31 +174,31 @@ def test_channels_and_structures_are_each_cropped_as_they_would_be_alone(store, 
 def test_image_and_masks_flip_together(store, flips):
     settings = tiny_settings()
     start = [[1, 3, 0]]
-    plain = crop_batch(store, plain_draw([2], start), CROP, settings)
+    plain = crop_batch(store, fixed_spec([2], start), CROP, settings)
     is_flipped = torch.tensor([flips]).bool()
-    flipped = crop_batch(store, plain_draw([2], start, is_flipped), CROP, settings)
+    flipped = crop_batch(store, fixed_spec([2], start, is_flipped), CROP, settings)
     axes = [axis - 3 for axis in range(3) if flips[axis]]  # z, y and x come last
     for before, after in zip(tensors_of(plain), tensors_of(flipped), strict=True):
         assert torch.equal(after, before.flip(axes))
 
 
 def test_hidden_slices_repeat_the_last_visible_one_and_never_count(store):
-    draw = plain_draw(sample=[0], start=[[2, 4, 4]])
-    draw.hidden = torch.tensor([[2, 1]])  # at the lower and the upper end
-    inputs, _, is_valid = crop_batch(store, draw, CROP, tiny_settings())
+    spec = fixed_spec(sample=[0], start=[[2, 4, 4]])
+    spec.hidden = torch.tensor([[2, 1]])  # at the lower and the upper end
+    inputs, _, is_valid = crop_batch(store, spec, CROP, tiny_settings())
     # The store covers the slices 3 to 16, so 5 to 15 stay visible. The crop starts at slice 2, so
     # these are its slices 3 to 13.
     assert is_valid[0].any(dim=(1, 2)).tolist() == [3 <= z <= 13 for z in range(16)]
     for hidden, shown in [(0, 3), (2, 3), (14, 13), (15, 13)]:
         assert torch.equal(inputs[0, 0, hidden], inputs[0, 0, shown])
-    coverage = crop_batch(store, draw, CROP, tiny_settings(inputs="coverage")).inputs
+    coverage = crop_batch(store, spec, CROP, tiny_settings(inputs="coverage")).inputs
     assert torch.equal(coverage[0, 0], is_valid[0].float() * 2 - 1)  # inputs are -1 or 1
 
 
 def test_at_least_half_of_the_slices_stay_visible(store):
-    draw = plain_draw(sample=[0], start=[[2, 4, 4]])
-    draw.hidden = torch.tensor([[99, 99]])
-    is_valid = crop_batch(store, draw, CROP, tiny_settings()).is_valid
+    spec = fixed_spec(sample=[0], start=[[2, 4, 4]])
+    spec.hidden = torch.tensor([[99, 99]])
+    is_valid = crop_batch(store, spec, CROP, tiny_settings()).is_valid
     # Of the 14 covered slices, each end hides at most a quarter, rounded down: 3.
     assert is_valid[0].any(dim=(1, 2)).sum() == 8
 
@@ -207,11 +207,11 @@ def test_intensity_changes_the_image_alone_and_by_its_seed(store):
     settings = tiny_settings(intensity={"max_shift": 50.0, "max_scale": 0.1, "noise_std": 20.0})
 
     def crops_of(number):
-        draw = draw_of(store, settings, number)
-        draw.sample = torch.tensor([0, 1])
-        draw.start = torch.tensor([[2, 4, 4]] * 2)
-        draw.is_flipped[:] = False
-        return crop_batch(store, draw, CROP, settings)
+        spec = spec_of(store, settings, number)
+        spec.sample = torch.tensor([0, 1])
+        spec.start = torch.tensor([[2, 4, 4]] * 2)
+        spec.is_flipped[:] = False
+        return crop_batch(store, spec, CROP, settings)
 
     first, again, other = crops_of(number=5), crops_of(number=5), crops_of(number=6)
     assert torch.equal(first.inputs, again.inputs)
@@ -224,7 +224,7 @@ def test_a_photographs_contrast_is_scaled_around_black(store):
     grey = torch.full_like(store.arrays["image"], 50)
     store = replace(store, arrays=store.arrays | {"image": grey})
     settings = tiny_settings(intensity={"max_scale": 0.2}, intensity_window=[0.0, 255.0])
-    inputs = crop_batch(store, draw_of(store, settings, number=0), CROP, settings).inputs
+    inputs = crop_batch(store, spec_of(store, settings, number=0), CROP, settings).inputs
     values = (inputs + 1) / 2 * 255
     assert 40 <= values.min() < 50 < values.max() <= 60  # 50 ± 20 %
 
@@ -239,9 +239,9 @@ def test_crops_of_a_small_sample_stay_in_it(store):
     sizes = torch.tensor([[20, 40, 40], [20, 33, 8]] * 3)
     uneven = replace(store, columns=store.columns | {"size_vox": sizes})
     settings = tiny_settings(max_shift_vox=[2, 4, 4])
-    draws = [draw_of(uneven, settings, number) for number in range(200)]
-    starts = torch.cat([draw.start for draw in draws])
-    is_small = torch.cat([draw.sample for draw in draws]) % 2 == 1
+    specs = [spec_of(uneven, settings, number) for number in range(200)]
+    starts = torch.cat([spec.start for spec in specs])
+    is_small = torch.cat([spec.sample for spec in specs]) % 2 == 1
     # A crop moves as far as its sample has voxels to spare: the small one has 4 along z and 1 along
     # y. Along x, where the full one has 8, it is in the crop's middle.
     assert set(starts[is_small, 0].tolist()) == set(range(5))
@@ -250,25 +250,25 @@ def test_crops_of_a_small_sample_stay_in_it(store):
     assert set(starts[~is_small, 2].tolist()) == set(range(9))
 
 
-def test_every_reader_that_a_nodule_has_is_drawn_and_no_other(store):
+def test_every_reader_that_a_nodule_has_is_sampled_and_no_other(store):
     num_readers = [4, 3, 1, 2, 4, 4]
     store = replace(store, columns=store.columns | {"num_readers": torch.tensor(num_readers)})
     settings = tiny_settings()
-    drawn_readers = [set() for _ in num_readers]
+    sampled_readers = [set() for _ in num_readers]
     for number in range(200):
-        draw = draw_of(store, settings, number)
-        for sample, reader in zip(draw.sample.tolist(), draw.reader.tolist(), strict=True):
-            drawn_readers[sample].add(reader)
-    assert drawn_readers == [set(range(count)) for count in num_readers]
+        spec = spec_of(store, settings, number)
+        for sample, reader in zip(spec.sample.tolist(), spec.reader.tolist(), strict=True):
+            sampled_readers[sample].add(reader)
+    assert sampled_readers == [set(range(count)) for count in num_readers]
 
 
 def test_deformation_moves_image_and_masks_together_and_by_the_seed(store):
     settings = tiny_settings(elastic=ELASTIC, max_shift_vox=[0, 0, 0], flip_axes=[])
 
     def crops_of(number):
-        draw = draw_of(store, settings, number)
-        draw.sample = torch.tensor([0, 1])
-        return crop_batch(store, draw, CROP, settings)
+        spec = spec_of(store, settings, number)
+        spec.sample = torch.tensor([0, 1])
+        return crop_batch(store, spec, CROP, settings)
 
     crops, again, other = crops_of(number=5), crops_of(number=5), crops_of(number=6)
     torch.testing.assert_close(tensors_of(crops), tensors_of(again), rtol=0, atol=0)
@@ -286,9 +286,9 @@ def test_deformation_moves_image_and_masks_together_and_by_the_seed(store):
 
 def test_a_displacement_of_nothing_deforms_nothing(store):
     settings = tiny_settings()
-    draw = plain_draw(sample=[4], start=[[2, 5, 7]])
-    plain = crop_batch(store, draw, CROP, settings)
-    draw.displacement = torch.zeros((1, 3, 2, 3, 3))  # (batch, axis, grid z, y, x)
-    deformed = crop_batch(store, draw, CROP, settings)
+    spec = fixed_spec(sample=[4], start=[[2, 5, 7]])
+    plain = crop_batch(store, spec, CROP, settings)
+    spec.displacement = torch.zeros((1, 3, 2, 3, 3))  # (batch, axis, grid z, y, x)
+    deformed = crop_batch(store, spec, CROP, settings)
     assert torch.allclose(plain.inputs, deformed.inputs, atol=1e-5)
     torch.testing.assert_close(masks_of(deformed), masks_of(plain), rtol=0, atol=0)

@@ -177,6 +177,6 @@ def test_the_window_of_a_ct_is_not_applied_to_mr(first):
 
 def test_channels_are_scaled_like_their_namesakes_but_a_ct_stays_one():
     earlier = [Channel("t2", RELATIVE), Channel("PET", "SUV", 10), Channel("CT", RELATIVE)]
-    own = [Channel("PET", "SUV", 100), Channel("T2", EIGHT_BIT), Channel("CT", HU)]
+    new_channels = [Channel("PET", "SUV", 100), Channel("T2", EIGHT_BIT), Channel("CT", HU)]
     expected = (Channel("PET", "SUV", 10), Channel("T2", RELATIVE), Channel("CT", HU))
-    assert inherit_scaling(own, earlier) == expected
+    assert inherit_scaling(new_channels, earlier) == expected

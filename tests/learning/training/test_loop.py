@@ -116,14 +116,14 @@ def test_a_nan_loss_is_reported_with_its_samples_and_the_last_checkpoint(
     with pytest.raises(InputError, match="the loss became nan at step 5 on the samples") as caught:
         cohort.train(experiment, tmp_path)
 
-    # Draw the batch of step 5 again; batches count from 0.
+    # Sample the batch of step 5 again; batches count from 0.
     cubes = open_shards(cohort.shards)
     indices = samples_of(
         cubes, read_table(cohort.splits, "splits"), run_parts(fold=0, num_folds=NUM_FOLDS).train
     )
     store = load_store(cubes, indices)
-    draw = tiny_task().sample_batch(store, BatchKey(seed=0, number=4))
-    sample_ids = sorted(store.sample_id[row] for row in draw.sample.tolist())
+    spec = tiny_task().sample_batch(store, BatchKey(seed=0, number=4))
+    sample_ids = sorted(store.sample_id[row] for row in spec.sample.tolist())
     assert f"on the samples {', '.join(sample_ids)};" in str(caught.value)
     checkpoint = Path(re.search(r"last good checkpoint: (\S+)\)", str(caught.value))[1])
     assert checkpoint.is_file()

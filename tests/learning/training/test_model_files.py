@@ -20,7 +20,7 @@ from quorum.learning.training.model_files import (
     load_models,
     pretrained_path,
 )
-from quorum.results.export.screening_models import refuse_unfit
+from quorum.results.export.screening_models import require_suitable
 
 SETTINGS = "run/experiment/settings"
 BIAS = "weights/model.0.conv.unit0.conv.bias"
@@ -43,10 +43,10 @@ def path(model, tmp_path):
     return tmp_path / "model.pt"
 
 
-def tamper(path, place: str, value) -> None:
-    """Put another value at a place such as `run/seed` in a model's file; None removes it."""
+def tamper(path, key_path: str, value) -> None:
+    """Put another value at a path such as `run/seed` in a model's file; None removes it."""
     content = torch.load(path, weights_only=True)
-    *outer_keys, key = place.split("/")
+    *outer_keys, key = key_path.split("/")
     block = content
     for outer_key in outer_keys:
         block = block[outer_key]
@@ -60,7 +60,7 @@ def tamper(path, place: str, value) -> None:
 def load_for_reading(path) -> None:
     """Load a model's file and its network, as reading a scan does."""
     model = load_model(path)
-    refuse_unfit(model)
+    require_suitable(model)
     model.load_network()
 
 
@@ -80,7 +80,7 @@ def test_the_pretrained_models_load(task):
 
 
 @pytest.mark.parametrize(
-    ("place", "value"),
+    ("key_path", "value"),
     [
         ("run/experiment/name", None),
         (SETTINGS, None),
@@ -106,8 +106,8 @@ def test_the_pretrained_models_load(task):
         ("numbers", torch.zeros(3, 3)),
     ],
 )
-def test_whatever_is_wrong_is_refused_in_one_line(path, place, value):
-    tamper(path, place, value)
+def test_whatever_is_wrong_is_refused_in_one_line(path, key_path, value):
+    tamper(path, key_path, value)
     with pytest.raises(InputError) as error:
         load_for_reading(path)
     assert "\n" not in str(error.value)

@@ -10,7 +10,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import open_shards
 from quorum.learning.training.added_inputs import add_positions, crop_positions, sample_positions
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.store import load_store
 from quorum.results.prediction.prediction_files import open_predictions
@@ -56,10 +56,10 @@ def test_a_moved_crop_moves_its_position_and_a_flipped_one_mirrors_it():
     The sample has the position (0.2, 0.3, -0.4) as (z, y, x). Along z, it grows by 0.01 per voxel.
     """
     position = torch.tensor([[[0.2, 0.3, -0.4], [0.01, 0.02, 0.02]]] * 3)
-    draw = plain_draw(sample=[0, 0, 0], start=[[2, 4, 4], [4, 4, 4], [2, 4, 4]])
-    draw.is_flipped[2, 2] = True  # the third crop, along x
+    spec = fixed_spec(sample=[0, 0, 0], start=[[2, 4, 4], [4, 4, 4], [2, 4, 4]])
+    spec.is_flipped[2, 2] = True  # the third crop, along x
     expected = torch.tensor([[0.2, 0.3, -0.4], [0.22, 0.3, -0.4], [0.2, 0.3, 0.4]])
-    torch.testing.assert_close(crop_positions(position, (20, 40, 40), draw, CROP), expected)
+    torch.testing.assert_close(crop_positions(position, (20, 40, 40), spec, CROP), expected)
 
 
 def test_inputs_hold_the_position_where_the_experiment_says_so(cohort, slices):
@@ -69,7 +69,7 @@ def test_inputs_hold_the_position_where_the_experiment_says_so(cohort, slices):
         cubes = open_shards(cohort.shards)
         settings = tiny_settings(inputs=kind)
         add_positions(cubes, settings, slices)
-        return crop_batch(load_store(cubes, [0, 1]), plain_draw([1], start), CROP, settings).inputs
+        return crop_batch(load_store(cubes, [0, 1]), fixed_spec([1], start), CROP, settings).inputs
 
     assert inputs_at([2, 4, 4], "image").shape == (1, 1, *CROP)
     central = inputs_at([2, 4, 4], "position")

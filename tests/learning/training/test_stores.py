@@ -22,7 +22,7 @@ from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
 from quorum.learning.training import local_copies, memory, processes
 from quorum.learning.training import store as store_module
-from quorum.learning.training.batches import clip_starts, plain_draw
+from quorum.learning.training.batches import clip_starts, fixed_spec
 from quorum.learning.training.crops import crop_batch, read_crops
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.local_copies import copy_to_local_disk
@@ -78,12 +78,12 @@ def test_streamed_batches_equal_those_in_memory_and_read_only_crops(cohort, disp
     for number in range(6):
         # A streamed step brings a store of its own, with only what its crops need.
         step = Steps(task, streamed, seed=0, first=number)[0]
-        ((store, draw),) = step.draws
+        ((store, spec),) = step.specs
         assert step.number == number
         assert max(store.arrays["image"].shape[2:]) <= 32 + 2 * np.ceil(displacement_vox)
-        ((whole_store, whole_draw),) = in_memory[number].draws
-        expected = task.make_batch(whole_store, whole_draw)
-        torch.testing.assert_close(task.make_batch(store, draw), expected, rtol=0, atol=0)
+        ((whole_store, whole_spec),) = in_memory[number].specs
+        expected = task.make_batch(whole_store, whole_spec)
+        torch.testing.assert_close(task.make_batch(store, spec), expected, rtol=0, atol=0)
     assert not has_read_whole_samples(streamed)
 
 
@@ -279,9 +279,9 @@ def test_samples_of_several_sizes_give_the_same_crops_from_memory_as_alone(tmp_p
     crop_vox = (8, 16, 16)
     settings = tiny_task().settings
     starts = clip_starts(3, samples.size_vox, crop_vox)
-    crops = crop_batch(*read_crops(store, plain_draw([0, 1], starts), crop_vox), crop_vox, settings)
+    crops = crop_batch(*read_crops(store, fixed_spec([0, 1], starts), crop_vox), crop_vox, settings)
     assert crops.is_valid.sum((1, 2, 3)).tolist() == [6 * 16 * 12, 8 * 9 * 16]
-    for row, own in enumerate(alone):
-        expected = crop_batch(own, plain_draw([0], starts[row]), crop_vox, settings)
+    for row, single_sample in enumerate(alone):
+        expected = crop_batch(single_sample, fixed_spec([0], starts[row]), crop_vox, settings)
         assert torch.equal(crops.inputs[row], expected.inputs[0])
         assert torch.equal(crops.labels.readers[row], expected.labels.readers[0])

@@ -21,8 +21,8 @@ class MeanBrightness(Task):
     arrays = ("image", "coverage")
     monitor = Monitor("error", "min")
 
-    def make_batch(self, store, draw):
-        return crop_batch(store, draw, self.settings.train_crop_vox, self.settings).inputs
+    def make_batch(self, store, spec):
+        return crop_batch(store, spec, self.settings.train_crop_vox, self.settings).inputs
 
     def loss(self, trainer, batch):
         return (
@@ -65,8 +65,8 @@ class Adversaries(Task):
             torch.optim.SGD(network["critic"].parameters(), lr=0.1, weight_decay=0.3),
         ]
 
-    def make_batch(self, store, draw):
-        return torch.full((len(draw.sample), 1), 3.0)
+    def make_batch(self, store, spec):
+        return torch.full((len(spec.sample), 1), 3.0)
 
     def training_step(self, trainer, batches):
         batches = list(batches)

@@ -69,7 +69,7 @@ def test_imagenet_weights_give_timms_logits_for_a_photograph_of_a_cat(imagenet):
 
 def test_a_2d_safetensors_file_for_colour_starts_a_3d_network_for_grey(tmp_path):
     published = build("resnet", depth=10, num_inputs=3, dimensions=2).features.state_dict()
-    save_file({name: each.contiguous() for name, each in published.items()}, tmp_path / "a")
+    save_file({name: tensor.contiguous() for name, tensor in published.items()}, tmp_path / "a")
     network = build("resnet", depth=10, num_inputs=1, has_imagenet_inputs=True)
     load_pretrained(network, starting_from(tmp_path / "a"))
     kernel = network.features.layer1[0].conv1.weight.sum(2)

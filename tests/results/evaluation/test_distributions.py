@@ -94,7 +94,7 @@ def by_hand(samples, readers, *, with_itself):
 @given(st.integers(2, 5), st.integers(2, 4), st.integers(0, 10**6))
 def test_energy_distance_is_the_sum_over_pairs(num_samples, num_readers, seed):
     generator = np.random.default_rng(seed)
-    # Random masks of 30 voxels. Each drawn mask has its own density, so some are nearly empty.
+    # Random masks of 30 voxels. Each sampled mask has its own density, so some are nearly empty.
     samples = generator.random((num_samples, 30)) < generator.random((num_samples, 1))
     readers = generator.random((num_readers, 30)) < 0.4
     result = energy_distance(samples, readers)

@@ -53,13 +53,13 @@ def test_random_flips_are_near_the_exact_ones():
     patients = np.arange(14)
     values = generator.normal(0.4, 1, (14, 1))
     exact, _ = sign_flip_test(values, patients, max_flips=2**14, seed=0)
-    drawn, count = sign_flip_test(values, patients, max_flips=8000, seed=0)
+    sampled, count = sign_flip_test(values, patients, max_flips=8000, seed=0)
     assert count == 8000
-    assert drawn[0] == pytest.approx(exact[0], abs=0.02)
-    assert drawn[0] != exact[0]
+    assert sampled[0] == pytest.approx(exact[0], abs=0.02)
+    assert sampled[0] != exact[0]
 
 
-def test_copies_of_a_nodule_within_a_patient_do_not_lower_the_p_value():
+def test_duplicates_of_a_nodule_within_a_patient_do_not_lower_the_p_value():
     generator = np.random.default_rng(2)
     values = generator.normal(0.5, 1, 12)
     alone, _ = sign_flip_test(values[:, None], np.arange(12), max_flips=5000, seed=0)
@@ -165,9 +165,9 @@ def test_the_lowest_brier_score_ranks_first():
 def test_the_mean_kendall_tau_matches_scipy():
     generator = np.random.default_rng(4)
     ranks = stats.rankdata(generator.integers(0, 4, 7))
-    drawn = stats.rankdata(generator.integers(0, 5, (20, 7)), axis=1)
-    theirs = np.mean([stats.kendalltau(ranks, row).statistic for row in drawn])
-    assert mean_kendall_tau(ranks, drawn) == pytest.approx(theirs)
+    sampled = stats.rankdata(generator.integers(0, 5, (20, 7)), axis=1)
+    theirs = np.mean([stats.kendalltau(ranks, row).statistic for row in sampled])
+    assert mean_kendall_tau(ranks, sampled) == pytest.approx(theirs)
 
 
 def test_spread_over_folds_and_seeds():

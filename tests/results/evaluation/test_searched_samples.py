@@ -23,7 +23,7 @@ UID = "1.2.826.7.0"
 
 
 def best_candidate(results: Path, path: Path, series_uids: tuple[str, ...] = ()) -> pd.Series:
-    """Search a study's only scan again, which had a nodule and a candidate without a place."""
+    """Search a study's only scan again, which had a nodule and a candidate without a position."""
     sample = ListedSample(UID, "patient", MarkedImage(path, ignored=[]), series_uids=series_uids)
     write_listing([sample], results / "list_samples/samples.parquet")
     detections = pd.DataFrame({"subject": ["nodule", "network"], "probability": [np.nan, 1]})

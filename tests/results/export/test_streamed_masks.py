@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 import SimpleITK as sitk
-from export_inputs import EXPERIMENT, TURNED, phantom_results
+from export_inputs import EXPERIMENT, ROTATED, phantom_results
 from prediction_factory import write_predicted_masks
 
 from quorum.cli import export_masks as command
@@ -27,16 +27,16 @@ def test_masks_return_to_their_place_in_a_deleted_series(tmp_path, monkeypatch):
     results = phantom_results(tmp_path)
     shutil.rmtree(tmp_path / "images")
     cubes = open_shards(results / "make_samples/shard00.h5")
-    (uid,) = cubes.columns["series_uid"][cubes.patient_id == TURNED]
+    (uid,) = cubes.columns["series_uid"][cubes.patient_id == ROTATED]
     slices = read_table(results / "check_images/shard00.parquet", "series_slices")
     (scan,) = scans_of(slices[slices["series_uid"] == uid], "")
-    drawn = np.zeros((1, *scan.geometry.shape), np.uint8)
-    drawn[0, 2:8, 100:180, 300:340] = 1
+    reference = np.zeros((1, *scan.geometry.shape), np.uint8)
+    reference[0, 2:8, 100:180, 300:340] = 1
     sample = Sample(
         uid,
-        TURNED,
-        drawn,
-        masks=LabelMap.from_readers(drawn),
+        ROTATED,
+        reference,
+        masks=LabelMap.from_readers(reference),
         num_readers=1,
         geometry=scan.geometry,
     )
@@ -58,9 +58,9 @@ def test_masks_return_to_their_place_in_a_deleted_series(tmp_path, monkeypatch):
 
     for file in export("nifti"):
         exported = sitk.GetArrayFromImage(sitk.ReadImage(file))
-        assert (exported != drawn[0]).sum() < 0.02 * drawn.sum()
+        assert (exported != reference[0]).sum() < 0.02 * reference.sum()
     for file in export("dicom", format="dicom"):
         frames = highdicom.seg.segread(file).pixel_array
-        assert (frames != drawn[0, 2:8]).sum() < 0.02 * drawn.sum()
+        assert (frames != reference[0, 2:8]).sum() < 0.02 * reference.sum()
     for file in export("samples", grid="cube"):
         np.testing.assert_array_equal(sitk.GetArrayFromImage(sitk.ReadImage(file)), masks[0][0])

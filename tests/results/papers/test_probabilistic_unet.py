@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
-from publisher import LESION_RADII_PX, disc, kohl_pictures, write_png_archive
+from publisher import LESION_RADII_PX, disc, kohl_images, write_png_archive
 from simulated_gpu import simulated_gpu
 
 from quorum.core.errors import InputError
@@ -15,8 +15,8 @@ from quorum.results.papers.protocols.probabilistic_unet import training as unet_
 from quorum.results.papers.protocols.probabilistic_unet.augmentation import random_crops
 from quorum.results.papers.protocols.probabilistic_unet.crops import read_crops
 from quorum.results.papers.protocols.probabilistic_unet.experiment import (
+    center_crop,
     matched_iou,
-    middle_of,
     train_and_score,
 )
 from quorum.results.papers.protocols.probabilistic_unet.network import KohlUNet
@@ -33,7 +33,7 @@ def files(tmp_path_factory) -> Path:
     """A folder like that of download_files, with three, one and two patients."""
     folder = tmp_path_factory.mktemp("crops")
     for part, num_patients in {"train": 3, "val": 1, "test": 2}.items():
-        write_png_archive(folder / f"{part}.tar", kohl_pictures(part, num_patients))
+        write_png_archive(folder / f"{part}.tar", kohl_images(part, num_patients))
     return folder
 
 
@@ -45,16 +45,16 @@ def test_each_image_gets_its_four_masks_in_order(files):
 
 
 def test_a_16_bit_image_is_scaled_to_between_0_and_1(tmp_path):
-    pictures = kohl_pictures("test", num_patients=1)
-    pictures[FIRST_IMAGE] = np.uint16(65535) * disc(radius_px=5)
-    write_png_archive(tmp_path / "test.tar", pictures)
+    images = kohl_images("test", num_patients=1)
+    images[FIRST_IMAGE] = np.uint16(65535) * disc(radius_px=5)
+    write_png_archive(tmp_path / "test.tar", images)
     assert np.array_equal(read_crops(tmp_path / "test.tar").images[0], disc(radius_px=5))
 
 
 def test_a_missing_mask_is_named(tmp_path):
-    pictures = kohl_pictures("test", num_patients=1)
-    del pictures["test/gt/LIDC-IDRI-0000/z-105.0_c0_l3.png"]
-    write_png_archive(tmp_path / "test.tar", pictures)
+    images = kohl_images("test", num_patients=1)
+    del images["test/gt/LIDC-IDRI-0000/z-105.0_c0_l3.png"]
+    write_png_archive(tmp_path / "test.tar", images)
     with pytest.raises(InputError, match=r"c0_l3\.png is missing"):
         read_crops(tmp_path / "test.tar")
 
@@ -62,7 +62,7 @@ def test_a_missing_mask_is_named(tmp_path):
 def test_the_test_crop_is_the_centre_of_the_image(files):
     """The middle 128 of 180 pixels leave 26 on each side."""
     crops = read_crops(files / "test.tar")
-    assert np.array_equal(middle_of(crops, PAPER.crop_px).masks, crops.masks[..., 26:-26, 26:-26])
+    assert np.array_equal(center_crop(crops, PAPER.crop_px).masks, crops.masks[..., 26:-26, 26:-26])
 
 
 def test_the_unet_has_the_papers_number_of_weights():
@@ -116,7 +116,7 @@ def test_the_network_learns_to_sample_a_lesion(files):
     all_agree = crops._replace(masks=crops.masks[:, [0, 0, 0, 0]])
     training = UNetTraining(quick, 0, all_agree)
     training.train_round(0)
-    test = middle_of(all_agree, quick.crop_px)
+    test = center_crop(all_agree, quick.crop_px)
     samples = training.sample_masks(test.images[0], np.random.default_rng(0))
     assert matched_iou(samples.reshape(4, -1), test.masks[0].reshape(4, -1)) > 0.9
 

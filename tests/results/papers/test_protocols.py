@@ -12,12 +12,12 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.datasets.lidc.pylidc_database import read_first_release, read_marks
 from quorum.images.contours import Contour
-from quorum.results.evaluation.reader_overlap import DrawnNodule, mean_over_pairs
+from quorum.results.evaluation.reader_overlap import AnnotatedNodule, mean_over_pairs
 from quorum.results.papers.measuring import Measurement, PaperInputs
 from quorum.results.papers.paper import find_paper
 from quorum.results.papers.protocols.malignancy_from_ratings.experiment import (
-    draw_splits,
     polygon_area_px,
+    random_splits,
     thresholded_auc,
     upper_bound,
 )
@@ -67,7 +67,7 @@ def test_the_upper_bound_counts_only_errors_that_conflicting_labels_force():
 
 def test_no_patient_is_on_both_sides_of_a_split_by_patient():
     patients = pd.Series(np.repeat(list("abcdefgh"), 3))
-    splits = list(draw_splits(patients, find_paper("hancock2016").protocol.replace(num_splits=5)))
+    splits = list(random_splits(patients, find_paper("hancock2016").protocol.replace(num_splits=5)))
     assert len({tuple(test) for _, test in splits}) > 1
     for train, test in splits:
         # Six and two of the eight patients, with three samples each.
@@ -85,7 +85,7 @@ def test_dropping_the_first_release_gives_hancocks_cohort():
 def test_a_nodules_overlap_is_the_mean_over_its_pairs():
     # The contours enclose 4 x 4, 4 x 4 and 2 x 2 pixels.
     readers = [[square(10, side=5)], [square(10, side=5)], [square(10, side=3)]]
-    nodule = DrawnNodule("a", readers, np.array([0.0, 1.0]), (1.0, 1.0, 1.0))
+    nodule = AnnotatedNodule("a", readers, np.array([0.0, 1.0]), (1.0, 1.0, 1.0))
     assert mean_over_pairs(nodule, "iou") == pytest.approx((1 + 0.25 + 0.25) / 3)
 
 
@@ -132,7 +132,7 @@ def test_a_submission_with_series_numbers_is_mapped_to_uids_and_scored(tmp_path)
 
 @pytest.mark.parametrize("paper", ["setio2017", "zhu2018"])
 def test_a_protocol_without_its_inputs_says_so(paper, tmp_path):
-    with pytest.raises(InputError, match="the protocol reads"):
+    with pytest.raises(InputError, match="the protocol needs --"):
         run_paper(protocol=find_paper(paper).protocol, out_measurements=tmp_path / "a.csv")
 
 

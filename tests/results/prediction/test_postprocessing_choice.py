@@ -25,19 +25,19 @@ SHAPE = (1, 32, 32)
 PARTS = RunSamples(train=list(range(6)), validate=[4, 5], score=list(range(6, 12)))
 
 
-def write_samples(path, with_spot, is_spot_drawn):
+def write_samples(path, with_spot, is_spot_labelled):
     """Return images of a bright square, some of which have a smaller bright spot as well."""
     with ShardWriter(path, spacing_mm=(1, 1, 1), structures=["tumour"]) as writer:
         for case in range(12):
-            drawn = np.zeros((1, *SHAPE), bool)
-            drawn[..., 4:14, 4:14] = True
-            bright = drawn.copy()
+            reference = np.zeros((1, *SHAPE), bool)
+            reference[..., 4:14, 4:14] = True
+            bright = reference.copy()
             bright[..., 20:26, 20:26] = case in with_spot
             sample = Sample(
                 f"p{case:02}",
                 f"p{case:02}",
                 np.where(bright, 1000, -1000).astype(np.int16),
-                masks=LabelMap.from_readers(bright if is_spot_drawn else drawn),
+                masks=LabelMap.from_readers(bright if is_spot_labelled else reference),
                 num_readers=1,
                 geometry=Geometry.regular(SHAPE, (1, 1, 1)),
             )
@@ -60,21 +60,21 @@ def tumour_model(largest_component=()):
 
 
 @pytest.mark.parametrize(
-    ("with_spot", "is_spot_drawn", "chosen"),
+    ("with_spot", "is_spot_labelled", "chosen"),
     [
         ([], False, ()),
         ([1, 2], False, ("tumour",)),
         ([1, 2], True, ()),
         (PARTS.score, False, ()),
     ],
-    ids=["nothing to gain", "stray pieces", "second tumours", "stray pieces in scored cases"],
+    ids=["nothing to gain", "false positives", "second tumours", "false positives in scored cases"],
 )
-def test_pieces_are_removed_only_if_predictions_gain(
-    tmp_path, monkeypatch, with_spot, is_spot_drawn, chosen
+def test_components_are_removed_only_if_predictions_gain(
+    tmp_path, monkeypatch, with_spot, is_spot_labelled, chosen
 ):
     monkeypatch.setattr(TrainedModel, "load_network", lambda *_: SeesBrightness())
     model = tumour_model()
-    samples = write_samples(tmp_path / "shard.h5", with_spot, is_spot_drawn)
+    samples = write_samples(tmp_path / "shard.h5", with_spot, is_spot_labelled)
 
     calibration = with_chosen_postprocessing(model, samples, PARTS).calibration
 
@@ -84,13 +84,13 @@ def test_pieces_are_removed_only_if_predictions_gain(
 
 def test_what_is_removed_from_a_sample_is_logged_with_its_size(tmp_path, monkeypatch, caplog):
     monkeypatch.setattr(TrainedModel, "load_network", lambda *_: SeesBrightness())
-    samples = write_samples(tmp_path / "shard.h5", [1], is_spot_drawn=False)
+    samples = write_samples(tmp_path / "shard.h5", [1], is_spot_labelled=False)
     with caplog.at_level("INFO", "quorum"):
         WholeImageSegmenter([tumour_model(["tumour"])], samples).segment(1)
     assert "p01: post-processing removed 36 pixels of tumour" in caplog.text
 
 
-def test_an_ensemble_removes_pieces_if_most_of_its_runs_do():
+def test_an_ensemble_removes_components_if_most_of_its_runs_do():
     choices = [["liver", "tumour"], ["liver"], []]
-    runs = [WholeImageCalibration(thresholds=None, largest_component=own) for own in choices]
+    runs = [WholeImageCalibration(thresholds=None, largest_component=names) for names in choices]
     assert joint_largest_component(runs) == ("liver",)

@@ -12,13 +12,13 @@ from quorum.images.mask import Mask
 from quorum.results.report.sample_pictures import _choose_view
 
 
-@pytest.mark.parametrize("fault", ["missed", "invented"])
+@pytest.mark.parametrize("fault", ["missed", "false positive"])
 def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_found(fault):
     large = np.zeros((40, 40, 40), bool)
     large[2:14, 2:14, 2:14] = True
     both = large.copy()
     both[30:34, 30:34, 30:34] = True
-    drawn, predicted = (both, large) if fault == "missed" else (large, both)
+    reference, predicted = (both, large) if fault == "missed" else (large, both)
     run = SimpleNamespace(label_map=lambda _: LabelMap.from_readers(predicted[None]))
     inputs = SimpleNamespace(
         require_samples=lambda: SimpleNamespace(
@@ -26,13 +26,13 @@ def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_foun
             is_whole=True,
             spacing_zyx_mm=(1, 1, 1),
             legend=Legend(),
-            geometry=lambda _: Geometry.regular(drawn.shape, (1, 1, 1)),
+            geometry=lambda _: Geometry.regular(reference.shape, (1, 1, 1)),
         ),
         predictions=[run],
         predicted_masks=lambda run, name: run.label_map(name),
         shown_experiment="unet",
-        drawn_run=lambda *_: run,
+        shown_run=lambda *_: run,
     )
-    view = _choose_view(inputs, 0, drawn, [Mask.of(drawn)])
+    view = _choose_view(inputs, 0, reference, [Mask.of(reference)])
     assert list(view.slices_zyx) == [30, 30, 30]
     assert min(view.start_zyx) + view.side_px >= 34

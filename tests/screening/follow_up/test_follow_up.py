@@ -19,7 +19,7 @@ from scipy import ndimage
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.images.image_files import as_itk
-from quorum.screening.follow_up.earlier_scans import follow_back
+from quorum.screening.follow_up.earlier_scans import compare_with_earlier
 from quorum.screening.follow_up.error_limits import error_limit
 from quorum.screening.follow_up.growth import Change, NoduleComparer, doubling_time_days
 from quorum.screening.follow_up.records import ScanRecord, record_scan
@@ -127,7 +127,9 @@ def change_since(record, segmenter):
     """A function from a scan to the nodule's change, if that scan was made a year before."""
 
     def change_since(scan) -> Change:
-        follow_up = follow_back(record, [years_earlier(scan, 1)], segmenter, is_same_patient=False)
+        follow_up = compare_with_earlier(
+            record, [years_earlier(scan, 1)], segmenter, is_same_patient=False
+        )
         # Nodules are keyed by their findings' ranks, from 1.
         return follow_up.nodules[1].observations[-1].change
 
@@ -200,7 +202,7 @@ def test_an_opacity_is_not_measured_by_the_network_for_nodules(present, segmente
     opacity = replace(present.findings[0], is_indeterminate=True)
     record = record_scan(present.scan, present.lungs, [opacity])
     earlier = years_earlier(present.scan, 1)
-    follow_up = follow_back(record, [earlier], segmenter, is_same_patient=False)
+    follow_up = compare_with_earlier(record, [earlier], segmenter, is_same_patient=False)
     rows = timeline_rows(follow_up.nodules.values())
     assert [row["in_scan"] for row in rows] == ["not segmented", "segmented"]
     assert rows[-1]["in_earlier"] == "unclear"
@@ -217,8 +219,8 @@ def test_a_nodule_in_the_place_of_plain_lung_is_new(present, change_since):
 def test_another_patient_id_is_refused_unless_the_user_vouches(present, record, segmenter):
     renamed = replace(present.scan, info=replace(present.scan.info, patient_id="other"))
     with pytest.raises(InputError, match=r"two people: their patient IDs differ;.*--same-patient"):
-        follow_back(record, [renamed], segmenter, is_same_patient=False)
-    follow_up = follow_back(record, [renamed], segmenter, is_same_patient=True)
+        compare_with_earlier(record, [renamed], segmenter, is_same_patient=False)
+    follow_up = compare_with_earlier(record, [renamed], segmenter, is_same_patient=True)
     assert follow_up.nodules[1].observations[-1].change.growth == pytest.approx(0, abs=0.03)
     assert "their patient IDs differ" in follow_up.limitations[0]
 
@@ -228,7 +230,7 @@ def test_other_lungs_under_the_same_id_are_refused(present, record, segmenter, r
     stranger = open_series(real_data / "chest-ct" / "QIN-LSC-0028.nii.gz")
     stranger = replace(stranger, info=present.scan.info)
     with pytest.raises(InputError, match="two people: the vessels in their lungs don’t match"):
-        follow_back(record, [stranger], segmenter, is_same_patient=False)
+        compare_with_earlier(record, [stranger], segmenter, is_same_patient=False)
 
 
 @pytest.mark.slow

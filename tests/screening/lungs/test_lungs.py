@@ -1,4 +1,4 @@
-"""Lungs are found in drawn bodies that are open, cut, small, or hold other air."""
+"""Lungs are found in synthetic bodies that are open, cut, small, or hold other air."""
 
 import numpy as np
 import pytest

@@ -63,11 +63,11 @@ def test_an_export_is_read_with_the_nodule_at_its_place(tmp_path, name):
 
 def assert_remarks_are_as_expected(scan: Scan, export):
     """Check that a scan's remarks have all phrases of `export.says`, and are empty without any."""
-    said = " ".join([*scan.remarks, scan.repairs or ""]).strip()
-    assert [phrase for phrase in export.says if phrase not in said] == [], said
-    assert bool(said) == bool(export.says), said
+    remarks = " ".join([*scan.remarks, scan.repairs or ""]).strip()
+    assert [phrase for phrase in export.says if phrase not in remarks] == [], remarks
+    assert bool(remarks) == bool(export.says), remarks
     # Only the remark about an unknown side has that word.
-    assert scan.is_side_known == ("side" not in said)
+    assert scan.is_side_known == ("side" not in remarks)
 
 
 @pytest.mark.parametrize("name", REFUSED)
@@ -178,9 +178,9 @@ def test_each_header_is_parsed_once(tmp_path, name):
 def test_a_contrast_agent_is_mentioned_without_its_text(tmp_path, text, is_given):
     write_slices(tmp_path, ContrastBolusAgent=text)
     scan = open_series(tmp_path)
-    said = " ".join(limitations_of(scan, lungs_of(scan)))
-    assert ("contrast agent" in said) == is_given
-    assert "Meier" not in said
+    limitations = " ".join(limitations_of(scan, lungs_of(scan)))
+    assert ("contrast agent" in limitations) == is_given
+    assert "Meier" not in limitations
 
 
 def open_for_training(folder: Path, series_uid: str = "1.2.3.1") -> Scan:

@@ -102,11 +102,11 @@ def test_names_and_instance_numbers_do_not_order_the_slices(tmp_path):
     assert z_of(slices) == EVEN_Z_MM
 
 
-def test_an_orientation_turned_by_180_degrees_is_accepted_and_kept(tmp_path):
-    turned = [-1.0, 0.0, 0.0, 0.0, -1.0, 0.0]
-    result, slices = check(tmp_path, EVEN_Z_MM, ImageOrientationPatient=turned)
+def test_an_orientation_rotated_by_180_degrees_is_accepted_and_kept(tmp_path):
+    rotated = [-1.0, 0.0, 0.0, 0.0, -1.0, 0.0]
+    result, slices = check(tmp_path, EVEN_Z_MM, ImageOrientationPatient=rotated)
     assert result.decision == "accepted"
-    assert slices.orientation.iloc[0].tolist() == turned
+    assert slices.orientation.iloc[0].tolist() == rotated
     assert np.allclose(slices.slice_direction.iloc[0], [0, 0, 1])
 
 
@@ -718,7 +718,7 @@ def test_all_706_real_volumes_lie_where_their_table_says(real_data):
     table = pd.read_csv(real_data / "lidc-vois" / "volumes.csv")
     series = read_table(real_tables()["series"], "series").set_index("series_uid")
     z_by_series = read_table(real_tables()["slices"], "slices").groupby("series_uid")["z_mm"]
-    num_turned = 0
+    num_rotated = 0
     for row in table.itertuples():
         file = VolumeFile(
             images_uid=row.series_uid,
@@ -735,12 +735,12 @@ def test_all_706_real_volumes_lie_where_their_table_says(real_data):
             is_cut_out=True,
         )
         geometry = read_volume_header(real_data / "lidc-vois" / "images" / row.file)
-        num_turned += geometry.orientation[0] < 0  # turned by 180 degrees
+        num_rotated += geometry.orientation[0] < 0  # rotated by 180 degrees
         spacing_mm = series.pixel_spacing_mm[row.series_uid]
         z_mm = np.sort(z_by_series.get_group(row.series_uid).to_numpy(float))
         assert why_volume_misplaced(file, geometry, spacing_mm, z_mm) is None, row.file
-    # The data's README counts 22 turned ones, but two of patient 0796 are not among the 706.
-    assert (len(table), num_turned) == (706, 20)
+    # The data's README counts 22 rotated ones, but two of patient 0796 are not among the 706.
+    assert (len(table), num_rotated) == (706, 20)
 
 
 def test_a_stored_header_reads_back_with_its_geometry_and_without_pixels(tmp_path):

@@ -19,7 +19,7 @@ from s3_server import client, s3_server
 from quorum.core.errors import InputError
 from quorum.core.http import HttpClient, TransferError
 from quorum.core.tables import read_table
-from quorum.data.download.manifest import check_listing, doubled_instance, inspect_file
+from quorum.data.download.manifest import check_listing, describe_duplicate_instance, inspect_file
 from quorum.data.download.s3 import bucket_url
 from quorum.data.download.shard_download import Progress, ShardPaths, lock_file
 from quorum.data.download.transfers import StoredFile
@@ -376,5 +376,7 @@ def test_progress_tells_bytes_speed_and_time_left_of_the_shard_and_in_all(tmp_pa
 
 def test_two_files_with_the_same_sop_instance_uid_are_reported():
     table = pd.DataFrame({"name": ["a", "b"], "sop_instance_uid": ["1.2", "1.2"]})
-    assert "are the same instance" in doubled_instance(list(table.itertuples(index=False)))
-    assert doubled_instance(list(table.head(1).itertuples(index=False))) is None
+    assert "are the same instance" in describe_duplicate_instance(
+        list(table.itertuples(index=False))
+    )
+    assert describe_duplicate_instance(list(table.head(1).itertuples(index=False))) is None

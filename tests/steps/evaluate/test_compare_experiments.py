@@ -20,7 +20,7 @@ from quorum.results.evaluation.comparison import (
     read_runs,
     require_same_cohort,
     sample_values,
-    set_absent_apart,
+    separate_absent_structures,
 )
 from quorum.results.evaluation.summary import offset_rows, summary_rows
 from quorum.steps.evaluate.compare_experiments import compare_experiments
@@ -32,7 +32,7 @@ TABLES = ("summary", "offsets", "pairs", "spread", "ranks", "bland_altman", "cal
 
 def by_measure(scores):
     """Return the summary of untruncated nodules by measure and reference."""
-    scores = set_absent_apart(scores)
+    scores = separate_absent_structures(scores)
     distributions = make_distributions(scores)
     values = sample_values(scores, distributions)
     summary = pd.DataFrame(summary_rows(scores, distributions, values, BOOTSTRAP, PLANNED))

@@ -67,7 +67,7 @@ def assert_has_maps_of_trained_and_randomised_weights(explanations):
     assert len(explanations.sample_id) == 2  # as many as `explain` asks for
     assert explanations.data_kind == "phantom"
     sample_id = explanations.sample_id[0]
-    maps = dict(explanations.of_nodule(sample_id))
+    maps = dict(explanations.of_sample(sample_id))
     assert list(maps) == [
         "Grad-CAM, tiny",
         "Grad-CAM, tiny, randomised weights",
@@ -77,7 +77,7 @@ def assert_has_maps_of_trained_and_randomised_weights(explanations):
     for heat_map in maps.values():
         assert heat_map.shape == SHAPE
         assert 0 <= heat_map.min() <= heat_map.max() <= 1
-    assert explanations.of_nodule("another") == []
+    assert explanations.of_sample("another") == []
 
 
 def assert_has_correlations_by_randomised_share(sanity, sample_id):

@@ -47,9 +47,9 @@ TABLES = {
 
 def samples_table(columns):
     """Return a table `samples` with these columns; the others are invented."""
-    given = pd.DataFrame(columns)
-    table = fill_rows("samples", given.to_dict("records"))
-    return table.drop(columns="covariate_*").assign(**given)
+    given_columns = pd.DataFrame(columns)
+    table = fill_rows("samples", given_columns.to_dict("records"))
+    return table.drop(columns="covariate_*").assign(**given_columns)
 
 
 def make_runs(kind, lift, seeds=(0, 1, 2), part="fold0", experiment="unet"):

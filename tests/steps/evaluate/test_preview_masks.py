@@ -1,4 +1,4 @@
-"""A round with a few drawn cases: undrawn images are shown, and their masks count as drawn."""
+"""With a few labelled cases, unlabelled images are shown, and their masks count as labelled."""
 
 import shutil
 
@@ -13,7 +13,7 @@ from quorum.folders.reading import read_masks
 from quorum.steps.evaluate.preview_masks import preview_masks
 
 TRAINING = {"network": {"name": "compact_unet", "channels": [8, 8]}, "max_steps": 60}
-# The paths of a drawn image, an undrawn one and a mask; the image; and the mask.
+# The paths of a labelled image, an unlabelled one and a mask; the image; and the mask.
 LAYOUTS = {
     "nnunet": (
         "imagesTr/{}_0000.nii.gz",
@@ -22,19 +22,19 @@ LAYOUTS = {
         ct,
         LABELS,
     ),
-    "pictures": ("images/{}.png", "images/{}.png", "masks/{}.png", photo, LABELS[SLICE]),
+    "images_2d": ("images/{}.png", "images/{}.png", "masks/{}.png", photo, LABELS[SLICE]),
 }
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_one_patients_model_shows_undrawn_images_whose_masks_count_as_drawn(tmp_path, layout):
-    drawn, undrawn, masks, make_image, mask = LAYOUTS[layout]
+def test_one_patients_model_shows_unlabelled_images_whose_masks_count_as_labelled(tmp_path, layout):
+    labelled, unlabelled, masks, make_image, mask = LAYOUTS[layout]
     data = tmp_path / "data"
-    save(data / drawn.format("c0"), make_image(0))
+    save(data / labelled.format("c0"), make_image(0))
     save(data / masks.format("c0"), mask)
     for number in range(1, 7):
-        save(data / undrawn.format(f"c{number}"), make_image(number))
+        save(data / unlabelled.format(f"c{number}"), make_image(number))
     study = study_of(data, train_model=TRAINING)
     train_on_all(study, tmp_path / "results")
 
@@ -47,12 +47,14 @@ def test_one_patients_model_shows_undrawn_images_whose_masks_count_as_drawn(tmp_
 
     (predicted,) = preview.glob("masks/c1.*")
     shutil.copy(predicted, data / masks.format("c1"))
-    (data / undrawn.format("c1")).rename(data / drawn.format("c1"))
+    (data / unlabelled.format("c1")).rename(data / labelled.format("c1"))
     folder = describe_folder(data)
     assert [structure.label for structure in folder.structures] == [1, 2]
     (case,) = (case for case in folder.cases if case.name == "c1")
     sizes = read_table(preview / "structures.csv", "segmented_images").query("image == 'c1'")
-    read = read_masks(case, data).drawn.values()
-    num_voxels = [np.count_nonzero(one.inside) for readers in read for one in readers.values()]
+    read = read_masks(case, data).by_structure.values()
+    num_voxels = [
+        np.count_nonzero(reader_mask.inside) for readers in read for reader_mask in readers.values()
+    ]
     assert num_voxels == sizes["num_voxels"].tolist()
     assert any(num_voxels)

@@ -117,7 +117,7 @@ def test_detectors_are_judged_by_the_f1_of_their_joint_marks_in_whole_scans(tmp_
     # A score of 0.27 becomes the threshold.
     calibration = DetectionCalibration(intercept=1, min_probability=0.5)
     models = [tmp_path / "0.pt", tmp_path / "1.pt"]
-    places = [
+    positions = [
         # The scan, x, the readers who saw a nodule there, and each run's score.
         ("clear", 0, 4, [0.3, 0.4]),
         ("clear", 50, 1, [0.9, 0.9]),
@@ -130,7 +130,7 @@ def test_detectors_are_judged_by_the_f1_of_their_joint_marks_in_whole_scans(tmp_
     for fold, path in enumerate(models):
         run = detector.run.replace(fold=fold, seed=0)
         dataclasses.replace(detector, run=run, calibration=calibration).save(path)
-        for scan, x_mm, num_readers, scores in places:
+        for scan, x_mm, num_readers, scores in positions:
             row = {"sample_id": scan, "patient_id": scan, "fold": fold, "center_x_mm": x_mm}
             rows.append(row | {"subject": "network", "probability": scores[fold]})
             if num_readers:

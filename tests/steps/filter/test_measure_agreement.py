@@ -7,7 +7,7 @@ from annotation_factory import cube_contours, default_tables, real_tables, ring
 from quorum.agreement.consensus import majorities_of_others
 from quorum.core.tables import read_table, write_table
 from quorum.images.contours import Contour
-from quorum.results.evaluation.reader_overlap import DrawnNodule, overlap_rows
+from quorum.results.evaluation.reader_overlap import AnnotatedNodule, overlap_rows
 from quorum.steps.filter.measure_agreement import measure_agreement
 
 Z_MM = np.arange(-100.0, -20.0, 2.0)
@@ -21,7 +21,7 @@ def reader(row: int, half: int) -> list[Contour]:
 
 def nodule(*readers, slice_z_mm=Z_MM):
     """Return a nodule, given each reader's contours."""
-    return DrawnNodule("n", list(readers), slice_z_mm, spacing_mm=(2.0, 0.5, 0.5))
+    return AnnotatedNodule("n", list(readers), slice_z_mm, spacing_mm=(2.0, 0.5, 0.5))
 
 
 def run_measure_agreement(tables, nodules, out, threads=1):

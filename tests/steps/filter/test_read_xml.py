@@ -151,8 +151,8 @@ def test_the_correction_replaces_its_original(tmp_path):
 
 def test_a_session_of_another_series_is_left_out_and_named(tmp_path):
     # The same session is in the files of two series. Its marks lie between the slices.
-    stray = session([non_nodule("x", -31.0, 5, 5), small_nodule("y", -33.0, 6, 6)])
-    files = {"1.xml": message([session(), stray]), "2.xml": message([stray], "1.2.4")}
+    misfiled = session([non_nodule("x", -31.0, 5, 5), small_nodule("y", -33.0, 6, 6)])
+    files = {"1.xml": message([session(), misfiled]), "2.xml": message([misfiled], "1.2.4")}
     result = read_all(
         read(tmp_path / "out", write_folder(tmp_path / "xml", files), (SERIES, "1.2.4"))
     )

@@ -103,21 +103,21 @@ def test_limits_on_the_diameter_select_nodules_and_are_listed(tmp_path):
     ]
 
 
-def drawn_patients(folder, **criteria) -> set[str]:
+def sampled_patients(folder, **criteria) -> set[str]:
     """Return the patients of LIDC-IDRI that are selected with these criteria."""
     selected, _ = run_select_nodules(real_tables(), folder, **criteria)
     return set(selected["patient_id"])
 
 
 def test_a_larger_draw_contains_the_smaller(tmp_path):
-    small, medium, large = (drawn_patients(tmp_path, num_patients=n) for n in (5, 30, 31))
+    small, medium, large = (sampled_patients(tmp_path, num_patients=n) for n in (5, 30, 31))
     assert (len(small), len(medium), len(large)) == (5, 30, 31)
     assert small < medium < large
 
 
 def test_another_seed_draws_other_patients(tmp_path):
-    by_default = drawn_patients(tmp_path, num_patients=30)
-    assert drawn_patients(tmp_path, num_patients=30, seed=1) != by_default
+    by_default = sampled_patients(tmp_path, num_patients=30)
+    assert sampled_patients(tmp_path, num_patients=30, seed=1) != by_default
 
 
 @given(st.sets(st.text("abc", min_size=1), min_size=1), st.integers(1, 9), st.integers(0, 99))

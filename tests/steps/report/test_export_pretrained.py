@@ -72,10 +72,10 @@ def test_a_model_is_replaced_with_its_patients_and_figures(task, figure, tmp_pat
     export(task, study_tables(), out, monkeypatch)
     card = (out / "card.md").read_text()
     assert figure in card
-    for each in PRETRAINED_TASKS:
-        digest = sha256_file(out / f"{each}.pt")
+    for shipped_task in PRETRAINED_TASKS:
+        digest = sha256_file(out / f"{shipped_task}.pt")
         assert digest[:16] in card
-        assert (digest == sha256_file(pretrained_path(each))) == (each != task)
+        assert (digest == sha256_file(pretrained_path(shipped_task))) == (shipped_task != task)
 
     patients = read_table(out / "patients.csv", "pretrained_patients")
     assert set(patients["part"]) == set(PRETRAINED_TASKS)

@@ -209,8 +209,8 @@ def test_a_report_on_digits_never_speaks_of_patients(digit_pages):
 
 def test_a_classifiers_accuracy_is_shown_beside_that_of_a_constant_answer(digit_pages):
     text = without_tags(digit_pages["index"]).replace("\N{NO-BREAK SPACE}", " ")
-    assert "net has an accuracy of 83 %, always answering “0” 33 %" in text
-    assert "2 of 12 wrong by net" in without_tags(digit_pages["models"])
+    assert "net has an accuracy of 83 %, always predicting “0” 33 %" in text
+    assert "2 of 12 misclassified by net" in without_tags(digit_pages["models"])
 
 
 def test_wrongly_classified_samples_come_first(digit_pages):

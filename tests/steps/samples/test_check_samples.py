@@ -96,14 +96,14 @@ def test_an_empty_shard_passes_but_not_a_run_without_samples(tmp_path):
     assert failed(run_check_samples(make_inputs(tmp_path, shards=(3, 0)))) == set()
     (tmp_path / "none").mkdir()
     assert failed(run_check_samples(make_inputs(tmp_path / "none", shards=(0, 0)))) == {
-        "some are usable"
+        "usable samples"
     }
 
 
 def test_dropped_samples_are_counted_with_their_reason(tmp_path):
     checks = run_check_samples(make_inputs(tmp_path, dropped=["x-1", "x-2"])).set_index("check")
     assert checks["is_passed"].all()
-    assert checks.loc["some are usable", "detail"] == "2 no images"
+    assert checks.loc["usable samples", "detail"] == "2 no images"
 
 
 def test_a_listed_nodule_that_is_neither_in_a_shard_nor_dropped_fails(tmp_path):
@@ -111,8 +111,8 @@ def test_a_listed_nodule_that_is_neither_in_a_shard_nor_dropped_fails(tmp_path):
     empty = fill_rows("dropped_samples", [])
     write_table(empty, files["dropped"][0], "dropped_samples")
     checks = run_check_samples(files)
-    assert failed(checks) == {"none vanishes"}
-    row = checks[checks["check"] == "none vanishes"].iloc[0]
+    assert failed(checks) == {"no missing samples"}
+    row = checks[checks["check"] == "no missing samples"].iloc[0]
     assert "x-1" in row["detail"]
 
 
@@ -136,7 +136,7 @@ def empty_readers(shard):
     shard["label_map"][2] = 0
 
 
-def stray_bit(shard):
+def unknown_reader_bit(shard):
     """Give one sample a mask by a seventh reader, whom it doesn't have."""
     shard["label_table"][0, 1] |= np.uint8(1 << 6)
 
@@ -175,9 +175,9 @@ def exchanged_masks(shard):
     ("damage", "checks"),
     [
         (empty_readers, {"readers kept", "consensus kept"}),
-        (stray_bit, {"readers counted"}),
+        (unknown_reader_bit, {"readers counted"}),
         (missing_rescale, {"range of HU"}),
-        (blank_image, {"image there"}),
+        (blank_image, {"image not blank"}),
         (lost_coverage, {"masks covered"}),
         (moved_center, {"centred"}),
         (shrunken_masks, {"volume"}),
@@ -217,7 +217,7 @@ def test_a_nodule_that_is_both_in_a_shard_and_dropped_fails():
     nodules = pd.DataFrame({"sample_id": ["a", "b"]})
     dropped = pd.DataFrame({"sample_id": ["b"], "reason": ["no images"]})
     checks = check_counts(nodules, ["a", "b"], dropped)
-    assert [check.check for check in checks if not check.is_passed] == ["none twice"]
+    assert [check.check for check in checks if not check.is_passed] == ["no repeated samples"]
 
 
 def test_a_class_in_only_one_fold_is_named_and_fails_only_if_one_usable_class_is_left():

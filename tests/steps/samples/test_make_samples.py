@@ -43,7 +43,7 @@ class ToySource(SourceConfig):
 
 @pytest.fixture(autouse=True, scope="module")
 def toy(tmp_path_factory):
-    """Add a data set of small pictures, as a user's extension does."""
+    """Add a data set of small 2D images, as a user's extension does."""
     extension = tmp_path_factory.mktemp("extensions") / "toys"
     plugins = extension / "quorum_toys" / "datasets"
     plugins.mkdir(parents=True)

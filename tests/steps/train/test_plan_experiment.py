@@ -19,11 +19,13 @@ from quorum.study_config import StudyConfig
 
 def test_the_file_holds_all_settings_and_reads_back(tmp_path):
     out = tmp_path / "tiny.yaml"
-    given = {"name": "tiny", "consensus": 0.75, "settings": TINY, "changes": {"batch_size": 2}}
-    call_with_flags(plan_experiment, ["--experiment", json.dumps(given), "--out-experiment", out])
+    definition = {"name": "tiny", "consensus": 0.75, "settings": TINY, "changes": {"batch_size": 2}}
+    call_with_flags(
+        plan_experiment, ["--experiment", json.dumps(definition), "--out-experiment", out]
+    )
     written = yaml.safe_load(out.read_text())
     assert written == Experiment.read(out).to_dict()
-    assert written == Experiment.parse(given, "the test").to_dict()
+    assert written == Experiment.parse(definition, "the test").to_dict()
     assert set(written["settings"]) == set(TrainingConfig.model_fields)
     assert written["settings"]["task"] == {
         "name": "segmentation",
@@ -78,9 +80,9 @@ def test_every_experiment_of_the_repository_is_valid():
     cubes = fingerprint_of((40, 80, 80), are_cubes=True)
     for name in set(names) - {"dinov2_segmenter"}:
         complete_experiment(study.experiment(name), cubes)  # raises if it is invalid
-    pictures = fingerprint_of((1, 56, 56))
+    images_2d = fingerprint_of((1, 56, 56))
     complete_experiment(
-        StudyConfig(train_model={"budget": 1}).experiment("dinov2_segmenter"), pictures
+        StudyConfig(train_model={"budget": 1}).experiment("dinov2_segmenter"), images_2d
     )
 
 

@@ -30,8 +30,8 @@ from quorum.jobs.study import Study
 from quorum.learning.baselines.nnunet_data import LabelScheme, write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
     Example,
+    ImageWithGeometry,
     NativeInputs,
-    PlacedImage,
     SampleInputs,
     resample_probability,
 )
@@ -169,7 +169,7 @@ def test_the_data_set_holds_images_in_hu_and_labels_on_the_same_grid(tmp_path):
 
 
 def test_voxels_without_data_inside_an_image_are_to_be_ignored():
-    placed = PlacedImage(np.zeros((1, 1, 1, 3)), Geometry.regular((1, 1, 3), (1, 1, 1)))
+    placed = ImageWithGeometry(np.zeros((1, 1, 1, 3)), Geometry.regular((1, 1, 3), (1, 1, 1)))
     masks = np.array([[[[True, True, False]]]])
     example = Example(placed, masks, coverage=np.array([[[1, 0, 1]]]))
     assert LabelScheme(["nodule"], {0, 1}).label_map(example).tolist() == [[[1, 2, 0]]]
@@ -289,7 +289,7 @@ def test_native_inputs_are_the_series_own_voxels(tmp_path, direction, consensus)
     arguments = native_cohort(tmp_path, direction)
     tables = {name: arguments[name] for name in ("nodules", "slices", "contours", "root")}
     example = NativeInputs(open_shards(arguments["shards"]), consensus, **tables).example(0)
-    placed = example.placed
+    placed = example.volume
     assert placed.geometry.spacing_mm == (2.0, 0.5, 0.5)
     assert placed.image.shape == example.masks.shape == (1, *placed.geometry.shape)
     # Slices on both faces of the 40 mm cube belong to it; the cut-out is smaller in the plane.
@@ -334,7 +334,9 @@ def test_a_probability_is_resampled_linearly_to_its_place():
 
 def test_a_crop_thinner_than_a_slice_still_holds_one():
     """Slices are 10 mm apart. The crop runs from z = 13 to 16 mm, between two of them."""
-    placed = PlacedImage(np.zeros((1, 5, 9, 9), np.int16), Geometry.regular((5, 9, 9), (10, 1, 1)))
+    placed = ImageWithGeometry(
+        np.zeros((1, 5, 9, 9), np.int16), Geometry.regular((5, 9, 9), (10, 1, 1))
+    )
     crop = placed.crop(Geometry.regular((4, 4, 4), (1, 1, 1), (2.0, 2.0, 13.0)))
     assert crop.image.shape == (1, 1, 4, 4)
     assert crop.geometry.axes[0].centers_mm.tolist() == [10.0]

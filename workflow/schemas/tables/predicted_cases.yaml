@@ -1,6 +1,6 @@
 table: predicted_cases
 made_by: predict
-meaning: "one row per new image, the most doubtful first and the excluded last"
+meaning: "one row per new image, the most uncertain first and the excluded last"
 columns:
   - {name: image, dtype: string, unit: null, nullable: false, meaning: "name of the image"}
   - {name: expected_quality, dtype: number, unit: null, nullable: true, meaning: "for ranking only, from 0 to 1: the runs' lowest agreement on any of its results. For one run, the mean soft Dice confidence of its structures; missing unless it segments whole images"}

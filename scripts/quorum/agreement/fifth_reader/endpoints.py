@@ -4,7 +4,7 @@
   out. `readers`: the Dice with single readers, beside the Dice between two readers (Hu 2025).
 - Size. `volume`: the relative error of the size against that majority, beside the reader's.
 - Lesions. `missed`: the share of a reader's lesions that the model misses, beside the share that
-  another reader misses. `invented`: likewise, the lesions that it marks and that reader doesn't.
+  another reader misses. `invented`: likewise, its false-positive lesions against that reader.
 - Boundary. `hd95` and `hausdorff`: the 95th percentile and the maximum of the distances to single
   readers, beside those between two readers. Their logarithms are averaged, and the advantage is the
   share by which the model's geometric mean is shorter.
@@ -74,12 +74,12 @@ class CaseVotes:
 
 @dataclass(frozen=True)
 class Criteria:
-    """All that is fixed before a test.
+    """The prespecified margins and settings of a test.
 
     Attributes:
         margin_dice: How far a model's Dice may be below a reader's.
         margin_volume: How far its relative error of the size may be above a reader's.
-        margin_lesions: Likewise, for the shares of missed and invented lesions. None if that
+        margin_lesions: Likewise, for the shares of missed and false-positive lesions. None if that
             question doesn't apply.
         bootstrap: For the intervals.
         ties: The rules for ties among the other readers. With both, no size is favoured.
@@ -129,7 +129,7 @@ class EndpointResult:
 
     @property
     def answer(self) -> Verdict:
-        """What its interval says."""
+        """The verdict that follows from its confidence interval."""
         advantage = self.advantage
         if np.isnan(advantage.low):
             return "none"
@@ -162,9 +162,9 @@ class EndpointResult:
 
 
 def readers_only(cases: Iterable[CaseVotes]) -> list[CaseVotes]:
-    """Return each case once, without models, if it has two readers and one of them drew a voxel."""
-    once = {(case.name, case.structure): case for case in cases}.values()
-    panels = [case.select(case.votes.readers) for case in once]
+    """Return each case once, without models, if it has two readers and a non-empty mask."""
+    distinct = {(case.name, case.structure): case for case in cases}.values()
+    panels = [case.select(case.votes.readers) for case in distinct]
     return [case for case in panels if len(case.votes.readers) > 1 and case.votes.sizes.any()]
 
 
@@ -176,7 +176,7 @@ def is_testable(votes: Votes) -> bool:
 def case_terms(panels: Sequence[Votes], ties: Sequence[Ties]) -> FloatArray:
     """Return what cases add to the endpoints. Each `is_testable`, with the same number of readers.
 
-    Two empty masks agree perfectly. So a model pays for what it draws where no reader drew.
+    Two empty masks agree perfectly. So false positives in an empty case count against a model.
 
     Returns:
         (cases, endpoints, 3), in the order of `QUESTIONS`: the model's value, the readers' mean,
@@ -192,7 +192,7 @@ def case_terms(panels: Sequence[Votes], ties: Sequence[Ties]) -> FloatArray:
     hausdorff = np.log([votes.hausdorff_mm for votes in panels])
 
     readers_dice = (pair_dice[:, :-1, :-1].sum(axis=(1, 2)) - num_readers) / num_pairs
-    # Between readers, each lesion that one misses is a lesion that the other invents.
+    # Between readers, each lesion that one misses is a false positive of the other.
     readers_missed = num_missed[:, :-1, :-1].sum(axis=(1, 2)) / num_pairs
     num_lesions = np.mean([votes.num_lesions[:-1] for votes in panels], axis=1)
     ones = np.ones(len(panels))
@@ -261,13 +261,13 @@ class ScoredCases:
             total = sums[:, index, 2].sum() or np.nan
             means = sums[:, index, :2].sum(axis=0) / total
             model, reader = np.exp(means) if QUESTIONS[endpoint] == "boundary" else means
-            draws = np.array([np.nan])
+            resampled = np.array([np.nan])
             if len(sums) >= MIN_PATIENTS and total > 0:
                 counts = sums[:, index, 2]
-                draws = plausible_advantages(endpoint, advantages[:, index], counts, criteria)
-            low, high = np.percentile(draws, INTERVAL)
+                resampled = resampled_advantages(endpoint, advantages[:, index], counts, criteria)
+            low, high = np.percentile(resampled, INTERVAL)
             # The fraction at or beyond the margin, with one more so that p is never 0.
-            num_beyond = np.heaviside(-margin - draws, 1).sum()
+            num_beyond = np.heaviside(-margin - resampled, 1).sum()
             results.append(
                 EndpointResult(
                     endpoint=endpoint,
@@ -275,7 +275,7 @@ class ScoredCases:
                     reader=reader,
                     advantage=CohortEstimate(values[index], low, high, len(self.names), len(sums)),
                     margin=margin,
-                    p_non_inferior=(1 + num_beyond) / (len(draws) + 1),
+                    p_non_inferior=(1 + num_beyond) / (len(resampled) + 1),
                     num_lesions=total if QUESTIONS[endpoint] == "lesions" else None,
                 )
             )
@@ -284,15 +284,15 @@ class ScoredCases:
     def p_inferior(self, endpoint: EndpointName, margin: float, study: "ScoredCases") -> float:
         """Return the p value of a one-sided t test that these cases are beyond the margin.
 
-        They are a subgroup of the `study`, whose scatter between patients lets even a single
+        They are a subgroup of the `study`, whose variance between patients lets even a single
         patient be tested. A subgroup that is large enough for an interval may use its own instead.
         """
         _, variance, _ = study._moments(endpoint)
         degrees_of_freedom = len(study._patient_sums) - 1
-        mean, own_variance, total = self._moments(endpoint)
+        mean, subgroup_variance, total = self._moments(endpoint)
         num_patients = len(self._patient_sums)
-        if num_patients >= MIN_PATIENTS and own_variance < variance:
-            variance, degrees_of_freedom = own_variance, num_patients - 1
+        if num_patients >= MIN_PATIENTS and subgroup_variance < variance:
+            variance, degrees_of_freedom = subgroup_variance, num_patients - 1
         added = _ADDED_EVENTS if QUESTIONS[endpoint] == "lesions" else _ROUNDING
         standard_error = np.sqrt(num_patients * variance + added) / total
         limit = -np.log1p(margin) if QUESTIONS[endpoint] == "boundary" else -margin
@@ -313,13 +313,13 @@ class ScoredCases:
         return mean, ((sums - mean * counts) ** 2).sum() / max(len(sums) - 1, 1), total
 
 
-def plausible_advantages(
+def resampled_advantages(
     endpoint: EndpointName, sums: FloatArray, counts: FloatArray, criteria: Criteria
 ) -> FloatArray:
     """Return values whose percentiles are an endpoint's interval; see `Bootstrap.plausible_means`.
 
-    Missed and invented lesions are often too few to resample. They get Student's t interval, with
-    a standard error that treats each patient as a cluster.
+    Missed and false-positive lesions are often too few to resample. They get Student's t interval,
+    with a standard error that treats each patient as a cluster.
     """
     if QUESTIONS[endpoint] != "lesions":
         return _as_reported(endpoint, criteria.bootstrap.plausible_means(sums, counts))
@@ -329,15 +329,15 @@ def plausible_advantages(
     squares = ((sums - share * counts) ** 2).sum(axis=0) * num_patients / (num_patients - 1)
     standard_error = np.sqrt(squares + _ADDED_EVENTS) / total
     t_values = student_quantiles(num_patients - 1, criteria.bootstrap.resamples)
-    draws: FloatArray = share + np.multiply.outer(t_values, standard_error)
-    return draws
+    resampled: FloatArray = share + np.multiply.outer(t_values, standard_error)
+    return resampled
 
 
 def combine(answers: Iterable[Verdict]) -> Verdict:
     """Return the answer to several questions together: one inferior decides, and all must pass."""
-    given = set(answers)
+    verdicts = set(answers)
     order: tuple[Verdict, ...] = ("inferior", "none", "inconclusive", "not_inferior")
-    return next((verdict for verdict in order if verdict in given), "none")
+    return next((verdict for verdict in order if verdict in verdicts), "none")
 
 
 def _mean_of_model(values: Array) -> FloatArray:

@@ -17,12 +17,12 @@ from quorum.agreement.fifth_reader.endpoints import (
     is_testable,
 )
 from quorum.agreement.fifth_reader.safeguards import (
-    Copies,
+    CopiedMasks,
     Failures,
     Panel,
+    duplicate_cases,
     ignored_specks,
     is_concordant,
-    repeated_cases,
 )
 from quorum.agreement.fifth_reader.wording import ANSWERS, NOTE_SEPARATOR
 from quorum.core.tables import Row
@@ -48,7 +48,7 @@ class Analysis:
 
     @property
     def verdict(self) -> Verdict:
-        """What its intervals say."""
+        """The verdict that follows from its confidence intervals."""
         return combine(result.answer for result in self.results)
 
     @property
@@ -85,8 +85,9 @@ class _Subgroups:
         subgroups: Mapping[str, Collection[str]], scored: ScoredCases, criteria: Criteria
     ) -> "_Subgroups":
         """Test each subgroup, given by the names of its cases."""
+        margins = criteria.margins.items()
         # Bonferroni's correction: among many subgroups, one looks bad by chance.
-        alpha = ONE_SIDED_ALPHA / (len(subgroups) * len(criteria.margins))
+        alpha = ONE_SIDED_ALPHA / (len(subgroups) * len(margins))
         analyses = []
         inferior, doubtful, untested = [], [], []
         for label, names in subgroups.items():
@@ -94,7 +95,7 @@ class _Subgroups:
             analyses.append(Analysis(label, "subgroup", part.estimate(criteria)))
             if part.names.empty:
                 untested.append(label)
-            elif any(part.p_inferior(*each, scored) < alpha for each in criteria.margins.items()):
+            elif any(part.p_inferior(name, margin, scored) < alpha for name, margin in margins):
                 inferior.append(label)
             elif analyses[-1].is_beyond_margin:
                 doubtful.append(label)
@@ -109,7 +110,7 @@ class _Subgroups:
 
 @dataclass(frozen=True)
 class Judgement:
-    """A verdict with all that it rests on.
+    """A verdict with its evidence.
 
     Attributes:
         results: The endpoints that apply.
@@ -156,9 +157,9 @@ def judge(
     scored = ScoredCases.of(testable, criteria.ties)
     results = scored.estimate(criteria)
     panel = Panel.examine(cases, criteria)
-    copies = Copies.find(testable)
+    copied = CopiedMasks.find(testable)
     failures = Failures.count(cases)
-    analyses = list(_sensitivity_analyses(testable, scored, panel, copies, criteria))
+    analyses = list(_sensitivity_analyses(testable, scored, panel, copied, criteria))
     by_subgroup = _Subgroups.test({**_size_thirds(testable), **(subgroups or {})}, scored, criteria)
 
     by_intervals = combine(result.answer for result in results)
@@ -169,7 +170,7 @@ def judge(
     too_few = f"{num_patients} patients have its mask and two readers’, and a verdict needs "
     reasons = [
         obstacle,
-        copies.problem,
+        copied.problem,
         panel.problem,
         # Masks that are missing can't make up for those that are inferior.
         missing if num_missing and by_intervals != "inferior" else None,
@@ -196,7 +197,7 @@ def judge(
             *(analysis.objection() for analysis in analyses if verdict == "not_inferior"),
             by_subgroup.objection,
         ]
-        raised = [each for each in objections if each]
+        raised = [reason for reason in objections if reason]
         if raised and verdict == "not_inferior" and criteria.needs_robustness:
             verdict = "inconclusive"
             no_pass_reason = raised.pop(0)
@@ -221,10 +222,10 @@ def _sensitivity_analyses(
     cases: Sequence[CaseVotes],
     scored: ScoredCases,
     panel: Panel,
-    copies: Copies,
+    copied: CopiedMasks,
     criteria: Criteria,
 ) -> Iterator[Analysis]:
-    """Yield the test without what could flatter a model. All `cases` are testable."""
+    """Repeat the test without readers or cases that could bias it. All `cases` are testable."""
 
     def without_readers(names: Collection[str]) -> list[EndpointResult]:
         rest = [name for name in panel.readers if name not in names]
@@ -241,16 +242,16 @@ def _sensitivity_analyses(
         for name in panel.readers:
             if (name,) != panel.outliers:
                 yield Analysis(f"without {name}", "reader", without_readers([name]))
-    if repeated := repeated_cases(cases):
-        label = f"without the {len(repeated)} cases whose masks repeat another patient's"
+    if repeated := duplicate_cases(cases):
+        label = f"without the {len(repeated)} cases whose masks duplicate another patient's"
         yield Analysis(label, "required", without_cases(repeated))
     # The model's own failures go too, so that a model as good as a reader loses nothing by this.
     if discordant := {case.name for case in cases if not is_concordant(case.votes)}:
-        label = "without the cases in which two masks disagree wholly"
+        label = "without the cases in which two masks barely overlap"
         yield Analysis(label, "cases", without_cases(discordant))
-    if copies.names:
+    if copied.names:
         label = "without the cases in which its mask is nearly a reader's or their consensus"
-        yield Analysis(label, "cases", without_cases(copies.names))
+        yield Analysis(label, "cases", without_cases(copied.names))
 
 
 def _size_thirds(cases: Sequence[CaseVotes]) -> dict[str, list[str]]:
@@ -269,7 +270,7 @@ def _failure_objection(failures: Failures, criteria: Criteria) -> str | None:
     if failures.excess <= criteria.margin_dice:
         return None
     counts = f"{failures.num_failed_cases} of {failures.num_cases} cases"
-    return f"it fails wholly in {counts}, which is more often than a reader"
+    return f"it fails completely in {counts}, which is more often than a reader"
 
 
 def _single_reader_objection(cases: Sequence[CaseVotes], paired: EndpointResult) -> str | None:

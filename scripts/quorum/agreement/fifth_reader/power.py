@@ -1,7 +1,7 @@
-"""How many patients are needed: the chance that a model as good as a reader passes.
+"""Statistical power: the probability that a model as good as a reader passes.
 
-It needs only the readers' masks, as in a pilot. Their scatter stands in for that of such a model,
-and studies of each size are simulated by drawing the pilot's patients.
+It needs only the readers' masks, as in a pilot. Their variance stands in for that of such a model,
+and studies of each size are simulated by resampling the pilot's patients.
 """
 
 import math
@@ -14,8 +14,8 @@ from quorum.agreement.fifth_reader.endpoints import (
     ENDPOINTS,
     CaseVotes,
     Criteria,
-    plausible_advantages,
     readers_only,
+    resampled_advantages,
 )
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray
@@ -37,7 +37,7 @@ _SHARED_READER = 0.25
 _WITHIN_CASES = {"others": 2 / 3, "readers": 2 / 3, "volume": 1, "hd95": 0.6, "hausdorff": 0.4}
 
 
-def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Row]:
+def estimate_power(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Row]:
     """Return `num_patients` and `chance` for each of `STUDY_SIZES`.
 
     Models in `cases` are ignored. The list is empty if fewer than `MIN_PATIENTS` have two readers.
@@ -49,7 +49,10 @@ def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Ro
 
     generator = np.random.default_rng(criteria.bootstrap.seed)
     # In each assignment, a random reader of each case plays the model.
-    terms = [generator.choice(_stand_ins(case.votes, criteria), _NUM_ASSIGNMENTS) for case in pilot]
+    terms = [
+        generator.choice(_readers_as_models(case.votes, criteria), _NUM_ASSIGNMENTS)
+        for case in pilot
+    ]
     sums, counts = sum_by_patient(np.array(terms), patients).reshape(-1, len(ENDPOINTS), 2).T
     # Such a model has no advantage on average.
     sums -= counts * (sums.sum(axis=1) / np.maximum(counts.sum(axis=1), 1))[:, None]
@@ -57,9 +60,11 @@ def chance_of_passing(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Ro
     quick = replace(criteria, bootstrap=replace(criteria.bootstrap, resamples=_NUM_RESAMPLES))
     rows: list[Row] = []
     for size in STUDY_SIZES:
-        drawn = generator.integers(sums.shape[1], size=(size, _NUM_STUDIES))
+        sampled = generator.integers(sums.shape[1], size=(size, _NUM_STUDIES))
         # Unlike indexing, `take` keeps each endpoint's values together in memory.
-        has_passed = passing_studies(sums.take(drawn, axis=1), counts.take(drawn, axis=1), quick)
+        has_passed = passing_studies(
+            sums.take(sampled, axis=1), counts.take(sampled, axis=1), quick
+        )
         chance = has_passed.mean() if size >= criteria.min_patients else 0.0
         rows.append({"num_patients": size, "chance": chance})
     return rows
@@ -73,12 +78,12 @@ def passing_studies(sums: FloatArray, counts: FloatArray, criteria: Criteria) ->
     has_passed = np.ones(sums.shape[-1], bool)
     for endpoint, margin in criteria.margins.items():
         index = ENDPOINTS.index(endpoint)
-        draws = plausible_advantages(endpoint, sums[index], counts[index], criteria)
-        has_passed &= np.percentile(draws, INTERVAL[0], axis=0) > -margin
+        resampled = resampled_advantages(endpoint, sums[index], counts[index], criteria)
+        has_passed &= np.percentile(resampled, INTERVAL[0], axis=0) > -margin
     return has_passed
 
 
-def _stand_ins(votes: Votes, criteria: Criteria) -> FloatArray:
+def _readers_as_models(votes: Votes, criteria: Criteria) -> FloatArray:
     """Return the advantage and denominator of each reader as the model: (readers, endpoints, 2).
 
     A real model has all k readers beside it, and a reader only k - 1. So a reader's lead over the
@@ -95,14 +100,14 @@ def _stand_ins(votes: Votes, criteria: Criteria) -> FloatArray:
         [dice.diagonal(), pair_dice, -size_error.diagonal(), -hd95, -hausdorff]
     )
     if num_readers == 2:
-        # Both have the same scores, so their scatter between cases has to serve.
+        # Both have the same scores, so their variance between cases has to serve.
         scores *= np.sqrt(_advantage_variance(2) * np.array(list(_WITHIN_CASES.values())))
     else:
         # Each pair's score counts for both of its readers, which shrinks the differences.
         scores = (scores - scores.mean(axis=0)) * num_readers / (num_readers - 2)
         scores *= math.sqrt(_advantage_variance(num_readers) / _advantage_variance(num_readers - 1))
 
-    # Lesions are missed and invented by single readers, independently.
+    # Each reader's missed and false-positive lesions are independent of the others'.
     errors = np.column_stack([votes.num_missed.sum(axis=1), votes.num_missed.sum(axis=0)])
     errors = (errors - errors.mean(axis=0)) / (num_readers - 1)
     errors *= math.sqrt((num_readers + 1) / (num_readers - 1))

@@ -1,4 +1,4 @@
-"""What would make the endpoints mislead: a poor panel, a copy, repeated cases, rare failures."""
+"""Checks for misleading endpoints: poor readers, copied masks, duplicate cases, rare failures."""
 
 import functools
 from collections import Counter
@@ -16,19 +16,19 @@ from quorum.agreement.fifth_reader.endpoints import (
     readers_only,
 )
 from quorum.agreement.votes import Votes
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.folders.names import natural_order
 from quorum.pages.formatting import format_count
 
-# ASSUME: readers who share less than half of their masks, or of their lesions, are no yardstick.
-# Neither are just two readers, if one draws twice the size of the other (choice).
+# ASSUME: readers who share less than half of their masks or lesions can't be a reference.
+# Neither can just two readers, if one draws twice the size of the other (choice).
 MIN_READERS_DICE = 0.5
 _MAX_MISSED_SHARE = 0.5
 _MAX_SIZE_RATIO = 2.0
 # ASSUME: a Dice below 0.7 is poor agreement (Zijdenbos 1994, doi 10.1109/42.363096).
 _GOOD_DICE = 0.7
-# ASSUME: two masks disagree wholly below an IoU of 0.1 (a hit in nnDetection, arXiv 2106.00817).
+# ASSUME: two masks barely overlap below an IoU of 0.1 (a hit in nnDetection, arXiv 2106.00817).
 _MIN_HIT_DICE = 2 * 0.1 / (1 + 0.1)
 # ASSUME: two masks are nearly identical from this Dice on (choice: between the 0.990 of a simulated
 # accurate model with a steady reader, and the 0.994 of a reader who retouched another's masks).
@@ -37,12 +37,12 @@ _NEARLY_IDENTICAL_DICE = 0.992
 _MAX_IDENTICAL_SHARE = 0.25
 # What happens in more than this share of the cases is named.
 _NOTABLE_SHARE = 0.1
-# Nobody is accused of blank files unless chance is this unlikely to explain them.
+# The significance level at which a reader with many empty masks counts as an outlier.
 _STRICT_ALPHA = 0.001
 # ASSUME: a structure that is ten times longer than thick is a vessel, not a lesion (choice).
 _MAX_LESION_ELONGATION = 10
-# An organ has one piece, or two if it is paired.
-_MAX_ORGAN_PIECES = 2
+# An organ has one connected component, or two if it is paired.
+_MAX_ORGAN_COMPONENTS = 2
 
 _OUTLIER_NOTES = {
     "readers": "{} has a Dice of {:.2f} with the other readers, who have {:.2f} with each other",
@@ -58,7 +58,7 @@ class Panel:
     Attributes:
         readers: All who share a case with another.
         outliers: Those who differ so much from the others that a model must also pass without them.
-        problem: Why they are no yardstick; None if they are one.
+        problem: Why they can't serve as a reference; None if they can.
         notes: What else a reviewer should know of them.
     """
 
@@ -78,16 +78,18 @@ class Panel:
 
         notes = []
         outliers = []
-        num_blank = Counter(name for case in cases for name in _blank_readers(case.votes))
+        num_blank = Counter(
+            name for case in cases for name in _readers_with_empty_masks(case.votes)
+        )
         for name in readers:
             if num_read[name] < len(cases) / 2:
                 notes.append(f"{name} annotated only {num_read[name]} of {len(cases)} cases")
             if num_blank[name] > _NOTABLE_SHARE * num_read[name]:
                 counts = f"{num_blank[name]} of {num_read[name]} cases"
-                notes.append(f"{name} drew nothing in {counts} where other readers did")
+                notes.append(f"{name} has an empty mask in {counts} where others don't")
                 # If nobody stood out, the blanks would be shared in proportion to the cases read.
                 share = num_read[name] / num_read.total()
-                if _tail(num_blank[name], num_blank.total(), share) < _STRICT_ALPHA:
+                if _binomial_tail(num_blank[name], num_blank.total(), share) < _STRICT_ALPHA:
                     outliers.append(name)
 
         # Cached, because the searches for outliers and for copies mostly need the same roles.
@@ -113,7 +115,7 @@ class Panel:
 
 @dataclass(frozen=True)
 class Failures:
-    """The cases in which a model's mask disagrees wholly with those of most readers.
+    """The cases in which a model's mask barely overlaps those of most readers.
 
     All cases with the model's mask and any voxel count, also those with a single reader.
     `readers_share` is how often a reader fails likewise.
@@ -170,7 +172,7 @@ class Failures:
 
 
 @dataclass(frozen=True)
-class Copies:
+class CopiedMasks:
     """The cases in which a mask is nearly identical to a reader's, or to the readers' consensus.
 
     Attributes:
@@ -182,34 +184,34 @@ class Copies:
     problem: str | None
 
     @staticmethod
-    def find(cases: Sequence[CaseVotes], owner: str = "its") -> "Copies":
+    def find(cases: Sequence[CaseVotes], owner: str = "its") -> "CopiedMasks":
         """Find them for the model of each case, which may be a reader in that role.
 
         `owner` is how the sentence says whose masks they are.
         """
-        drawn = [
+        nonempty = [
             case
             for case in cases
             if case.votes.readers and case.votes.models and case.votes.sizes[-1]
         ]
-        closest = {case.name: _closest_source(case.votes) for case in drawn}
+        closest = {case.name: _closest_source(case.votes) for case in nonempty}
         copied = {
             name: source
             for name, (source, dice) in closest.items()
             if dice >= _NEARLY_IDENTICAL_DICE
         }
         num_identical = sum(dice == 1 for _, dice in closest.values())
-        is_habit = len(copied) > len(closest) / 2 or num_identical > _MAX_IDENTICAL_SHARE * len(
+        is_systematic = len(copied) > len(
             closest
-        )
+        ) / 2 or num_identical > _MAX_IDENTICAL_SHARE * len(closest)
         problem = None
-        if is_habit and len(copied) > _NOTABLE_SHARE * len({case.name for case in cases}):
+        if is_systematic and len(copied) > _NOTABLE_SHARE * len({case.name for case in cases}):
             sources = " or ".join(source for source, _ in Counter(copied.values()).most_common())
             problem = (
                 f"in {len(copied)} of {len(closest)} cases, {owner} mask is nearly identical to "
                 f"{sources}, so they aren't independent"
             )
-        return Copies(frozenset(copied), problem)
+        return CopiedMasks(frozenset(copied), problem)
 
 
 def for_structure(
@@ -226,8 +228,8 @@ def for_structure(
     return criteria if _may_be_an_organ(cases) else replace(criteria, margin_boundary=None)
 
 
-def invented_structures(cases: Sequence[CaseVotes], model: str) -> str | None:
-    """Return why a model can't pass if it draws structures that no reader draws; else None.
+def false_positive_structures(cases: Sequence[CaseVotes], model: str) -> str | None:
+    """Return why a model can't pass if it predicts structures that no reader labelled; else None.
 
     `cases` are those of all structures. Specks don't count.
     """
@@ -239,10 +241,10 @@ def invented_structures(cases: Sequence[CaseVotes], model: str) -> str | None:
     )
     if not counts:
         return None
-    drawn = " and ".join(
+    listed = " and ".join(
         f"{structure} in {format_count(count, 'case')}" for structure, count in counts.items()
     )
-    return f"it draws what no reader draws: {drawn}"
+    return f"it predicts structures that no reader labelled: {listed}"
 
 
 def ignored_specks(cases: Sequence[CaseVotes]) -> str | None:
@@ -253,18 +255,18 @@ def ignored_specks(cases: Sequence[CaseVotes]) -> str | None:
     if max(of_model, of_reader) <= _NOTABLE_SHARE * num_lesions:
         return None
     return (
-        f"components below a lesion's least size (min_lesion_mm) don't count as lesions: "
+        f"components below the minimum lesion size (min_lesion_mm) don't count as lesions: "
         f"{of_model:.0f} of the model's, and {of_reader:.0f} of a reader's"
     )
 
 
 def is_concordant(votes: Votes) -> bool:
-    """Return whether no two masks of a case disagree wholly."""
+    """Return whether no two masks of a case disagree completely."""
     return not _is_apart(votes).any()
 
 
-def repeated_cases(cases: Sequence[CaseVotes]) -> set[str]:
-    """Return the cases whose readers' masks repeat another patient's; none if they are rare."""
+def duplicate_cases(cases: Sequence[CaseVotes]) -> set[str]:
+    """Return the cases whose readers' masks duplicate another patient's; none if they are rare."""
     panels = readers_only(cases)
     first_patient: dict[bytes, str] = {}
     repeated = set()
@@ -276,7 +278,7 @@ def repeated_cases(cases: Sequence[CaseVotes]) -> set[str]:
 
 
 def _may_be_lesions(cases: Sequence[CaseVotes]) -> bool:
-    """Return whether a structure is neither thin like vessels, nor in one piece in every mask."""
+    """Return whether a structure is neither thin like vessels, nor one component in every mask."""
     if all(case.votes.num_lesions.max() <= 1 for case in cases):
         return False
     elongations = np.array([case.votes.elongation for case in cases])
@@ -285,9 +287,9 @@ def _may_be_lesions(cases: Sequence[CaseVotes]) -> bool:
 
 
 def _may_be_an_organ(cases: Sequence[CaseVotes]) -> bool:
-    """Return whether the readers rarely draw more pieces than an organ has."""
-    pieces = np.concatenate([case.votes.num_lesions[: len(case.votes.readers)] for case in cases])
-    return bool((pieces > _MAX_ORGAN_PIECES).sum() <= _NOTABLE_SHARE * np.count_nonzero(pieces))
+    """Return whether the readers rarely draw more connected components than an organ has."""
+    counts = np.concatenate([case.votes.num_lesions[: len(case.votes.readers)] for case in cases])
+    return bool((counts > _MAX_ORGAN_COMPONENTS).sum() <= _NOTABLE_SHARE * np.count_nonzero(counts))
 
 
 def _panel_problems(
@@ -297,23 +299,23 @@ def _panel_problems(
     trusted: Sequence[str],
     criteria: Criteria,
 ) -> Iterator[str]:
-    """Yield why readers with this mean Dice are no yardstick.
+    """Yield why readers with this mean Dice can't serve as a reference.
 
     `as_models` has the cases with each reader `_as_model`. `trusted` are the non-outliers.
     """
     readers = list(as_models)
     if dice < MIN_READERS_DICE:
-        yield f"the readers agree too little to be a yardstick, with a mean Dice of {dice:.2f}"
+        yield f"the readers agree too little to be a reference, with a mean Dice of {dice:.2f}"
     if len(trusted) < 2:
         yield "without the reader who left masks empty, there are no two readers to compare"
 
     for name, as_model in as_models.items():
-        if problem := Copies.find(as_model, f"{name}'s").problem:
+        if problem := CopiedMasks.find(as_model, f"{name}'s").problem:
             yield problem
 
-    both_drawn = [case for case in cases if case.votes.sizes.all()]
-    if len(readers) == 2 and both_drawn:
-        sizes = [case.select(readers).votes.sizes for case in both_drawn]
+    both_nonempty = [case for case in cases if case.votes.sizes.all()]
+    if len(readers) == 2 and both_nonempty:
+        sizes = [case.select(readers).votes.sizes for case in both_nonempty]
         ratio = np.exp(abs(np.median(np.diff(np.log(sizes)))))
         if ratio > _MAX_SIZE_RATIO:
             yield f"the sizes of {' and '.join(readers)} differ by a factor of {ratio:.1f}"
@@ -322,7 +324,7 @@ def _panel_problems(
         num_lesions = sum(case.votes.num_lesions.mean() for case in cases)
         num_missed = sum(_mean_missed(case.votes) for case in cases)
         if num_missed > _MAX_MISSED_SHARE * num_lesions:
-            yield "the readers miss most of each other's lesions, so they are no yardstick"
+            yield "the readers miss most of each other's lesions, so they can't be a reference"
 
 
 def _find_outlier(
@@ -334,14 +336,14 @@ def _find_outlier(
     """
     # No reader is an outlier by the boundary, so its intervals aren't needed.
     criteria = replace(criteria, margin_boundary=None)
-    findings = []
+    outliers = []
     for name, as_model in as_models.items():
         scored = ScoredCases.of(as_model, criteria.ties)
         for result in scored.estimate(criteria):
             if result.answer == "inferior" and result.endpoint in _OUTLIER_NOTES:
                 note = _OUTLIER_NOTES[result.endpoint].format(name, result.model, result.reader)
-                findings.append((result.advantage.value / result.margin, name, note))
-    return min(findings)[1:] if findings else None
+                outliers.append((result.advantage.value / result.margin, name, note))
+    return min(outliers)[1:] if outliers else None
 
 
 def _as_model(cases: Sequence[CaseVotes], name: str, readers: Sequence[str]) -> list[CaseVotes]:
@@ -355,16 +357,16 @@ def _closest_source(votes: Votes) -> tuple[str, float]:
     with_readers = votes.pair_dice[-1, :-1]
     if with_readers.max() >= _NEARLY_IDENTICAL_DICE:
         return f"{votes.readers[with_readers.argmax()]}'s", with_readers.max()
-    drawn, is_inside = votes.patterns[:, :-1], votes.patterns[:, -1]
+    reader_votes, is_inside = votes.patterns[:, :-1], votes.patterns[:, -1]
     # Any consensus, such as STAPLE, decides each voxel by its readers' votes alone.
-    inside = set(map(bytes, drawn[is_inside]))
-    outside = {bytes(len(votes.readers)), *map(bytes, drawn[~is_inside])}
-    levels = drawn.sum(axis=1, keepdims=True) > np.arange(len(votes.readers))
+    inside = set(map(bytes, reader_votes[is_inside]))
+    outside = {bytes(len(votes.readers)), *map(bytes, reader_votes[~is_inside])}
+    levels = reader_votes.sum(axis=1, keepdims=True) > np.arange(len(votes.readers))
     dice = 1.0 if inside.isdisjoint(outside) else votes.dice_with(levels)[-1].max()
     return "the readers' consensus", dice
 
 
-def _blank_readers(votes: Votes) -> list[str]:
+def _readers_with_empty_masks(votes: Votes) -> list[str]:
     """Return the readers whose mask is empty, if at least half of the others drew something."""
     is_empty = votes.sizes == 0
     if 2 * (~is_empty).sum() < len(is_empty) - 1:
@@ -372,14 +374,11 @@ def _blank_readers(votes: Votes) -> list[str]:
     return [name for name, empty in zip(votes.readers, is_empty, strict=True) if empty]
 
 
-def _of_pairs(votes: Votes) -> FloatArray:
-    """Return the Dice of each pair of readers of whom at least one drew something."""
-    first, second = np.triu_indices(len(votes.readers), 1)
-    return votes.pair_dice[first, second][votes.sizes[first] + votes.sizes[second] > 0]
-
-
 def _readers_dice(votes: Votes) -> float:
-    return float(_of_pairs(votes).mean())
+    """Return the mean Dice over the pairs of readers, except those with two empty masks."""
+    first, second = np.triu_indices(len(votes.readers), 1)
+    has_voxels = votes.sizes[first] + votes.sizes[second] > 0
+    return float(votes.pair_dice[first, second][has_voxels].mean())
 
 
 def _mean_missed(votes: Votes) -> float:
@@ -391,6 +390,6 @@ def _is_apart(votes: Votes) -> BoolArray:
     return votes.pair_dice < _MIN_HIT_DICE
 
 
-def _tail(num_events: int, num_trials: int, chance: float) -> float:
+def _binomial_tail(num_events: int, num_trials: int, chance: float) -> float:
     """Return the binomial probability of at least so many events."""
     return float(special.bdtrc(num_events - 1, num_trials, chance))

@@ -8,13 +8,7 @@ from typing import NamedTuple
 from markupsafe import Markup
 
 from quorum.agreement.fifth_reader.endpoints import QUESTIONS, combine
-from quorum.pages.formatting import (
-    NO_BREAK_SPACE,
-    Record,
-    capitalize,
-    format_count,
-    format_number,
-)
+from quorum.pages.formatting import NO_BREAK_SPACE, Record, capitalize, format_count, format_number
 from quorum.pages.templating import render_fragment
 
 ANSWERS = {
@@ -27,9 +21,9 @@ ANSWERS = {
 ENDPOINT_LABELS = {
     "others": "Dice with the majority",
     "readers": "Dice with single readers",
-    "volume": "Error of the size",
+    "volume": "Size error",
     "missed": "Lesions missed",
-    "invented": "Lesions invented",
+    "invented": "False-positive lesions",
     "hd95": "HD95",
     "hausdorff": "Hausdorff distance",
 }
@@ -58,7 +52,7 @@ class Answer(NamedTuple):
 
 @dataclass(frozen=True)
 class Statement:
-    """All that is said of one model and structure.
+    """The verdict on one model and structure, in sentences.
 
     Attributes:
         verdict: Its code.
@@ -80,10 +74,10 @@ class Statement:
         first = rows[0]
         answers = []
         for question, group in groupby(rows, lambda row: row["question"]):
-            own = [row for row in group if row["difference"] is not None]
-            if own:
-                verdict = combine(row["answer"] for row in own)
-                answers.append(Answer(question, verdict, [_evidence(row) for row in own]))
+            measured = [row for row in group if row["difference"] is not None]
+            if measured:
+                verdict = combine(row["answer"] for row in measured)
+                answers.append(Answer(question, verdict, [_evidence(row) for row in measured]))
         notes = first["notes"].split(NOTE_SEPARATOR) if first["notes"] else []
         remarks = [*_counts(rows), *(f"Note: {note}." for note in notes)]
         lacks_patients = first["verdict"] == "inconclusive" and not first["no_pass_reason"]
@@ -93,7 +87,7 @@ class Statement:
     def by_structure(model: str, rows: Sequence[Record]) -> dict[str, "Statement"]:
         """Word a model's rows for any number of structures."""
         groups = groupby(rows, lambda row: row["structure"] or "")
-        return {structure: Statement.of(model, list(own)) for structure, own in groups}
+        return {structure: Statement.of(model, list(group)) for structure, group in groups}
 
     def html(self) -> Markup:
         """Return it for a page."""
@@ -101,7 +95,7 @@ class Statement:
 
     def paragraph(self) -> str:
         """Return it for a paper."""
-        answers = [f"{each.heading}. {' '.join(each.evidence)}" for each in self.answers]
+        answers = [f"{answer.heading}. {' '.join(answer.evidence)}" for answer in self.answers]
         return " ".join([self.headline, *answers, *self.remarks])
 
     def lines(self) -> list[str]:
@@ -117,12 +111,12 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
     verdicts = {row.get("structure", ""): row["verdict"] for row in rows}
     if len(verdicts) <= 1:
         return _headline(model, rows)
-    names = {code: [name for name, own in verdicts.items() if own == code] for code in ANSWERS}
+    names = {code: [name for name in verdicts if verdicts[name] == code] for code in ANSWERS}
     num_passed = len(names.pop("not_inferior"))
     if num_passed == len(verdicts):
         return f"{model} is not inferior to these readers on any of the {num_passed} structures."
     labels = {"inferior": "Inferior", "inconclusive": "Inconclusive", "none": "No verdict"}
-    rest = [f"{labels[code]}: {', '.join(own)}." for code, own in names.items() if own]
+    rest = [f"{labels[code]}: {', '.join(group)}." for code, group in names.items() if group]
     return " ".join([f"{model} passes on {num_passed} of {len(verdicts)} structures.", *rest])
 
 
@@ -147,7 +141,7 @@ def format_advantage(row: Record) -> str:
 
 
 def sample_size_advice(power: Sequence[Record]) -> str:
-    """Return what the rows of `chance_of_passing` say, in a sentence; empty without rows."""
+    """Return what the rows of `estimate_power` say, in a sentence; empty without rows."""
     if not power:
         return ""
     row = next((row for row in power if row["chance"] >= _USUAL_POWER), power[-1])
@@ -167,7 +161,7 @@ def _headline(model: str, rows: Sequence[Record]) -> str:
             f"Inconclusive: {model} is within the margins on average, but {row['no_pass_reason']}."
         )
     if row["verdict"] == "inconclusive":
-        still_open = _questions(each for each in rows if each["answer"] != "not_inferior")
+        still_open = _questions(result for result in rows if result["answer"] != "not_inferior")
         shown = [question for question in _questions(rows) if question not in still_open]
         claim = f"may or may not be inferior to {readers}"
         if shown:
@@ -211,8 +205,10 @@ def _counts(rows: Sequence[Record]) -> list[str]:
     if num_tested + first["num_missing_cases"] < first["num_annotated_cases"]:
         tested += " A case with a single reader, or with only empty masks, can't be tested."
     asked = _questions(rows)
-    if unasked := [each for each in dict.fromkeys(QUESTIONS.values()) if each not in asked]:
-        tested += f" Not asked of this structure: {_listed(unasked)}."
+    if unasked := [
+        question for question in dict.fromkeys(QUESTIONS.values()) if question not in asked
+    ]:
+        tested += f" Not tested for this structure: {_listed(unasked)}."
     if not first["num_scored_cases"]:
         return [tested]
     failures = (

@@ -65,7 +65,7 @@ def dice_matrix(name: str, pairs: pd.DataFrame, colors: Mapping[str, str]) -> Fi
             axes.add_artist(cell)
             axes.text(column, row, f"{dices[row, column]:.2f}", ha="center", va="center")
         description = f"Mean Dice of each pair, from {np.nanmin(dices):.2f} to {best:.2f}."
-        return canvas.finish("Who differs from whom", description)
+        return canvas.finish("Pairwise Dice", description)
 
 
 def size_bias(name: str, masks: pd.DataFrame, colors: Mapping[str, str], units: Units) -> Figure:
@@ -89,7 +89,7 @@ def size_bias(name: str, masks: pd.DataFrame, colors: Mapping[str, str], units: 
         description = "Large dots are means, bars their 95 % intervals, and small dots cases."
         if masks["case"].nunique() == 1:
             description = "Each dot is one mask."
-        return canvas.finish("Who draws large", description)
+        return canvas.finish("Size bias by reader", description)
 
 
 def distance_by_side(name: str, sides: pd.DataFrame, units: Units) -> Figure:
@@ -100,7 +100,9 @@ def distance_by_side(name: str, sides: pd.DataFrame, units: Units) -> Figure:
     ]
     rows.sort(key=lambda row: -row.estimate.value)
     x_label = f"distance between contours, {units.length}"
-    return charts.intervals(name, "Where they disagree", rows, x_label=x_label, includes_zero=True)
+    return charts.intervals(
+        name, "Contour distance by side", rows, x_label=x_label, includes_zero=True
+    )
 
 
 def dice_by_size(name: str, pairs: pd.DataFrame, units: Units) -> Figure:
@@ -145,19 +147,19 @@ def advantages(name: str, model: str, rows: Sequence[Record]) -> Figure:
         axes.axvline(0, color=INK, linewidth=1, linestyle="dashed")
         for y, row in enumerate(rows):
             columns = ("difference", "low", "high", "margin")
-            value, low, high, margin = 100 * np.array([row[each] for each in columns], float)
+            value, low, high, margin = 100 * np.array([row[column] for column in columns], float)
             axes.plot([-margin, -margin], [y - 0.4, y + 0.4], color=series_color(1), linewidth=2)
             axes.plot([low, high], [y, y], color=series_color(0), linewidth=3)
             axes.scatter(value, y, 90, series_color(0), zorder=3)
         values = [
             f"{label}: {format_advantage(row)}" for label, row in zip(labels, rows, strict=True)
         ]
-        title = f"Advantage of {model} (95 % CI); upright marks are the margins"
+        title = f"Advantage of {model} (95 % CI); vertical marks are the margins"
         return canvas.finish(title, "; ".join(values))
 
 
 def power_curve(name: str, rows: Sequence[Record]) -> Figure:
-    """Return the rows of `chance_of_passing` as a line."""
+    """Return the rows of `estimate_power` as a line."""
     sizes = [row["num_patients"] for row in rows]
     line = charts.Line("chance", sizes, [row["chance"] for row in rows])
     return charts.lines(

@@ -12,7 +12,7 @@ from PIL import Image
 from scipy import ndimage
 
 from quorum.agreement.lesions import label_lesions, largest_missed
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
 from quorum.images.geometry import flip_array, tight_box
 from quorum.images.whole_series import axial_array, axial_geometry
@@ -64,24 +64,26 @@ class LegendEntry(NamedTuple):
     line: int
 
 
-def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
+def draw_panels(structure: StructureMasks, image: Array | None) -> list[Panel]:
     """Return four views of where the masks differ most. `image` is (channel, z, y, x).
 
     In 3D, they are three planes through one lesion, and the votes. With several lesions, a
     projection of all of them replaces one plane. In 2D, they are the whole image and a detail, each
     with contours and with votes. A lesion that was missed comes before a disputed contour.
     """
-    scene = _Scene(drawn, image)
+    scene = _Scene(structure, image)
     masks = list(scene.masks.values())
     union = np.logical_or.reduce(masks)
     disputed = union & ~np.logical_and.reduce(masks)
     if not disputed.any():
         disputed = union
-    lesions = label_lesions(union, drawn.spacing_mm)
-    missed = largest_missed(lesions, masks[: len(drawn.readers)], masks[len(drawn.readers) :])
+    lesions = label_lesions(union, structure.spacing_mm)
+    missed = largest_missed(
+        lesions, masks[: len(structure.readers)], masks[len(structure.readers) :]
+    )
     if missed is not None:
         disputed = missed
-    if drawn.is_2d:
+    if structure.is_2d:
         whole, detail = scene.windows_2d(disputed)
         return [
             scene.contours("contours", whole),
@@ -91,7 +93,7 @@ def draw_panels(drawn: DrawnStructure, image: Array | None) -> list[Panel]:
         ]
     number = np.bincount(lesions[disputed], minlength=1).argmax()
     windows = scene.windows_3d(union & (lesions == number))
-    titles = _PLANES if drawn.has_spacing else ("xy", "xz", "yz")
+    titles = _PLANES if structure.has_spacing else ("xy", "xz", "yz")
     planes = list(map(scene.contours, titles, windows))
     if lesions.max() > 1:
         planes = [scene.projection(), *planes[:2]]
@@ -133,26 +135,26 @@ class _Window(NamedTuple):
 
 
 class _Scene:
-    """A case's masks and image. In 3D, their axes are turned to those of the patient."""
+    """A case's masks and image. In 3D, their axes are reoriented to those of the patient."""
 
-    def __init__(self, drawn: DrawnStructure, image: Array | None) -> None:
-        geometry = drawn.geometry
-        box_shape = np.array(drawn.votes.shape)
-        order = [0, 1, 2] if drawn.is_2d else list(geometry.axial_order())
-        flips = (False,) * 3 if drawn.is_2d else axial_geometry(geometry).canonical_flips()
+    def __init__(self, structure: StructureMasks, image: Array | None) -> None:
+        geometry = structure.geometry
+        box_shape = np.array(structure.votes.shape)
+        order = [0, 1, 2] if structure.is_2d else list(geometry.axial_order())
+        flips = (False,) * 3 if structure.is_2d else axial_geometry(geometry).canonical_flips()
 
-        def turned(array: Array) -> Array:
-            return array if drawn.is_2d else flip_array(axial_array(array, geometry), flips)
+        def reorient(array: Array) -> Array:
+            return array if structure.is_2d else flip_array(axial_array(array, geometry), flips)
 
         self.shape = np.array(geometry.shape)[order]
-        self.spacing_mm = drawn.spacing_mm[order]
-        flipped_start = self.shape - (drawn.start + box_shape)[order]
-        self.start = np.where(flips, flipped_start, drawn.start[order])
-        masks = drawn.readers | drawn.models
-        self.masks = {name: turned(mask.mask) for name, mask in masks.items()}
-        self.image = None if image is None else turned(image)
-        self.vote_counts = turned(drawn.votes)
-        self.num_readers = len(drawn.readers)
+        self.spacing_mm = structure.spacing_mm[order]
+        flipped_start = self.shape - (structure.start + box_shape)[order]
+        self.start = np.where(flips, flipped_start, structure.start[order])
+        masks = structure.readers | structure.models
+        self.masks = {name: reorient(mask.mask) for name, mask in masks.items()}
+        self.image = None if image is None else reorient(image)
+        self.vote_counts = reorient(structure.votes)
+        self.num_readers = len(structure.readers)
 
     def windows_2d(self, disputed: BoolArray) -> tuple[_Window, _Window]:
         """Return the whole image, and the part of it with the most disputed pixels."""

@@ -129,7 +129,7 @@ class StructureSection:
         """Return the tables that have rows."""
         tables = [
             Table(f"{self.key}-models", "Fifth-reader test", self._test_rows()),
-            Table(f"{self.key}-sensitivity", "Advantages in parts of the data", self._part_rows()),
+            Table(f"{self.key}-sensitivity", "Sensitivity analyses", self._part_rows()),
             Table(f"{self.key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows()),
             Table(f"{self.key}-agreement", "Agreement between readers", self._agreement_rows()),
             Table(f"{self.key}-readers", "Each reader against the others", self._reader_rows()),
@@ -216,7 +216,7 @@ class StructureSection:
             if self.summary[column] is not None
         }
         if num_omitted := self.summary["num_cases_without_distance"]:
-            values["Cases whose empty masks the distances omit"] = format_number(num_omitted)
+            values["Cases without distances (empty masks)"] = format_number(num_omitted)
         cases = self._rows(self._comparison.cases)
         for column, label in (("majority", "the majority"), ("staple", "STAPLE")):
             mean_mm3 = cases[f"volume_{column}_mm3"].mean()
@@ -232,12 +232,12 @@ class StructureSection:
                 "Dice": _estimate(row, "dice", 3),
                 **({"Dice within": _estimate(row, "dice_within", 3)} if has_repeats else {}),
                 f"HD95, {self.units.length}": _estimate(row, "hd95_mm", 1),
-                "Cases it omits": format_number(row["num_cases_without_distance"]),
+                "Cases without HD95": format_number(row["num_cases_without_distance"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
                 "Lesions found": format_number(row["num_lesions_found"], 1),
                 "Missed": format_number(row["num_lesions_missed"], 1),
-                "Invented": format_number(row["num_lesions_extra"], 1),
+                "False positives": format_number(row["num_lesions_extra"], 1),
             }
             for row in python_rows(self._rows(self._comparison.readers))
         ]

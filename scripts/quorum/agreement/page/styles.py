@@ -44,7 +44,7 @@ class Units:
 
 
 def reader_colors(names: Sequence[str]) -> dict[str, str]:
-    """Return another colour for each name."""
+    """Return a distinct colour for each name."""
     colors = list(_COLORS[: len(names)])
     for number in range(len(names) - len(colors)):
         hue = (_FIRST_HUE + number * _HUE_STEP) % 1

@@ -108,7 +108,7 @@ def _rank_cases(comparison: Comparison) -> pd.DataFrame:
     """Return the mean Dice of the readers and of each model, by case and structure.
 
     The worst case of every structure comes first, then the second worst of each, and so on. That is
-    the one in which a model misses or invents most lesions, and then the one with the lowest Dice.
+    the one with the most missed and false-positive lesions, and then the one with the lowest Dice.
     """
     keys = ["case", "structure"]
     pairs = comparison.pairs
@@ -128,16 +128,16 @@ def _write_pictures(
     template = _templates(is_html=True).get_template("case.svg.j2")
     views = source.read_with_images(worst.index)
     for rank, ((case, structure), dices) in enumerate(worst.iterrows(), start=1):
-        drawn, image = next(views)
-        names = [*drawn.readers, *drawn.models]
+        masks, image = next(views)
+        names = [*masks.readers, *masks.models]
         svg = template.render(
-            panels=contours.draw_panels(drawn, image),
+            panels=contours.draw_panels(masks, image),
             side=contours.PANEL_PX,
             legend=contours.lay_out_legend({name: colors[name] for name in names}),
-            vote_colors=contours.vote_colors(len(drawn.readers)),
+            vote_colors=contours.vote_colors(len(masks.readers)),
             colors=colors,
-            models=list(drawn.models),
-            unit="mm" if drawn.has_spacing else "pixels",
+            models=list(masks.models),
+            unit="mm" if masks.has_spacing else "pixels",
         )
         path = f"figures/case{rank:02d}.svg"
         write_text(folder / path, svg)

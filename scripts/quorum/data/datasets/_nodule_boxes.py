@@ -30,7 +30,7 @@ class NoduleBoxes(NamedTuple):
     texture: FloatArray
 
     @staticmethod
-    def unread(boxes: ArrayLike, texture: ArrayLike = np.nan) -> "NoduleBoxes":
+    def without_readers(boxes: ArrayLike, texture: ArrayLike = np.nan) -> "NoduleBoxes":
         """Return nodules known without readers, such as pasted ones: `marked_by` is nan."""
         nodules = np.asarray(boxes, float).reshape(-1, 6)
         return NoduleBoxes(nodules, np.full(len(nodules), np.nan), np.full(len(nodules), texture))

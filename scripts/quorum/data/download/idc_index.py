@@ -88,7 +88,7 @@ def collection_series(
             suggest_name(collections[0], _collection_ids(index)),
             "correct the collection's name, or its entry in config/datasets.yaml",
         )
-    return _in_our_terms(series)
+    return _convert_columns(series)
 
 
 def series_by_uid(index: Path, series_uids: Sequence[str]) -> pd.DataFrame:
@@ -98,7 +98,7 @@ def series_by_uid(index: Path, series_uids: Sequence[str]) -> pd.DataFrame:
         InputError: If the index can't be read.
     """
     _check_index(index)
-    return _in_our_terms(_read_rows(index, {"SeriesInstanceUID": series_uids}))
+    return _convert_columns(_read_rows(index, {"SeriesInstanceUID": series_uids}))
 
 
 def _read_rows(index: Path, wanted: Mapping[str, Sequence[str]]) -> pd.DataFrame:
@@ -127,7 +127,7 @@ def _check_index(index: Path) -> None:
             raise ValueError(f"it lacks the columns {', '.join(missing)}")
 
 
-def _in_our_terms(series: pd.DataFrame) -> pd.DataFrame:
+def _convert_columns(series: pd.DataFrame) -> pd.DataFrame:
     """Return rows of the index with our names and units, sorted by patient and UID."""
     series = series.rename(columns=COLUMNS)
     series["manufacturer"] = series["manufacturer"].map(_short_manufacturer, na_action="ignore")

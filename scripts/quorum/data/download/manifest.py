@@ -62,7 +62,7 @@ def inspect_file(path: Path, stored: StoredFile, series_uid: str) -> FileRecord:
     return record
 
 
-def doubled_instance(records: Iterable[FileRecord]) -> str | None:
+def describe_duplicate_instance(records: Iterable[FileRecord]) -> str | None:
     """Return a message that names two files with the same SOPInstanceUID; None if all differ."""
     names_by_instance: dict[str, str] = {}
     for record in records:

@@ -17,7 +17,12 @@ from quorum.core.http import HttpClient, TransferError
 from quorum.core.logs import LOG
 from quorum.core.settings import Settings
 from quorum.data.download import nbia, s3
-from quorum.data.download.manifest import FileRecord, check_listing, doubled_instance, inspect_file
+from quorum.data.download.manifest import (
+    FileRecord,
+    check_listing,
+    describe_duplicate_instance,
+    inspect_file,
+)
 from quorum.data.download.transfers import RemoteSeries, StoredFile
 
 # So that files arrive while the next series is listed. TCIA allows no more.
@@ -123,12 +128,12 @@ class Download:
         records = [job.result() for job in jobs]
         paths = {folder / file.name for file in files}
         # If two files hold the same instance, the next attempt starts from an empty series.
-        if duplicate_message := doubled_instance(records):
+        if duplicate_message := describe_duplicate_instance(records):
             for path in paths:
                 path.unlink()
             raise TransferError(duplicate_message)
-        for stray in set(folder.iterdir()) - paths:
-            stray.unlink()
+        for leftover in set(folder.iterdir()) - paths:
+            leftover.unlink()
         return records
 
     def _complete_file(self, folder: Path, file: StoredFile) -> FileRecord:

@@ -1,4 +1,4 @@
-"""Download a shard: disk space, progress, and publishing its folder and tables once it is whole."""
+"""Download a shard: disk space, progress, and publishing its folder and tables once complete."""
 
 import contextlib
 import fcntl
@@ -65,7 +65,7 @@ def download_shard(
     concurrent_shards: int,
     budget_gb: float | None,
 ) -> None:
-    """Download series and publish their folder and tables, all or nothing.
+    """Download series and publish their folder and tables atomically.
 
     Args:
         wanted: The shard's series.

@@ -82,7 +82,7 @@ def _find_volume(root: Path, folder: Path, file: str, origin: str) -> Path:
     `origin` names the list's line for messages.
 
     Raises:
-        InputError: If it is no volume, is missing, or lies outside `root`.
+        InputError: If it isn't a volume, is missing, or lies outside `root`.
     """
     if not file.endswith(VOLUME_SUFFIXES):
         raise InputError(

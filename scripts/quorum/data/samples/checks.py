@@ -13,7 +13,12 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.sample import listed_id
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.copies import Fingerprint, central_slices, find_copies, fingerprint
+from quorum.folders.duplicates import (
+    PerceptualHash,
+    central_slices,
+    find_duplicates,
+    perceptual_hash,
+)
 from quorum.folders.shortcut_baseline import ShortcutBaseline
 
 NoduleSize: TypeAlias = Literal["large", "small"]
@@ -42,7 +47,7 @@ _MAX_HU = 32766
 _MAX_UNCOVERED_SHARE = 0.02
 _MAX_OFF_CENTER_MM = 1e-3
 _MAX_NAMED = 5
-_MAX_NAMED_COPIES = 50
+_MAX_NAMED_DUPLICATES = 50
 
 
 class Check(NamedTuple):
@@ -61,14 +66,14 @@ class ContentSummary:
     """What the checks need of any sample's arrays."""
 
     sample_id: str
-    has_stray_bits: bool
+    has_unknown_readers: bool
     """Whether a voxel has the bit of a reader that the sample doesn't have."""
     num_segmented_vox: int
     num_uncovered_vox: int
     """Segmented voxels without image data."""
     min_intensity: float
     max_intensity: float
-    fingerprint: Fingerprint | None = None
+    perceptual_hash: PerceptualHash | None = None
     """Only whole, real images have one."""
 
 
@@ -91,18 +96,18 @@ def summarize_content(samples: SampleSet, index: int) -> ContentSummary:
         intensities = intensities[:, is_covered]
     return ContentSummary(
         sample_id=samples.sample_id[index],
-        has_stray_bits=bool((masks.table & ~samples.reader_bits[index]).any()),
+        has_unknown_readers=bool((masks.table & ~samples.reader_bits[index]).any()),
         num_segmented_vox=int(masks.counts @ num_structures),
         num_uncovered_vox=int(num_structures[masks.values[~is_covered]].sum()),
         min_intensity=float(intensities.min()) if intensities.size else 0,
         max_intensity=float(intensities.max()) if intensities.size else 0,
-        fingerprint=image_fingerprint(image) if is_real_image else None,
+        perceptual_hash=image_hash(image) if is_real_image else None,
     )
 
 
-def image_fingerprint(image: Array) -> Fingerprint | None:
-    """Return what finds the duplicates of a sample's image (channel, z, y, x)."""
-    return fingerprint(image[:, central_slices(image.shape[1])])
+def image_hash(image: Array) -> PerceptualHash | None:
+    """Return the fingerprint that identifies duplicates of a sample's image (channel, z, y, x)."""
+    return perceptual_hash(image[:, central_slices(image.shape[1])])
 
 
 def measure_masks(cubes: SampleSet, index: int) -> MaskSizes:
@@ -145,24 +150,26 @@ def shortcut_checks(baseline: ShortcutBaseline) -> list[Check]:
     ]
 
 
-def check_copies(fingerprints: Mapping[str, Fingerprint], part_of: Mapping[str, str]) -> Check:
-    """Report the images that have a copy in another part of the split. There is no limit.
+def check_duplicates(
+    image_hashes: Mapping[str, PerceptualHash], part_of: Mapping[str, str]
+) -> Check:
+    """Report the images that have a duplicate in another part of the split. There is no limit.
 
-    A published split stays as it is. Both arguments go by the sample's id.
+    A published split stays as it is. Both arguments are indexed by sample ID.
     """
     leaks = [
         " = ".join(f"{name} ({part_of.get(name)})" for name in group[:_MAX_NAMED])
-        for group in find_copies(fingerprints)
+        for group in find_duplicates(image_hashes)
         if len({part_of.get(name) for name in group}) > 1
     ]
     if leaks:
         LOG.warning(
-            "warning: images with copies in several parts of the split: %d, such as %s",
+            "warning: images with duplicates in several parts of the split: %d, such as %s",
             len(leaks),
             leaks[0],
         )
-    detail = "; ".join(leaks[:_MAX_NAMED_COPIES]) or "no image is in two parts of the split"
-    return Check("copies in several parts", ALL_SHARDS, True, float(len(leaks)), None, detail)
+    detail = "; ".join(leaks[:_MAX_NAMED_DUPLICATES]) or "no image is in two parts of the split"
+    return Check("duplicates in several parts", ALL_SHARDS, True, float(len(leaks)), None, detail)
 
 
 def check_classes(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
@@ -207,14 +214,22 @@ def check_counts(
     num_usable = float(len(sample_ids))
     return [
         _expect_none(
-            "none vanishes", ALL_SHARDS, vanished, "selected, but neither in a shard nor dropped"
+            "no missing samples",
+            ALL_SHARDS,
+            vanished,
+            "selected, but neither in a shard nor dropped",
         ),
         _expect_none(
-            "none appears", ALL_SHARDS, appeared, "in a shard or dropped, but never selected"
+            "no unexpected samples",
+            ALL_SHARDS,
+            appeared,
+            "in a shard or dropped, but never selected",
         ),
-        _expect_none("none twice", ALL_SHARDS, repeated, "more than once among shards and dropped"),
+        _expect_none(
+            "no repeated samples", ALL_SHARDS, repeated, "more than once among shards and dropped"
+        ),
         Check(
-            "some are usable",
+            "usable samples",
             ALL_SHARDS,
             num_usable > 0,
             num_usable,
@@ -228,7 +243,9 @@ def check_content(
     samples: SampleSet, scope: str, contents: Sequence[ContentSummary]
 ) -> list[Check]:
     """Check that a shard's masks, images and positions are complete, whatever they show."""
-    with_stray_bits = [content.sample_id for content in contents if content.has_stray_bits]
+    with_unknown_readers = [
+        content.sample_id for content in contents if content.has_unknown_readers
+    ]
     # Written so that nan, which is neither below nor above anything, counts as blank.
     blank = [
         content.sample_id
@@ -236,7 +253,7 @@ def check_content(
         if not content.min_intensity < content.max_intensity
     ]
     geometries = np.hstack([samples.origin_lps_mm, samples.direction])
-    unplaced = list(samples.sample_id[~np.isfinite(geometries).all(axis=1)])
+    without_position = list(samples.sample_id[~np.isfinite(geometries).all(axis=1)])
 
     num_segmented = sum(content.num_segmented_vox for content in contents)
     uncovered_share = sum(content.num_uncovered_vox for content in contents) / max(num_segmented, 1)
@@ -244,11 +261,13 @@ def check_content(
         _expect_none(
             "readers counted",
             scope,
-            with_stray_bits,
+            with_unknown_readers,
             "bits of readers that the sample doesn't have",
         ),
-        _expect_none("image there", scope, blank, "no covered voxel, constant, or not a number"),
-        _expect_none("geometry finite", scope, unplaced, "no position"),
+        _expect_none(
+            "image not blank", scope, blank, "no covered voxel, constant, or not a number"
+        ),
+        _expect_none("geometry finite", scope, without_position, "no position"),
         Check(
             "masks covered",
             scope,
@@ -268,8 +287,8 @@ def check_centers(cubes: SampleSet, scope: str) -> list[Check]:
     off_center_mm = np.abs(centers_lps_mm - cubes.columns["center_lps_mm"]).max(axis=1)
     # The diagonal has the cosine between each of a cube's axes and the patient's axis of the same
     # name. At 0.5 or less, they are at least 60 degrees apart.
-    is_turned = (directions.diagonal(axis1=1, axis2=2) <= 0.5).any(axis=1)
-    offenders = list(cubes.sample_id[(off_center_mm > _MAX_OFF_CENTER_MM) | is_turned])
+    is_rotated = (directions.diagonal(axis1=1, axis2=2) <= 0.5).any(axis=1)
+    offenders = list(cubes.sample_id[(off_center_mm > _MAX_OFF_CENTER_MM) | is_rotated])
     return [_expect_none("centred", scope, offenders, "not centred, or an axis reversed")]
 
 

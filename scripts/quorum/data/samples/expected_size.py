@@ -12,7 +12,7 @@ from quorum.data.samples.source import SourceConfig
 
 
 class DataSetSize(Settings):
-    """What the memory of jobs follows from: `size.json` of the rule list_samples.
+    """The sizes that determine the jobs' memory: `size.json` of the rule list_samples.
 
     The numbers of voxels are 0 for cut-out samples, and for downloads of an unknown size.
     """

@@ -1,4 +1,4 @@
-"""Turn and resample whole images to the common grid, and note where their structures are."""
+"""Reorient and resample whole images to the common grid, and note where their structures are."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -15,21 +15,23 @@ from quorum.images.orientation import Orientation
 from quorum.images.resampling import resample_all
 from quorum.images.sample_grid import coverage_to_grid, image_to_grid, keeps_voxels, sample_grid
 
-PLACES = SampleField(
+FOREGROUND_LOCATIONS = SampleField(
     "places", "float64", BOXES, "voxel", "some segmented voxels, equally many per structure"
 )
 """The field of whole images around which training crops are centred."""
 
 # ASSUME: this many segmented voxels per structure are enough to centre crops on (choice).
-PLACES_PER_STRUCTURE = 32
+LOCATIONS_PER_STRUCTURE = 32
 
 # ASSUME: intensities inside the masks matter (nnU-Net clips CT to these percentiles of them).
 _WINDOW_PERCENTILES = (0.5, 99.5)
 _MIN_SHARE_INSIDE = 0.5
 
 
-def turn(sample: Sample, orientation: Orientation, fields: Iterable[SampleField] = ()) -> Sample:
-    """Return a sample with turned axes; of its labels' `fields`, arrays and boxes turn along."""
+def reorient(
+    sample: Sample, orientation: Orientation, fields: Iterable[SampleField] = ()
+) -> Sample:
+    """Return a sample in another orientation, including the arrays and boxes among its `fields`."""
     labels = dict(sample.labels)
     for field in fields:
         if field.name in labels and field.is_array:
@@ -90,8 +92,8 @@ def to_grid(
     )
 
 
-def marked_places(masks: LabelMap | None) -> FloatArray:
-    """Return the field `PLACES`: `PLACES_PER_STRUCTURE` voxels of each structure, evenly spread.
+def foreground_locations(masks: LabelMap | None) -> FloatArray:
+    """Return `LOCATIONS_PER_STRUCTURE` evenly spread voxels of each structure, to centre crops on.
 
     Returns:
         Boxes of one voxel each, (n, 6): z0 y0 x0 z1 y1 x1. Those of an empty structure are nan.
@@ -149,11 +151,11 @@ def _masks_on_grid(
 
 
 def _spread_voxels(mask: Mask) -> FloatArray:
-    """Return `PLACES_PER_STRUCTURE` voxels (n, 3) of a mask, from its first to its last."""
+    """Return `LOCATIONS_PER_STRUCTURE` voxels (n, 3) of a mask, from its first to its last."""
     flat_indices = np.flatnonzero(mask.inside)
     if not len(flat_indices):
-        return np.full((PLACES_PER_STRUCTURE, 3), np.nan)
-    chosen = np.linspace(0, len(flat_indices) - 1, PLACES_PER_STRUCTURE).astype(int)
+        return np.full((LOCATIONS_PER_STRUCTURE, 3), np.nan)
+    chosen = np.linspace(0, len(flat_indices) - 1, LOCATIONS_PER_STRUCTURE).astype(int)
     in_box = np.stack(np.unravel_index(flat_indices[chosen], mask.inside.shape), axis=1)
     voxels: FloatArray = in_box + np.array([side.start for side in mask.box], float)
     return voxels

@@ -14,7 +14,7 @@ import pandas as pd
 
 from quorum.core.errors import DropReason, InputError
 from quorum.core.tables import Row, read_table, write_table
-from quorum.data.samples.sample import ListedSample, Place
+from quorum.data.samples.sample import ListedSample, Position
 
 _TABLE = "listed_samples"
 
@@ -48,22 +48,22 @@ def samples_in(table: pd.DataFrame) -> list[ListedSample]:
     return [_from_row(dict(zip(names, row, strict=True))) for row in rows]
 
 
-def places_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame | None]:
+def positions_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame | None]:
     """Return where the samples are in each series that they need, sorted by the series' UIDs.
 
     Returns:
-        For each series a table with `sample_id` and the fields of `Place`, or None if none of
-        its samples has a place, because they use the whole series.
+        For each series a table with `sample_id` and the fields of `Position`, or None if none of
+        its samples has a position, because they use the whole series.
     """
     rows_by_series: dict[str, list[Row]] = {}
     for sample in samples:
         for series_uid in sample.series_uids:
             rows_by_series.setdefault(series_uid, [])
-        if sample.place is not None:
-            row: Row = {"sample_id": sample.sample_id, **sample.place._asdict()}
+        if sample.position is not None:
+            row: Row = {"sample_id": sample.sample_id, **sample.position._asdict()}
             rows_by_series[sample.series_uids[0]].append(row)
 
-    column_types = dict.fromkeys(Place._fields, float)
+    column_types = dict.fromkeys(Position._fields, float)
     return {
         series_uid: pd.DataFrame(rows).astype(column_types) if rows else None
         for series_uid, rows in sorted(rows_by_series.items())
@@ -75,14 +75,14 @@ def _to_row(sample: ListedSample) -> Row:
     details = {
         "recipe": sample.recipe,
         "mask_uids": sample.mask_uids,
-        "place": sample.place,
+        "place": sample.position,
         "covariates": dict(sample.covariates),
         "dropped": sample.dropped,
         "is_unsegmented": sample.is_unsegmented,
         "is_sparse": sample.is_sparse,
         "is_private": sample.is_private,
         "is_listed_later": sample.is_listed_later,
-        "copy_group": sample.copy_group,
+        "copy_group": sample.duplicate_group,
         "files_digest": sample.files_digest,
         "image_digest": sample.image_digest,
     }
@@ -111,14 +111,14 @@ def _from_row(row: Mapping[Any, Any]) -> ListedSample:
         published_part=row["published_part"],
         series_uids=tuple(row["images"]),
         mask_uids=tuple(details["mask_uids"]),
-        place=Place(*details["place"]) if details["place"] else None,
+        position=Position(*details["place"]) if details["place"] else None,
         covariates=details["covariates"],
         dropped=DropReason(*details["dropped"]) if details["dropped"] else None,
         is_unsegmented=details["is_unsegmented"],
         is_sparse=details["is_sparse"],
         is_private=details["is_private"],
         is_listed_later=details["is_listed_later"],
-        copy_group=details["copy_group"],
+        duplicate_group=details["copy_group"],
         files_digest=details["files_digest"],
         image_digest=details["image_digest"],
     )

@@ -1,4 +1,4 @@
-"""Put a stored sample back on the grid of its files, and measure what its masks have lost."""
+"""Resample a stored sample back to the grid of its files, and measure what its masks have lost."""
 
 import math
 from collections.abc import Sequence
@@ -92,7 +92,7 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
     if _are_many(len(damaged), len(samples)):
         raise InputError(
             f"the channel {damaged['lost_channels'].iloc[0]} loses its values, by rounding or "
-            f"clipping, in {_some_of(damaged, samples)}",
+            f"clipping, in {_describe_cases(damaged, samples)}",
             "samples that keep the values of the files",
             f"give it a physical unit, such as SUV, under `channels` in quorum.yaml, {_ALLOW}",
         )
@@ -103,7 +103,8 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
         for loss, lost in losses.items():
             if _are_many(len(lost), len(rows)):
                 raise InputError(
-                    f"after resampling, the structure {structure} {loss} in {_some_of(lost, rows)}",
+                    f"after resampling, the structure {structure} {loss} in "
+                    f"{_describe_cases(lost, rows)}",
                     "voxels that are small enough for every structure",
                     f"set a smaller make_samples.spacing_mm, {_ALLOW}",
                 )
@@ -113,7 +114,7 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
     if _are_many(len(poor), len(cases)):
         raise InputError(
             f"after resampling, the masks have a Dice below {_MIN_GOOD_DICE} with their files in "
-            f"{_some_of(poor, cases)} with {poor['round_trip_dice'].iloc[0]:.2f}",
+            f"{_describe_cases(poor, cases)} with {poor['round_trip_dice'].iloc[0]:.2f}",
             "voxels that are small enough for every case",
             f"set a smaller make_samples.spacing_mm, {_ALLOW}",
         )
@@ -132,12 +133,12 @@ def _compare(
         return RoundTrip()
     num_before = num_after = num_shared = num_lost_parts = 0
     for reader in reader_indices(np.bitwise_or.reduce(before, axis=None)):
-        drawn = (before >> reader & 1).astype(bool)
+        original = (before >> reader & 1).astype(bool)
         restored = resample_all(after >> reader & 1, grid, geometry) >= 0.5
-        num_before += int(drawn.sum())
+        num_before += int(original.sum())
         num_after += int(restored.sum())
-        num_shared += int((drawn & restored).sum())
-        num_lost_parts += _count_lost_parts(drawn, restored)
+        num_shared += int((original & restored).sum())
+        num_lost_parts += _count_lost_components(original, restored)
     dice = float(dice_of_counts(num_shared, num_before + num_after, if_empty=np.nan))
     return RoundTrip(dice, num_after / num_before, num_lost_parts, merged)
 
@@ -149,9 +150,9 @@ def _crop(
     return masks.readers(structure, box), geometry.part([(side.start, side.stop) for side in box])
 
 
-def _count_lost_parts(drawn: BoolArray, restored: BoolArray) -> int:
-    parts, num_parts = scipy.ndimage.label(drawn, np.ones((3, 3, 3)))
-    return int(num_parts) - len(np.unique(parts[drawn & restored]))
+def _count_lost_components(original: BoolArray, restored: BoolArray) -> int:
+    components, num_components = scipy.ndimage.label(original, np.ones((3, 3, 3)))
+    return int(num_components) - len(np.unique(components[original & restored]))
 
 
 def _find_merged(
@@ -185,5 +186,5 @@ def _are_many(count: int, total: int) -> bool:
     return count >= max(_MIN_CASES, _MIN_SHARE_OF_CASES * total)
 
 
-def _some_of(some: pd.DataFrame, every: pd.DataFrame) -> str:
-    return f"{len(some)} of {len(every)} cases, such as {some['sample_id'].iloc[0]}"
+def _describe_cases(affected: pd.DataFrame, cases: pd.DataFrame) -> str:
+    return f"{len(affected)} of {len(cases)} cases, such as {affected['sample_id'].iloc[0]}"

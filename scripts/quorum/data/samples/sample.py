@@ -45,7 +45,7 @@ class ImageSize(NamedTuple):
     spacing_mm: tuple[float, ...]
 
 
-class Place(NamedTuple):
+class Position(NamedTuple):
     """Where a sample is in its series. Rows and columns are those of the series' slices."""
 
     center_z_mm: float
@@ -67,7 +67,7 @@ class ListedSample:
     recipe: object = None
     """What else `read_sample` needs, such as a path: a dataclass of plain values.
 
-    Another machine may make the sample, so this travels as JSON. Read it with `recipe_as`.
+    Another machine may make the sample, so this is stored as JSON. Read it with `recipe_as`.
     """
     category: str | None = None
     """Its class, or several separated by |. In tables, this is the column `class`."""
@@ -79,8 +79,8 @@ class ListedSample:
     """The DICOM series that it needs. In tables, this is the column `images`."""
     mask_uids: tuple[str, ...] = ()
     """The series of DICOM SEG or RTSTRUCT to download with them."""
-    place: Place | None = None
-    """Where it is in its first series; None if it is all of it."""
+    position: Position | None = None
+    """Where it is in its first series; None if it is the whole series."""
     covariates: Mapping[str, Covariate] = field(default_factory=dict)
     """Other values, to compare subgroups by or to form sites."""
     dropped: DropReason | None = None
@@ -98,15 +98,15 @@ class ListedSample:
 
     A scan may then turn into several samples, which are named by `nodule_id`.
     """
-    copy_group: int | None = None
-    """A number that the samples of the same image share. They stay in one part of the split."""
+    duplicate_group: int | None = None
+    """A number that all duplicates of an image share. They stay in one part of the split."""
     files_digest: str | None = None
     """A digest of the content of its `editable_files`, which the rule list_samples adds."""
     image_digest: str | None = None
     """The same for its `image_files`, by which it is recognised under another name."""
 
     @property
-    def is_fully_drawn(self) -> bool:
+    def is_fully_labelled(self) -> bool:
         """Whether it has masks that can score a model, as far as is known."""
         return not (self.is_sparse or self.is_unsegmented or self.dropped)
 
@@ -114,7 +114,7 @@ class ListedSample:
         """Return the recipe as the class that the data set listed it with."""
         if type(self.recipe) is recipe_type:
             return self.recipe
-        # After travelling as JSON, it is plain values, from which the class is rebuilt.
+        # After a round trip through JSON, it is plain values, from which the class is rebuilt.
         return cast(_Recipe, _type_adapter(cast(type, recipe_type)).validate_python(self.recipe))
 
 
@@ -139,7 +139,7 @@ class Sample:
     reader_bits: int = 0
     """Bit k is set if reader k + 1 segmented it. By default, the first `num_readers` did."""
     drawn_by: tuple[int, ...] = ()
-    """Like `reader_bits`, for each structure: 0 if nobody drew it. By default, all drew all."""
+    """Like `reader_bits`, for each structure: 0 if it is unlabelled. By default, `reader_bits`."""
     ignored: BoolArray | None = None
     """Voxels (z, y, x) that a network may see, but that count in neither loss nor scores."""
     is_sparse: bool = False
@@ -147,7 +147,7 @@ class Sample:
     lost_channels: tuple[str, ...] = ()
     """The channels that lost the values of their files, by rounding or clipping."""
     repairs: str | None = None
-    """What was repaired in its series, such as gaps or copies of slices."""
+    """What was repaired in its series, such as gaps or duplicate slices."""
 
     def __post_init__(self) -> None:
         if not self.reader_bits:
@@ -164,7 +164,7 @@ class Sample:
 
     @property
     def sparse_masks(self) -> SparseMasks | None:
-        """The `masks` with their undrawn voxels; None unless they are sparse."""
+        """The `masks` with their unlabelled voxels; None unless they are sparse."""
         from quorum.images.sparse_masks import SparseMasks
 
         if not self.is_sparse or self.masks is None or self.ignored is None:

@@ -24,7 +24,7 @@ from quorum.data.samples.fields import (
     SampleField,
     structure_fields,
 )
-from quorum.data.samples.grid import turn
+from quorum.data.samples.grid import reorient
 from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
 from quorum.data.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, padding_value
@@ -144,14 +144,14 @@ class ShardWriter:
         self._require_fit(sample)
         if self.shape_vox:
             flipped = Orientation((0, 1, 2), tuple(sample.grid.canonical_flips()))
-            sample = turn(sample, flipped, self.fields.values())
+            sample = reorient(sample, flipped, self.fields.values())
         geometry = sample.grid
         if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
-            raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
+            raise _mismatch_error(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
 
-        given = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
-        arrays = self._stored_arrays(sample, given)
-        masks = LabelMap(arrays["label_map"], given.table)
+        unpadded = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
+        arrays = self._stored_arrays(sample, unpadded)
+        masks = LabelMap(arrays["label_map"], unpadded.table)
         # The box holds ignored voxels too, since networks only see the image within it.
         coverage_box = covered_box(arrays["coverage"])
         if sample.ignored is not None:
@@ -178,17 +178,21 @@ class ShardWriter:
     def _require_fit(self, sample: Sample) -> None:
         """Refuse a sample whose labels, size, kind or number of readers this shard can't hold."""
         if wrong_labels := sorted(set(sample.labels) ^ self._label_names):
-            raise _misfit(sample, f"missing or unknown labels {wrong_labels}", self._label_names)
+            raise _mismatch_error(
+                sample, f"missing or unknown labels {wrong_labels}", self._label_names
+            )
         size_vox = self._stored_size(sample)
         if sample.image.ndim != 4 or np.any(np.greater(sample.shape_vox, size_vox)):
-            raise _misfit(sample, f"an image of {sample.image.shape}", size_vox)
+            raise _mismatch_error(sample, f"an image of {sample.image.shape}", size_vox)
         if sample.masks and sample.masks.num_structures != self._num_structures:
-            raise _misfit(sample, f"{sample.masks.num_structures} structures", self._num_structures)
+            raise _mismatch_error(
+                sample, f"{sample.masks.num_structures} structures", self._num_structures
+            )
         if sample.data_kind not in DATA_KINDS:
-            raise _misfit(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
+            raise _mismatch_error(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
         max_readers = max(len(self.legend.readers), MAX_READERS)
         if not 0 <= sample.num_readers <= max_readers:
-            raise _misfit(sample, f"{sample.num_readers} readers", f"0 to {max_readers}")
+            raise _mismatch_error(sample, f"{sample.num_readers} readers", f"0 to {max_readers}")
 
     def _stored_size(self, sample: Sample) -> tuple[int, ...]:
         """Return the size (z, y, x) in which a sample is stored: the shard's, or else its own."""
@@ -212,7 +216,7 @@ class ShardWriter:
                 continue
             array = np.asarray(values[name])
             if array.shape[-3:] != sample.shape_vox:
-                raise _misfit(sample, f"{name} of {array.shape}", sample.shape_vox)
+                raise _mismatch_error(sample, f"{name} of {array.shape}", sample.shape_vox)
             arrays[name] = _pad_around(
                 array, self._stored_size(sample), repeats_edge=name == "image"
             )
@@ -266,7 +270,7 @@ class ShardWriter:
         leading_axes = dataset.shape[1:-3]
         if array.shape[:-3] != leading_axes or not np.can_cast(array.dtype, dataset.dtype):
             actual = f"{field.name} of {array.shape}, {array.dtype}"
-            raise _misfit(sample, actual, f"{leading_axes} of any size, {dataset.dtype}")
+            raise _mismatch_error(sample, actual, f"{leading_axes} of any size, {dataset.dtype}")
         size_vox = array.shape[-3:]
         largest_vox = np.maximum(dataset.shape[-3:], size_vox)
         dataset.resize((num_samples + 1, *leading_axes, *largest_vox))
@@ -370,7 +374,7 @@ def _needs_native_masks(native: Sample, stored: Sample) -> bool:
     return (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
 
 
-def _misfit(sample: Sample, actual: str, expected: object) -> InputError:
+def _mismatch_error(sample: Sample, actual: str, expected: object) -> InputError:
     """Return the error for a sample that has `actual` where the shard needs `expected`."""
     what = f"the sample {sample.sample_id} has {actual}"
     return InputError(what, str(expected), "correct its data set's file")

@@ -49,7 +49,7 @@ SCHEMA = "quorum-shard"
 SCHEMA_VERSION = 5
 
 NODULE = "nodule"
-"""The structure of samples that are cut out around a place."""
+"""The structure of samples that are cut out around a position."""
 
 LengthUnit: TypeAlias = Literal["mm", "pixel"]
 MM: LengthUnit = "mm"
@@ -180,7 +180,7 @@ class SampleSet:
 
     @property
     def drawn_by(self) -> ReaderBits:
-        """Which readers drew each structure of each sample: (n, structure); 0 for none."""
+        """Which readers labelled each structure of each sample: (n, structure); 0 for none."""
         return self.columns.get("drawn_by", self.reader_bits[:, None])
 
     @property
@@ -210,7 +210,7 @@ class SampleSet:
 
     @property
     def is_whole(self) -> bool:
-        """Whether they are whole images, not cut out around a place such as a nodule."""
+        """Whether they are whole images, not cut out around a lesion such as a nodule."""
         return "structures" in self.attributes
 
     @property

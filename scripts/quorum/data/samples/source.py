@@ -48,7 +48,7 @@ class SourceConfig(Settings):
     sample_noun: ClassVar[str] = "image"
     """What reports call a sample."""
     owner_noun: ClassVar[str] = "patient"
-    """What reports call that which samples belong to, and by which they are split."""
+    """What reports call the unit by which samples are grouped and split."""
     public_collection: ClassVar[str | None] = None
     """The entry of config/datasets.yaml that is downloaded if there is no `root`."""
     manual_collection: ClassVar[str | None] = None
@@ -94,9 +94,9 @@ class SourceConfig(Settings):
     concurrent_shards: PositiveInt = 2
     """Number of shards that are downloaded, and kept on the disk, at a time."""
     disk_budget_gb: PositiveFloat | None = None
-    """Most disk space that a download may take, with its samples [GB]; empty for all free space."""
+    """Maximum disk space for a download and its samples [GB]; empty for all free space."""
 
-    # What the workflow asks. Every dry run does, so these import nothing slow.
+    # Used by the workflow, also in every dry run, so these import nothing slow.
 
     @property
     def root_folder(self) -> Path | None:
@@ -196,7 +196,7 @@ class SourceConfig(Settings):
         """
         return {}
 
-    # What the steps ask. A data set imports what is slow inside these methods.
+    # Used by the steps. A data set imports slow modules inside these methods.
 
     def list_samples(self, tables: Mapping[str, Path]) -> "list[ListedSample]":
         """Return all samples, with unique ids, including those that are known to be unusable.

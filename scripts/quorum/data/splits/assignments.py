@@ -53,7 +53,7 @@ class Assignments(BaseModel):
             InputError: If it is missing or damaged.
         """
         expected = "the assignments.json that split_patients writes"
-        with reading(path, expected, "restore it, or go without it to draw a new split"):
+        with reading(path, expected, "restore it, or go without it to make a new split"):
             return cls.model_validate_json(path.read_bytes())
 
     def save(self, path: Path) -> None:
@@ -74,15 +74,15 @@ class Assignments(BaseModel):
         ids_of: dict[str, set[str]] = {sample.patient_id: set() for sample in samples}
         recognised = set()
         for sample in samples:
-            namesake = self.cases.get(sample.sample_id)
-            if namesake and namesake.image_digest == sample.image_digest:
-                ids_of[sample.patient_id].add(namesake.patient_id)
+            same_name_case = self.cases.get(sample.sample_id)
+            if same_name_case and same_name_case.image_digest == sample.image_digest:
+                ids_of[sample.patient_id].add(same_name_case.patient_id)
                 recognised.add(sample.patient_id)
             elif sample.image_digest and sample.image_digest in owners_by_digest:
                 ids_of[sample.patient_id] |= owners_by_digest[sample.image_digest]
                 recognised.add(sample.patient_id)
-            elif namesake and namesake.image_digest not in present:
-                ids_of[sample.patient_id].add(namesake.patient_id)
+            elif same_name_case and same_name_case.image_digest not in present:
+                ids_of[sample.patient_id].add(same_name_case.patient_id)
         taken = {case.patient_id for case in self.cases.values() if case.image_digest in present}
         for patient_id in ids_of.keys() - recognised - taken:
             ids_of[patient_id].add(patient_id)
@@ -93,13 +93,13 @@ class Assignments(BaseModel):
         return {
             patient_id: parts
             for patient_id, ids in self.earlier_ids(samples).items()
-            if (parts := {self.parts[one] for one in ids if one in self.parts})
+            if (parts := {self.parts[earlier_id] for earlier_id in ids if earlier_id in self.parts})
         }
 
     def binding_under(self, config: SplitConfig) -> "Assignments":
-        """Return what still binds a split with these settings.
+        """Return the assignments that a split with these settings must keep.
 
-        Another seed or number of folds dissolves the folds, but never the test set. A published
+        Another seed or number of folds resets the folds, but never the test set. A published
         test set only holds as long as the data set names it.
         """
         published = set(self.published_test)
@@ -134,7 +134,7 @@ class Assignments(BaseModel):
                     parts[alias] = part
         published = {sample.patient_id for sample in samples if sample.published_part == TEST_PART}
         return Assignments(
-            # The file is handed on, so it names no path.
+            # The file may be shared, so it names no path.
             config=self.config.replace(from_file=None),
             parts=dict(sorted(parts.items())),
             published_test=sorted(published),

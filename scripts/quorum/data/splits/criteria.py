@@ -92,9 +92,9 @@ def select_cohort(
         cohort.keep(INSIDE_LOCAL_VOLUME, inside_volumes(cohort.nodules, files, slices))
     if config.num_patients:
         shuffled = shuffle_patients(cohort.nodules["patient_id"], config.seed)
-        drawn = shuffled[: config.num_patients]
-        note = f"{len(drawn)} of {len(shuffled)} patients, seed {config.seed}"
-        cohort.keep_patients(f"{config.num_patients} patients drawn at random", drawn, note)
+        sampled = shuffled[: config.num_patients]
+        note = f"{len(sampled)} of {len(shuffled)} patients, seed {config.seed}"
+        cohort.keep_patients(f"{config.num_patients} patients drawn at random", sampled, note)
     return cohort
 
 
@@ -127,7 +127,7 @@ def inside_volumes(nodules: pd.DataFrame, files: pd.DataFrame, slices: pd.DataFr
 def shuffle_patients(patient_ids: Iterable[str], seed: int) -> list[str]:
     """Return the distinct patients in a random order.
 
-    The order of two patients never depends on the others, so a larger draw includes a smaller one.
+    The order of two patients never depends on the others, so subsets of any size are nested.
     """
     return sorted(set(patient_ids), key=lambda patient_id: sha256_text(f"{seed}:{patient_id}"))
 

@@ -151,7 +151,7 @@ def run_samples(
         settings: The experiment's settings, which may restrict the training samples.
         fold: See `run_parts`.
         num_folds: The number of folds of the split.
-        seed: Draws the patients if `settings.training_patients` is set.
+        seed: Subsamples the patients if `settings.training_patients` is set.
         select: The filter of the run's task.
 
     Raises:
@@ -177,8 +177,8 @@ def run_samples(
 
     train = samples_of(samples, splits, parts.train, is_training=True)
     train = usable(parts.train, with_values(samples, train, settings.training_samples))
-    train = _draw_patients(samples, train, settings.training_patients, seed)
-    # The task filters again, because the drawn patients may lack a class.
+    train = _subsample_patients(samples, train, settings.training_patients, seed)
+    # The task filters again, because the remaining patients may lack a class.
     train = usable(parts.train, train)
 
     if not has_validation:
@@ -263,12 +263,12 @@ def _add_sites(samples: SampleSet, splits: pd.DataFrame) -> None:
     samples.columns["site"] = np.array(sites, str)
 
 
-def _draw_patients(
+def _subsample_patients(
     samples: SampleSet, indices: list[int], amount: float | None, seed: int
 ) -> list[int]:
-    """Draw some patients at random, and return those of the indices that are their samples.
+    """Choose some patients at random, and return those of the indices that are their samples.
 
     `amount` is a number of patients, a share of them up to 1, or None for all.
     """
     order = patient_order([samples.patient_id[k] for k in indices], seed)
-    return [k for k, is_drawn in zip(indices, among_first(order, amount), strict=True) if is_drawn]
+    return [k for k, is_kept in zip(indices, among_first(order, amount), strict=True) if is_kept]

@@ -34,8 +34,10 @@ def count_strata(samples: pd.DataFrame) -> pd.DataFrame:
     return counts.loc[:, counts.sum() > 0]
 
 
-def join_copies(patient_ids: Sequence[str], copy_groups: Sequence[int | None]) -> dict[str, str]:
-    """Return for each patient the first of those who are linked to them by copies of an image.
+def join_duplicates(
+    patient_ids: Sequence[str], duplicate_groups: Sequence[int | None]
+) -> dict[str, str]:
+    """Return for each patient the first of those who are linked to them by duplicate images.
 
     Both arguments have an entry per sample.
     """
@@ -43,7 +45,7 @@ def join_copies(patient_ids: Sequence[str], copy_groups: Sequence[int | None]) -
 
     patients = DisjointSet(patient_ids)
     first_of_group: dict[int, str] = {}
-    for patient_id, group in zip(patient_ids, copy_groups, strict=True):
+    for patient_id, group in zip(patient_ids, duplicate_groups, strict=True):
         if group is not None:
             patients.merge(first_of_group.setdefault(group, patient_id), patient_id)
     return {patient_id: min(linked) for linked in patients.subsets() for patient_id in linked}
@@ -121,7 +123,7 @@ def extend_split(
 ) -> dict[str, str]:
     """Return each patient's part. Earlier parts are kept, and only new patients join the test set.
 
-    If a fold would stay empty, all folds are drawn again.
+    If a fold would stay empty, all folds are reassigned.
 
     Args:
         counts: The result of `count_strata`.

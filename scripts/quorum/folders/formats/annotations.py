@@ -130,8 +130,8 @@ def list_files(query: FolderQuery) -> FileTable | None:
     if not named:
         return None
     index = _ImageIndex(query.image_paths)
-    found = {mask: index.find(name, file_of(mask)) for mask, name in named.items()}
-    image_of = {mask: found[mask] or name for mask, name in named.items()}
+    path_of = {mask: index.find(name, file_of(mask)) for mask, name in named.items()}
+    image_of = {mask: path_of[mask] or name for mask, name in named.items()}
     images = dict.fromkeys(image_of.values())
     stems = Counter(Path(image).stem for image in images)
     has_readers = len(images) < len(image_of) and _share_categories(query.root, image_of)
@@ -142,10 +142,10 @@ def list_files(query: FolderQuery) -> FileTable | None:
         case = stem if stems[stem] == 1 else str(PurePosixPath(image).with_suffix(""))
         file = PurePosixPath(file_of(mask))
         # A labelme file is named after its image, which says nothing of its part or reader.
-        own_name = file.stem.replace(stem, "") if str(file) == mask else file.stem
-        words = re.findall(r"[^\W_]+", f"{file.parent} {own_name}")
+        file_name = file.stem.replace(stem, "") if str(file) == mask else file.stem
+        words = re.findall(r"[^\W_]+", f"{file.parent} {file_name}")
         part = _part(str(Path(image).parent)) or _part(" ".join(words))
-        if found[mask]:
+        if path_of[mask]:
             rows.setdefault(image, FileRow(image, "image", case, part=part))
         reader = " ".join(word for word in words if not _part(word)) if has_readers else ""
         rows[mask] = FileRow(mask, "mask", case, reader=reader, merge=not has_readers)
@@ -160,7 +160,7 @@ def find_outlines(query: FolderQuery) -> dict[str, str]:
         InputError: If a COCO file is damaged.
     """
     paths = [path for path in query.paths if path.lower().endswith(".json")]
-    heads = (_head(query.root / path) for path in _some(paths))
+    heads = (_head(query.root / path) for path in _sample_paths(paths))
     if not any(_LABELME.search(head) or _COCO.search(head) for head in heads):
         return {}
     names = {}
@@ -181,7 +181,9 @@ def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat
     for path in paths:
         if path.lower().endswith(suffixes):
             by_suffix[path.rpartition(".")[2]].append(path)
-    heads = {path: _head(root / path) for group in by_suffix.values() for path in _some(group)}
+    heads = {
+        path: _head(root / path) for group in by_suffix.values() for path in _sample_paths(group)
+    }
     for known in FOREIGN_FORMATS:
         for path, head in heads.items():
             if path.lower().endswith(known.suffixes) and re.search(known.signature, head, re.S):
@@ -191,8 +193,8 @@ def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat
 
 def refuse_foreign_format(query: FolderQuery) -> None:
     """Raise an `InputError` that names the format of a folder's annotations, if it is known."""
-    if found := find_foreign_format(query.root, query.paths):
-        known, path = found
+    if foreign := find_foreign_format(query.root, query.paths):
+        known, path = foreign
         raise InputError(
             f"{query.root / path} is in {known.name}, which Quorum doesn't read",
             "masks as images, COCO, labelme, SEG or RTSTRUCT",
@@ -263,7 +265,7 @@ def _read_outlined_coco(path: Path) -> CocoFile | None:
     return file if file.annotations else None
 
 
-def _some(paths: Sequence[str]) -> list[str]:
+def _sample_paths(paths: Sequence[str]) -> list[str]:
     """Return a few of many files: the highest in the folder, and others from all over it."""
     highest = sorted(paths, key=lambda path: path.count("/"))[:_NUM_OPENED_FILES]
     return list(dict.fromkeys([*highest, *paths[:: len(paths) // _NUM_OPENED_FILES + 1]]))
@@ -280,4 +282,4 @@ def _head(path: Path) -> str:
 def _num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
     """Return how many parts two paths start with alike."""
     pairs = enumerate(zip(parts, others, strict=False))
-    return next((k for k, (one, other) in pairs if one != other), min(len(parts), len(others)))
+    return next((k for k, (part, other) in pairs if part != other), min(len(parts), len(others)))

@@ -18,7 +18,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     its images as channels. The rest of a mask's name is its structure, and perhaps its rater.
     """
     stems = {path: image_stem(Path(path)) for path in query.image_paths if "sub-" in path}
-    sessions = {path: found for path, stem in stems.items() if (found := _SESSION.match(stem))}
+    sessions = {path: match for path, stem in stems.items() if (match := _SESSION.match(stem))}
     images = [path for path in sessions if path.startswith(("sub-", "rawdata/sub-"))]
     derived = [path for path in sessions if path.startswith("derivatives/")]
     if not images:

@@ -236,11 +236,14 @@ class _FileIndex:
         """
         parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
         path = Path(cell)
-        own = path.relative_to(self._root) if path.is_relative_to(self._root) else path
-        candidates = [own.as_posix(), *("/".join(parts[start:]) for start in range(len(parts)))]
+        relative = path.relative_to(self._root) if path.is_relative_to(self._root) else path
+        candidates = [
+            relative.as_posix(),
+            *("/".join(parts[start:]) for start in range(len(parts))),
+        ]
         namesakes = self._by_role_and_name.get((mask_of is not None, cell), [])
         if len(namesakes) == 1:
             candidates += namesakes
         # A missing masks/1.png must not become its own image, 1.png.
-        existing = (one for one in candidates if (self._root / one).exists() and one != mask_of)
+        existing = (name for name in candidates if (self._root / name).exists() and name != mask_of)
         return next(existing, candidates[0])

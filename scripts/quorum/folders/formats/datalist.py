@@ -56,7 +56,11 @@ def _entries(content: Block, key: str) -> list[Block]:
     entries = content.get(key)
     if not isinstance(entries, list):
         return []
-    return [one for one in entries if isinstance(one, dict) and isinstance(one.get("label"), str)]
+    return [
+        entry
+        for entry in entries
+        if isinstance(entry, dict) and isinstance(entry.get("label"), str)
+    ]
 
 
 def _image_paths(entry: Block) -> list[Path]:

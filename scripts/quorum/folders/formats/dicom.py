@@ -21,7 +21,7 @@ from quorum.folders.grouping import CASE_FIELDS
 from quorum.folders.label_files import looks_like_mask
 from quorum.folders.names import PART_NAME, is_hidden, published_part, visible_folders
 from quorum.folders.pairing import find_case, unique_aliases
-from quorum.folders.settings import open_question
+from quorum.folders.settings import OpenQuestionError
 from quorum.images.dicom.files import MASK_MODALITIES, STACK_MODALITIES, read_identity
 from quorum.images.dicom_masks.reading import Segment, list_segments
 from quorum.images.limits import BadFile
@@ -207,7 +207,7 @@ def _require_several_patient_ids(images: pd.DataFrame, root: Path) -> None:
     patient_ids = images["patient_id"].dropna().unique()
     num_studies = images["study_uid"].nunique()
     if len(patient_ids) == 1 and num_studies > 1:
-        raise open_question(
+        raise OpenQuestionError(
             f"all {num_studies} examinations in {root} have the PatientID {patient_ids[0]}",
             "an id per patient, or a pattern that finds it in the paths, such as the first folder",
             "patient: '^[^/]+'",
@@ -259,7 +259,7 @@ def _complete_images(
 
     for row in rows:
         header = header_of[row.path]
-        # If a pattern makes a case of each slice, the slices are pictures, like X-rays.
+        # If a pattern makes a case of each slice, the slices are 2D images, like X-rays.
         if header.modality in STACK_MODALITIES and len(cases_of_series[header.series_uid]) == 1:
             row.series = header.series_uid
         if not (row.case or row.channel):

@@ -5,7 +5,7 @@ from pathlib import Path
 from quorum.folders import layouts
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.file_tree import are_masks
-from quorum.folders.names import PART_NAME, group_like_paths, image_stem, is_mask_name
+from quorum.folders.names import PART_NAME, group_similar_paths, image_stem, is_mask_name
 from quorum.folders.spreadsheets import find_spreadsheets
 from quorum.folders.table_join import find_join
 
@@ -34,7 +34,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
 
 
 def _has_masks(query: FolderQuery) -> bool:
-    groups = group_like_paths(query.image_paths)[:_NUM_CHECKED_GROUPS]
+    groups = group_similar_paths(query.image_paths)[:_NUM_CHECKED_GROUPS]
     return any(are_masks(query.root, paths) for paths in groups)
 
 

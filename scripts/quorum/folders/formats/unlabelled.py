@@ -74,8 +74,8 @@ def _set_other_channels_aside(rows: Sequence[FileRow], channel: str) -> None:
         if row.series or row.reason:
             continue
         stem = _without_suffix(row.path)
-        if found := _find_channel(stem, [channel]):
-            templates.add(found[0])
+        if match := _find_channel(stem, [channel]):
+            templates.add(match[0])
         else:
             others.append((row, stem))
     if not templates:
@@ -84,7 +84,7 @@ def _set_other_channels_aside(rows: Sequence[FileRow], channel: str) -> None:
         name
         for _, stem in others
         for name in _possible_channels(stem)
-        if (found := _find_channel(stem, [name])) and found[0] in templates
+        if (match := _find_channel(stem, [name])) and match[0] in templates
     }
     for row, stem in others:
         if not other_names.isdisjoint(_possible_channels(stem)):
@@ -113,8 +113,8 @@ def _join_files(rows: Sequence[FileRow], root: Path, channels: Sequence[str]) ->
     def by_name(path: str) -> tuple[str, str] | None:
         return _find_channel(path, channels)
 
-    def is_complete(found: set[str]) -> bool:
-        return found == {f"{k:04d}" for k in range(len(channels))} or found == set(channels)
+    def is_complete(present: set[str]) -> bool:
+        return present == {f"{k:04d}" for k in range(len(channels))} or present == set(channels)
 
     images = []
     remaining = {row.path: row for row in rows}
@@ -143,8 +143,8 @@ def _group(
     """Return the channel of each path that has one, grouped by the rest of the path."""
     groups: dict[str, dict[str, str]] = defaultdict(dict)
     for path in paths:
-        if found := split(_without_suffix(path)):
-            template, channel = found
+        if match := split(_without_suffix(path)):
+            template, channel = match
             groups[template][path] = channel
     return groups
 
@@ -156,12 +156,12 @@ def _find_channel(path: str, channels: Sequence[str]) -> tuple[str, str] | None:
         for channel in sorted(channels, key=len, reverse=True)
     }
     parts = path.split("/")
-    found = [[channel for channel in words if words[channel].search(part)] for part in parts]
-    if not any(found):
+    by_part = [[channel for channel in words if words[channel].search(part)] for part in parts]
+    if not any(by_part):
         return None
-    last = max(index for index, matches in enumerate(found) if matches)
-    channel = found[last][0]
-    for index, matches in enumerate(found):
+    last = max(index for index, matches in enumerate(by_part) if matches)
+    channel = by_part[last][0]
+    for index, matches in enumerate(by_part):
         # A folder such as T1_and_T2 is the same for all channels, so it stays.
         if index == last or matches == [channel]:
             parts[index] = words[channel].sub(_GAP, parts[index])

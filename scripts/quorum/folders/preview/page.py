@@ -11,7 +11,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import progress
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
-from quorum.folders.preview.oddities import Drawing, Drawings
+from quorum.folders.preview.outliers import MaskStatistics, StatisticsByStructure
 from quorum.folders.preview.planes import contour_colors, draw_case
 from quorum.folders.summary import list_facts
 from quorum.pages.templating import open_templates, read_style
@@ -24,7 +24,7 @@ class _StructureRow(NamedTuple):
     name: str
     num_present: int
     num_empty: int
-    num_not_drawn: int
+    num_unlabelled: int
     sizes: list[str]
     """The smallest, the median and the largest."""
 
@@ -37,19 +37,19 @@ class _ShownCase(NamedTuple):
 
 def render_page(
     description: FolderDescription,
-    drawings: Drawings,
-    oddities: Mapping[str, Sequence[str]],
+    statistics_of: StatisticsByStructure,
+    outliers: Mapping[str, Sequence[str]],
     max_cases: int,
 ) -> str:
-    """Return the page as HTML, with pictures of `max_cases` odd cases and as many ordinary ones."""
+    """Return the page as HTML, showing `max_cases` unusual cases and as many ordinary ones."""
     cases = {case.name: case for case in description.cases}
-    ordinary = [name for name in cases if name not in oddities]
+    ordinary = [name for name in cases if name not in outliers]
     evenly_spread = np.linspace(0, len(ordinary) - 1, min(max_cases, len(ordinary))).astype(int)
-    odd = list(oddities)
+    unusual = list(outliers)
 
     def show(names: Sequence[str]) -> list[_ShownCase]:
         return [
-            _show(cases[name], oddities.get(name, ()), description.root)
+            _show(cases[name], outliers.get(name, ()), description.root)
             for name in progress(names, "pictures")
         ]
 
@@ -63,25 +63,31 @@ def render_page(
         name=description.root.resolve().name,
         description=description,
         facts=list_facts(description),
-        structures=[_row(name, drawn, len(cases), unit) for name, drawn in drawings.items()],
+        structures=[
+            _row(name, by_case, len(cases), unit) for name, by_case in statistics_of.items()
+        ],
         unit=unit,
         is_3d=is_3d,
         colors=contour_colors(description.legend),
-        odd_cases=show(odd[:max_cases]),
-        more_odd_cases=[(_title(cases[name]), oddities[name]) for name in odd[max_cases:]],
+        unusual_cases=show(unusual[:max_cases]),
+        more_unusual_cases=[(_title(cases[name]), outliers[name]) for name in unusual[max_cases:]],
         ordinary_cases=show([ordinary[index] for index in evenly_spread]),
         num_ordinary=len(ordinary),
     )
 
 
-def _row(name: str, drawn: Mapping[str, Drawing], num_cases: int, unit: str) -> _StructureRow:
+def _row(
+    name: str, by_case: Mapping[str, MaskStatistics], num_cases: int, unit: str
+) -> _StructureRow:
     divisor = _MM3_PER_ML if unit == "ml" else 1
-    sizes = [one.size / divisor for one in drawn.values() if one.size]
+    sizes = [mask.size / divisor for mask in by_case.values() if mask.size]
     texts = ["–"] * 3
     if sizes:
         quantiles = np.percentile(sizes, [0, 50, 100])
         texts = [f"{size:,.0f}" if size >= 100 else f"{size:.3g}" for size in quantiles]
-    return _StructureRow(name, len(sizes), len(drawn) - len(sizes), num_cases - len(drawn), texts)
+    return _StructureRow(
+        name, len(sizes), len(by_case) - len(sizes), num_cases - len(by_case), texts
+    )
 
 
 def _show(case: Case, remarks: Sequence[str], root: Path) -> _ShownCase:

@@ -133,8 +133,8 @@ class _Plane:
 
 
 def _outlines(case: Case, masks: CaseMasks) -> Iterator[Outline]:
-    for structure, drawn in masks.drawn.items():
-        for reader, mask in drawn.items():
+    for structure, by_reader in masks.by_structure.items():
+        for reader, mask in by_reader.items():
             name = reader if _is_by_reader(case.legend) else structure
             yield Outline(name, f"{structure}, {reader}", mask)
     if masks.ignored is not None:

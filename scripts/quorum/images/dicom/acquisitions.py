@@ -1,6 +1,6 @@
 """Keep one acquisition among parallel slices that show the same place more than once.
 
-A series may hold copies, the phases of a breath, several echoes, or a second scan. Slices of two
+A series may hold duplicates, breathing phases, several echoes, or a second scan. Slices of two
 acquisitions must never alternate in a volume: a nodule that moved between them is torn apart.
 The page's acquisitions.js does the same.
 """
@@ -40,7 +40,7 @@ class Acquisition(NamedTuple):
     """Slices in ascending order, one per position, and how many others were dropped."""
 
     slices: _Slices
-    num_copies: int
+    num_duplicates: int
     num_different: int
 
 
@@ -53,7 +53,7 @@ def one_acquisition(stack: Sequence[SliceHeader], digest: PixelDigest) -> Acquis
     Raises:
         BadFile: If there are several acquisitions that nothing tells apart.
     """
-    slices = _without_copied_files(stack, digest)
+    slices = _without_duplicate_files(stack, digest)
     for index in range(len(ACQUISITION_ELEMENTS)):
         labels = [header.acquisition[index] for header in slices]
         slices = _without_repeats(_group(slices, labels))
@@ -61,8 +61,8 @@ def one_acquisition(stack: Sequence[SliceHeader], digest: PixelDigest) -> Acquis
         slices = _divided_if_repeated(slices, divide)
     slices = _one_per_position(slices, digest)
 
-    num_copies = _count_copies(stack, slices, digest)
-    return Acquisition(slices, num_copies, len(stack) - len(slices) - num_copies)
+    num_duplicates = _count_duplicates(stack, slices, digest)
+    return Acquisition(slices, num_duplicates, len(stack) - len(slices) - num_duplicates)
 
 
 def _group(slices: _Slices, labels: Iterable[Hashable]) -> list[_Slices]:
@@ -95,10 +95,10 @@ def _distinct(slices: _Slices, digest: PixelDigest) -> _Slices:
     """Return the first of each set of slices with the same values."""
     if len(slices) == 1:
         return slices
-    return [copies[0] for copies in _group(slices, map(digest, slices))]
+    return [duplicates[0] for duplicates in _group(slices, map(digest, slices))]
 
 
-def _without_copied_files(stack: Sequence[SliceHeader], digest: PixelDigest) -> _Slices:
+def _without_duplicate_files(stack: Sequence[SliceHeader], digest: PixelDigest) -> _Slices:
     """Return the slices without those that equal another in position, numbers and values."""
     slices = sorted(stack, key=_storage_order)
     labels = [(header.position_lps_mm, _number(header), header.acquisition) for header in slices]
@@ -108,7 +108,7 @@ def _without_copied_files(stack: Sequence[SliceHeader], digest: PixelDigest) -> 
 def _without_repeats(groups: list[_Slices]) -> _Slices:
     """Return the best group of slices, and what the others add beyond it.
 
-    All slices are returned if the groups aren't acquisitions, such as one per turn of the gantry.
+    All slices are returned if the groups aren't acquisitions, such as one per gantry rotation.
     """
     everything = list(chain.from_iterable(groups))
     if len(groups) == 1:
@@ -238,7 +238,7 @@ def _fitting_slice(groups: list[_Slices], index: int) -> SliceHeader:
     return fitting[0] if len(fitting) == 1 else candidates[0]
 
 
-def _count_copies(stack: Sequence[SliceHeader], kept: _Slices, digest: PixelDigest) -> int:
+def _count_duplicates(stack: Sequence[SliceHeader], kept: _Slices, digest: PixelDigest) -> int:
     """Return how many of the dropped slices have the position and the values of a kept one."""
     kept_at = {header.position_lps_mm: header for header in kept}
     pairs = [(header, kept_at.get(header.position_lps_mm, header)) for header in stack]

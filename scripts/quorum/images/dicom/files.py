@@ -109,7 +109,6 @@ _SLICE_KEYWORDS = (
     "LossyImageCompression",
     "PixelPaddingValue",
     "PixelPaddingRangeLimit",
-    "Manufacturer",
     "SharedFunctionalGroupsSequence",
     "PerFrameFunctionalGroupsSequence",
 )
@@ -219,7 +218,7 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
         num_frames = pixels.num_frames
         if "PerFrameFunctionalGroupsSequence" not in header:
             if num_frames > 1:
-                raise BadFile("film", f"{num_frames} pictures without positions")
+                raise BadFile("film", f"{num_frames} frames without positions")
             return [_slice_header(header, name, None, info, pixels)]
         num_described = len(header.PerFrameFunctionalGroupsSequence)
         if num_described != num_frames:

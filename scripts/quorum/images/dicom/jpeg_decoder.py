@@ -81,7 +81,7 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
     frame = _read_frame_header(encoded)
     if frame.shape != shape:
         raise ValueError(f"the frame has the shape {frame.shape}, but the header says {shape}")
-    if frame.transfer_syntax == uid.JPEGLossless:
+    if frame.transfer_syntax in uid.JPEGTransferSyntaxes:
         encoded = _without_end_marker(encoded)
     if frame.bits == 8 and frame.transfer_syntax in uid.JPEGTransferSyntaxes:
         pixels = _decode_with_pillow(encoded)

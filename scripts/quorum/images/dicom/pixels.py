@@ -181,15 +181,15 @@ def pixel_digest(header: SliceHeader, path: Path) -> bytes:
     return hashlib.sha256(values.tobytes()).digest()
 
 
-def read_picture(path: Path) -> tuple[Array, Geometry]:
+def read_image_2d(path: Path) -> tuple[Array, Geometry]:
     """Return the pixels (channel, 1, y, x) and geometry of a 2D DICOM image, such as an X-ray.
 
     Higher values are always brighter: MONOCHROME1 is inverted. Padding is nan.
 
     Raises:
-        BadFile: If it is damaged, or has several pictures.
+        BadFile: If it is damaged, or has several frames.
     """
-    header, geometry = read_picture_header(path)
+    header, geometry = read_header_2d(path)
     with unreadable():
         stored = pixel_array(read_dicom(path), raw=header.samples_per_pixel == 1)
     has_colours = stored.ndim == 3
@@ -209,14 +209,14 @@ def read_picture(path: Path) -> tuple[Array, Geometry]:
     return values[None, None], geometry
 
 
-def read_picture_header(path: Path) -> tuple[SliceHeader, Geometry]:
+def read_header_2d(path: Path) -> tuple[SliceHeader, Geometry]:
     """Return the header and geometry of a 2D DICOM image, without decoding its pixels.
 
     The spacing is 1 if the header has none. Raises BadFile if the file has several frames.
     """
     headers = read_headers(path, path.name)
     if len(headers) > 1:
-        raise BadFile("several pictures", f"{len(headers)} frames, one expected")
+        raise BadFile("several frames", f"{len(headers)} frames, one expected")
     header = headers[0]
     spacing_mm = np.nan_to_num(header.pixel_spacing_mm, nan=1.0)
     return header, Geometry.regular((1, *header.shape), (1.0, *spacing_mm))

@@ -177,7 +177,7 @@ def _measure_stack(stack: Stack, selection: SliceSelection) -> Row:
     return {
         "num_slices": len(stack.headers),
         "num_missing": stack.num_missing,
-        "num_doubled": selection.num_copies + selection.num_different,
+        "num_doubled": selection.num_duplicates + selection.num_different,
         "num_doubled_different": selection.num_different,
         "num_uneven": stack.num_uneven,
         "min_z_mm": stack.z_mm[0],

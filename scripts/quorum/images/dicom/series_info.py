@@ -35,7 +35,7 @@ _DAYS_PER_YEAR = 365.25
 # Anonymisers write birth dates such as 1900-01-01.
 _MAX_AGE_YEARS = 110
 SEXES = {"F": "female", "M": "male", "O": "other"}
-_YEARS_PER_UNIT = {"D": 1 / 365.25, "W": 7 / 365.25, "M": 1 / 12, "Y": 1.0}
+_YEARS_PER_UNIT = {"D": 1 / _DAYS_PER_YEAR, "W": 7 / _DAYS_PER_YEAR, "M": 1 / 12, "Y": 1.0}
 
 
 @dataclass(frozen=True)

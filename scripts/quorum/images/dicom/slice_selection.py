@@ -1,7 +1,7 @@
 """The check of a DICOM series, for training and reading alike: which of its images are a volume.
 
-A series from a hospital may also hold a localizer, a dose screen, reformats, copies, and several
-acquisitions of the same place. The page's slice_selection.js does the same.
+A series from a hospital may also hold a localizer, a dose screen, reformats, duplicates, and
+several acquisitions of the same region. The page's slice_selection.js does the same.
 """
 
 import functools
@@ -38,13 +38,13 @@ class SliceSelection:
     Attributes:
         slices: At least two, one per position, in ascending order along their normal.
         repairs: What was skipped and what is in doubt, a phrase each.
-        num_copies: Slices dropped because a kept one has their position and their values.
+        num_duplicates: Slices dropped because a kept one has their position and their values.
         num_different: Other slices dropped because they show the same place again.
     """
 
     slices: list[SliceHeader]
     repairs: list[str]
-    num_copies: int
+    num_duplicates: int
     num_different: int
 
     @property
@@ -92,15 +92,15 @@ def select_slices(
         raise BadFile(*mode(reasons))
 
     stack = max(_group_by_layout(slices), key=_preference_of_stack)
-    selected, num_copies, num_different = one_acquisition(stack, functools.cache(digest))
+    selected, num_duplicates, num_different = one_acquisition(stack, functools.cache(digest))
     if len(selected) < 2:
         raise BadFile("no volume", _why_single_position(len(stack)))
 
     skipped = Counter(detail for _, detail in reasons)
     skipped["it has another size, spacing or orientation"] = len(slices) - len(stack)
     repairs = [f"{count} images skipped ({why})" for why, count in sorted(skipped.items()) if count]
-    if num_copies:
-        repairs.append(f"{num_copies} duplicate slices dropped")
+    if num_duplicates:
+        repairs.append(f"{num_duplicates} duplicate slices dropped")
     if num_different:
         repairs.append(
             f"{num_different} slices dropped that are of another acquisition, such as another "
@@ -108,7 +108,7 @@ def select_slices(
         )
     if is_average(selected[0]):
         repairs.append("it is an average over time, in which moving lesions look too large")
-    selection = SliceSelection(selected, repairs, num_copies, num_different)
+    selection = SliceSelection(selected, repairs, num_duplicates, num_different)
     if _is_sliding_slab(selection):
         raise BadFile("projection", "it is a projection: its thick slabs overlap")
     return selection

@@ -58,10 +58,10 @@ def list_segments(path: Path) -> list[Segment]:
                 for item in file.SegmentSequence
                 if item.SegmentNumber  # 0 is a label map's background.
             ]
-        drawn = {
+        contoured = {
             roi.ReferencedROINumber for roi in file.ROIContourSequence if _closed_contours(roi)
         }
-        rois = [roi for roi in file.StructureSetROISequence if roi.ROINumber in drawn]
+        rois = [roi for roi in file.StructureSetROISequence if roi.ROINumber in contoured]
         return [Segment(int(roi.ROINumber), str(roi.ROIName)) for roi in rois]
 
 

@@ -30,20 +30,20 @@ def match_classes(folder: FolderDescription, model: ClassifierDescription) -> di
     names = list(folder.legend.findings) or sorted(listed, key=natural_order)
     known = [*filter(None, [model.negative_class]), *model.classes]
     matches = _match_names(known, names)
-    spare = [name for name in names if name not in matches.values()]
-    lacking = [name for name in known if name not in matches]
+    unmatched = [name for name in names if name not in matches.values()]
+    missing = [name for name in known if name not in matches]
     has_one_class_each = model.is_exclusive or bool(model.negative_class)
     if folder.legend.findings:
-        lacking = [name for name in lacking if name != model.negative_class]
+        missing = [name for name in missing if name != model.negative_class]
     elif not has_one_class_each:
-        spare = [name for name in spare if not NO_FINDING.fullmatch(name)]
-    # A further finding does no harm, but the model would have no answer for a further class.
-    if spare and (lacking or (has_one_class_each and listed)):
-        if len(spare) == 2 and find_disease(*spare) == spare[0]:
-            spare.reverse()
-        if listed and len(spare) == 2 and len(known) == 1:
-            lacking.insert(0, "normal")
-        new_names = dict(zip_longest(spare, lacking[: len(spare)]))
+        unmatched = [name for name in unmatched if not NO_FINDING.fullmatch(name)]
+    # A further finding does no harm, but the model could never predict a further class.
+    if unmatched and (missing or (has_one_class_each and listed)):
+        if len(unmatched) == 2 and find_disease(*unmatched) == unmatched[0]:
+            unmatched.reverse()
+        if listed and len(unmatched) == 2 and len(known) == 1:
+            missing.insert(0, "normal")
+        new_names = dict(zip_longest(unmatched, missing[: len(unmatched)]))
         raise _mismatch(names, known, rename_line(new_names, folder.settings))
     return matches
 
@@ -60,10 +60,12 @@ def match_structures(folder: FolderDescription, model: SegmenterDescription) -> 
     if len(known) == len(names) == 1 and UNNAMED_STRUCTURE in (*known, *names):
         return {known[0]: names[0]}
     matches = _match_names(known, names)
-    spare = [structure for structure in folder.structures if structure.name not in matches.values()]
-    lacking = [structure for structure in outputs if structure.name not in matches]
-    if spare and lacking:
-        raise _mismatch(names, known, _structures_line(folder, _guess_names(spare, lacking)))
+    unmatched = [
+        structure for structure in folder.structures if structure.name not in matches.values()
+    ]
+    missing = [structure for structure in outputs if structure.name not in matches]
+    if unmatched and missing:
+        raise _mismatch(names, known, _structures_line(folder, _guess_names(unmatched, missing)))
     return matches
 
 
@@ -72,13 +74,19 @@ def _match_names(known: Sequence[str], names: Sequence[str]) -> dict[str, str]:
     return {name: by_key[spelling_key(name)] for name in known if spelling_key(name) in by_key}
 
 
-def _guess_names(spare: Sequence[Structure], lacking: Sequence[Structure]) -> dict[str, str]:
+def _guess_names(unmatched: Sequence[Structure], missing: Sequence[Structure]) -> dict[str, str]:
     """Return the model's name for the folder's structures: by equal labels, or else in order."""
-    name_of = {structure.values: structure.name for structure in lacking if structure.values}
-    guesses = {each.name: name_of[each.values] for each in spare if each.values in name_of}
-    other_spare = [each.name for each in spare if each.name not in guesses]
-    other_lacking = [each.name for each in lacking if each.name not in guesses.values()]
-    return guesses | dict(zip(other_spare, other_lacking, strict=False))
+    name_of = {structure.values: structure.name for structure in missing if structure.values}
+    guesses = {
+        structure.name: name_of[structure.values]
+        for structure in unmatched
+        if structure.values in name_of
+    }
+    other_unmatched = [structure.name for structure in unmatched if structure.name not in guesses]
+    other_missing = [
+        structure.name for structure in missing if structure.name not in guesses.values()
+    ]
+    return guesses | dict(zip(other_unmatched, other_missing, strict=False))
 
 
 def _structures_line(folder: FolderDescription, new_names: Mapping[str, str]) -> str:

@@ -56,7 +56,7 @@ class ExternalTestPage(ReviewPage):
         self._category_of = {case.name: case.category for case in folder.cases}
 
     def order(self, case: CaseResult) -> tuple[bool, float, str]:
-        """Put wrong classes first, then sort by the Dice or the true answer's probability."""
+        """Put wrong classes first, then sort by the Dice or the true class's probability."""
         classes: list[Record] = case.rows.get(CLASS_SCORES, [])
         structures: list[Record] = case.rows.get(STRUCTURE_SCORES, [])
         errors = [abs(row["probability"] - row["is_true"]) for row in classes]
@@ -117,13 +117,13 @@ class ExternalTestPage(ReviewPage):
         lines = []
         if classes := case.rows.get(CLASS_SCORES):
             findings = ", ".join(str(row["class"]) for row in classes if row["is_true"])
-            called = [
+            predicted = [
                 f"{row['class']} ({row['probability']:.2f})"
                 for row in case.rows["classified_images"]
                 if row["is_called"]
             ]
             lines.append(f"reference: {self._category_of[case.name] or findings or 'no finding'}")
-            lines.append(f"prediction: {', '.join(called) or 'no finding'}")
+            lines.append(f"prediction: {', '.join(predicted) or 'no finding'}")
         if structures := case.rows.get(STRUCTURE_SCORES):
             worst = worst_structure(structures)
             dice = "correctly absent" if math.isnan(worst["dice"]) else f"Dice {worst['dice']:.2f}"

@@ -9,7 +9,7 @@ from pathlib import Path
 from markupsafe import Markup
 
 from quorum.agreement.measures import STORED_MEASURES, MaskPair, diagonal_mm
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
@@ -52,15 +52,15 @@ class Scorer:
             Dropped: If it doesn't suit the models, or has no reference for any of their outputs.
         """
         predict = self.read_image(case, root)
-        answers = self._true_classes(case)
+        true_classes = self._true_classes(case)
         masks = read_masks(case, root) if self.structures and case.masks else None
         if masks and masks.is_sparse:
-            raise Dropped("sparse masks", "a Dice on the drawn voxels alone says little")
-        if masks and not any(masks.drawn.get(name) for name in self.structures.values()):
+            raise Dropped("sparse masks", "a Dice on the labelled voxels alone says little")
+        if masks and not any(masks.by_structure.get(name) for name in self.structures.values()):
             masks = None
-        if not (answers or masks):
+        if not (true_classes or masks):
             raise Dropped("no reference", "none of the model's labels is known for it")
-        return lambda folder: self._score(case, root, predict(folder), answers, masks)
+        return lambda folder: self._score(case, root, predict(folder), true_classes, masks)
 
     def _true_classes(self, case: Case) -> dict[str, bool]:
         """Return whether a case has each of the classifier's outputs, as far as that is known."""
@@ -69,34 +69,36 @@ class Scorer:
             return {}
         target = case.target([self.classes.get(name, name) for name in model.classes])
         pairs = zip(model.classes, target, strict=True)
-        answers = {name: bool(answer) for name, answer in pairs if not math.isnan(answer)}
-        if model.is_exclusive and answers and sum(target) != 1:
+        true_classes = {name: bool(is_true) for name, is_true in pairs if not math.isnan(is_true)}
+        if model.is_exclusive and true_classes and sum(target) != 1:
             raise Dropped("unclear class", "the model expects exactly one class for each image")
-        return answers
+        return true_classes
 
     def _score(
         self,
         case: Case,
         root: Path,
         results: CasePredictions,
-        answers: Mapping[str, bool],
+        true_classes: Mapping[str, bool],
         masks: CaseMasks | None,
     ) -> CasePredictions:
         by_table = {prediction.table: prediction for prediction in results.predictions}
         rows: dict[str, list[Row]] = {}
-        if answers:
-            rows[CLASS_SCORES] = _class_rows(by_table["classified_images"].rows, answers)
+        if true_classes:
+            rows[CLASS_SCORES] = _class_rows(by_table["classified_images"].rows, true_classes)
         if masks:
             predicted = by_table["segmented_images"].contours
             measures = {
-                name: _measure(case, masks, masks.drawn[drawn_name], predicted[name]())
-                for name, drawn_name in self.structures.items()
-                if masks.drawn.get(drawn_name)
+                name: _measure(case, masks, masks.by_structure[reference_name], predicted[name]())
+                for name, reference_name in self.structures.items()
+                if masks.by_structure.get(reference_name)
             }
             rows[STRUCTURE_SCORES] = [{"structure": name, **row} for name, row in measures.items()]
             worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
-            drawn = masks.drawn[self.structures[worst]]
-            results = results._replace(draw=partial(_draw, case, root, worst, drawn, predicted))
+            reader_masks = masks.by_structure[self.structures[worst]]
+            results = results._replace(
+                draw=partial(_draw, case, root, worst, reader_masks, predicted)
+            )
 
         site = case.labels.get("site") or None
         key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
@@ -112,7 +114,7 @@ def worst_structure(rows: Sequence[Record]) -> Record:
     return min(rows, key=lambda row: (math.isnan(row["dice"]), row["dice"]))
 
 
-def _class_rows(predicted: Sequence[Row], answers: Mapping[str, bool]) -> list[Row]:
+def _class_rows(predicted: Sequence[Row], true_classes: Mapping[str, bool]) -> list[Row]:
     row_of = {row["class"]: row for row in predicted}
     return [
         {
@@ -121,18 +123,20 @@ def _class_rows(predicted: Sequence[Row], answers: Mapping[str, bool]) -> list[R
             "is_called": row_of[name]["is_called"],
             "is_true": is_true,
         }
-        for name, is_true in answers.items()
+        for name, is_true in true_classes.items()
     ]
 
 
-def _measure(case: Case, masks: CaseMasks, drawn: Mapping[str, Mask], predicted: Mask) -> Row:
+def _measure(
+    case: Case, masks: CaseMasks, reader_masks: Mapping[str, Mask], predicted: Mask
+) -> Row:
     """Return the measures of a predicted mask against the readers' majority, as a study does."""
     if predicted.shape != masks.geometry.shape:
         raise Dropped("other grid", "its masks are on another series than the model's first")
     legend = case.legend
-    first_readings = legend.first_readings(sorted(map(legend.readers.index, drawn)))
-    structure = DrawnStructure(
-        readers={name: drawn[name] for name in map(legend.reader_name, first_readings)},
+    first_readings = legend.first_readings(sorted(map(legend.readers.index, reader_masks)))
+    structure = StructureMasks(
+        readers={name: reader_masks[name] for name in map(legend.reader_name, first_readings)},
         models={_MODEL: predicted},
         geometry=masks.geometry,
         coverage=None if masks.ignored is None else ~masks.ignored,
@@ -146,11 +150,13 @@ def _draw(
     case: Case,
     root: Path,
     structure: str,
-    drawn: Mapping[str, Mask],
+    reader_masks: Mapping[str, Mask],
     predicted: Mapping[str, Callable[[], Mask]],
 ) -> list[Markup]:
     """Return an image's planes with the readers' masks of one structure, and the model's."""
-    outlines = [Outline(structure, name, mask, is_reference=True) for name, mask in drawn.items()]
+    outlines = [
+        Outline(structure, name, mask, is_reference=True) for name, mask in reader_masks.items()
+    ]
     outlines.append(Outline(structure, f"{structure}, predicted", predicted[structure]()))
     image = read_channels(case, root)
     # With all of the model's structures, each has the same colour as on other pages.

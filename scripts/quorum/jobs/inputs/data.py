@@ -51,7 +51,7 @@ class DataInputs:
         setting = "download_files.copies"
         copies = self._config.download_files.copies
         with one_line_errors():
-            # `find_paper` raises an error for a name that is no paper's.
+            # `find_paper` raises an error for an unknown name.
             for name in copies:
                 find_paper(name)
             folder = optional_path(copies.get(wildcards.publication), setting)

@@ -16,7 +16,7 @@ class MaskInputs:
 
     def __init__(self, config: StudyConfig) -> None:
         listing = config.list_masks
-        self._own_folder = optional_path(listing.folder, "list_masks.folder")
+        self._local_folder = optional_path(listing.folder, "list_masks.folder")
         self._models = [expand_path(path, "list_masks.models") for path in listing.models.values()]
         self._download = f"<results>/download_collection/{listing.collection}"
         self.ratings = optional_path(listing.ratings, "list_masks.ratings")
@@ -28,7 +28,7 @@ class MaskInputs:
 
     def folder(self, wildcards: Wildcards) -> str:
         """Return the user's folder of masks, or else the downloaded collection."""
-        return str(self._own_folder or self._download)
+        return str(self._local_folder or self._download)
 
     def files_digest(self, wildcards: Wildcards) -> str:
         """Return a digest that changes when one of the user's files does."""
@@ -36,5 +36,5 @@ class MaskInputs:
 
     @functools.cached_property
     def _digest(self) -> str:
-        folders = [self._own_folder, *self._models]
+        folders = [self._local_folder, *self._models]
         return content_digest([Path(folder) for folder in folders if folder])

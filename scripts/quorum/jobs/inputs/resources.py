@@ -59,12 +59,12 @@ class JobResources:
 
     def threads(self, wildcards: Wildcards) -> int:
         """Return the threads of a network's job; on whole images, its share of the cores."""
-        least = self.study.num_threads(wildcards.experiment)
-        if least == 1 or self.study.config.make_samples.shape_vox:
-            return least
+        min_threads = self.study.num_threads(wildcards.experiment)
+        if min_threads == 1 or self.study.config.make_samples.shape_vox:
+            return min_threads
         if self.num_cores is None:
             return _CLUSTER_THREADS
-        return min(max(self.num_cores // self._num_runs_at_once, least), _MAX_THREADS)
+        return min(max(self.num_cores // self._num_runs_at_once, min_threads), _MAX_THREADS)
 
     def for_files(self, base_mb: int, bytes_per_vox: int) -> Memory:
         """Return the memory of a job that holds one image at a time on the grid of its files."""
@@ -78,7 +78,13 @@ class JobResources:
 
     def for_samples(self, base_mb: int, bytes_per_vox: int) -> Memory:
         """Return the memory of a job that holds one sample at a time."""
-        return lambda wildcards, attempt: attempt * self._sample_mb(base_mb, bytes_per_vox)
+
+        def of_attempt(wildcards: Wildcards, attempt: int) -> int:
+            size = self._size()
+            num_voxels = size.largest_sample_vox * size.num_channels
+            return attempt * round(base_mb + bytes_per_vox * num_voxels / 1e6)
+
+        return of_attempt
 
     def for_training(self, base_mb: int) -> Memory:
         """Return the memory of a training: for its steps, its workers and its samples."""
@@ -124,7 +130,9 @@ class JobResources:
     def _num_runs_at_once(self) -> int:
         config = self.study.config
         experiments = self.study.experiments()
-        networks = [one.name for one in experiments if one.settings.method == "network"]
+        networks = [
+            experiment.name for experiment in experiments if experiment.settings.method == "network"
+        ]
         num_runs = len(config.trained_folds) * sum(len(config.seeds_of(name)) for name in networks)
         return max(min(num_runs, self.num_gpus or num_runs), 1)
 
@@ -134,10 +142,6 @@ class JobResources:
         if self.num_cores is None:
             return _CLUSTER_SAMPLES_MB
         return machine_mb() / min(self._num_runs_at_once, self.num_cores)
-
-    def _sample_mb(self, base_mb: int, bytes_per_vox: int) -> int:
-        size = self._size()
-        return round(base_mb + bytes_per_vox * size.largest_sample_vox * size.num_channels / 1e6)
 
     def _window_mb(self, experiment: Experiment) -> float:
         """Return the host's memory for predicting one crop."""

@@ -190,7 +190,7 @@ class RunInputs:
         start_from = self.settings_of(wildcards.experiment).start_from
         return format_flags(weights=start_from.weights, sha256=start_from.sha256)
 
-    def digest_of_own_weights(self, wildcards: Wildcards) -> str | None:
+    def local_weights_digest(self, wildcards: Wildcards) -> str | None:
         """Return the SHA-256 of the user's file that an experiment starts from, or None.
 
         A missing or unreadable file is reported by the script of train_model. The needed study's

@@ -85,8 +85,8 @@ def write_dataset(raw_folder: Path, inputs: SampleInputs, indices: Sequence[int]
     for index in progress(indices, "samples for nnU-Net"):
         name = inputs.samples.sample_id[index]
         example = inputs.example(index)
-        image = example.placed.image
-        geometry = example.placed.geometry
+        image = example.volume.image
+        geometry = example.volume.geometry
         for channel, values in enumerate(image):
             write_volume(folder / "imagesTr" / f"{name}_{channel:04d}{_SUFFIX}", values, geometry)
         write_volume(folder / "labelsTr" / f"{name}{_SUFFIX}", scheme.label_map(example), geometry)

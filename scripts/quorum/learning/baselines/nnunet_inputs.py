@@ -18,7 +18,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table, read_tables
 from quorum.data.samples.reader_masks import rasterize_readers, resample_readers
 from quorum.data.samples.shards import SampleSet
-from quorum.images.contours import Contour, contours_by_annotation, pieces_of
+from quorum.images.contours import Contour, contours_by_annotation, split_annotation_id
 from quorum.images.cropping import crop_with_margin
 from quorum.images.geometry import Axis, Geometry, Range
 from quorum.images.resampling import apply_weights, axis_weights
@@ -30,14 +30,14 @@ _ROUNDING_VOX = 1e-6
 
 
 @dataclass(frozen=True, eq=False)
-class PlacedImage:
+class ImageWithGeometry:
     """An image with its geometry, whose axes point towards +z, +y, +x."""
 
     image: Array
     """(channel, z, y, x). Uncovered voxels repeat the nearest covered one."""
     geometry: Geometry
 
-    def crop(self, grid: Geometry) -> "PlacedImage":
+    def crop(self, grid: Geometry) -> "ImageWithGeometry":
         """Return the voxels whose centres are inside the extent of a parallel grid.
 
         Along an axis on which no centre does, the voxel nearest to the grid's middle is kept.
@@ -54,14 +54,14 @@ class PlacedImage:
                 start = int(axis.nearest(wanted.centers_mm.mean() + shift_mm))
                 stop = start + 1
             box.append((start, stop))
-        return PlacedImage(self.image[:, *_window(box)], self.geometry.part(box))
+        return ImageWithGeometry(self.image[:, *_window(box)], self.geometry.part(box))
 
 
 @dataclass(frozen=True, eq=False)
 class Example:
     """An image to train on."""
 
-    placed: PlacedImage
+    volume: ImageWithGeometry
     masks: BoolArray
     """The consensus: (structure, z, y, x)."""
     coverage: Array
@@ -69,13 +69,13 @@ class Example:
 
 
 class SampleInputs:
-    """The samples as they are stored, without what fills a cube."""
+    """The samples as they are stored, without a cube's padding."""
 
     def __init__(self, samples: SampleSet, consensus: Consensus) -> None:
         self.samples = samples
         self.consensus = consensus
 
-    def image(self, index: int) -> PlacedImage:
+    def image(self, index: int) -> ImageWithGeometry:
         """Return a sample's image. A photograph is one slice, with nnU-Net's spacing for that."""
         box = self.box(index)
         geometry = self.samples.geometry(index).part(box)
@@ -84,7 +84,7 @@ class SampleInputs:
             geometry = dataclasses.replace(
                 geometry, axes=(Axis.regular(1, _SLICE_SPACING_2D_MM), rows, columns)
             )
-        return PlacedImage(self.samples.image(index)[:, *_window(box)], geometry)
+        return ImageWithGeometry(self.samples.image(index)[:, *_window(box)], geometry)
 
     def example(self, index: int) -> Example:
         """Return a sample's image with its masks."""
@@ -148,19 +148,19 @@ class NativeInputs(SampleInputs):
         slice_rows = slice_rows[slice_rows["series_uid"].isin(cubes.columns["series_uid"])]
         self._slices_by_series = dict(list(slice_rows.groupby("series_uid")))
         annotation_ids = {
-            piece
+            part
             for sample_id in cubes.index_of
             for annotation_id in self._nodules[sample_id].annotation_ids
-            for piece in pieces_of(annotation_id)
+            for part in split_annotation_id(annotation_id)
         }
         self._contours = contours_by_annotation(read_table(contours, "contours"), annotation_ids)
 
-    def image(self, index: int) -> PlacedImage:
+    def image(self, index: int) -> ImageWithGeometry:
         """Return a nodule's image on its series' own grid."""
         scan = self._scan(index)
         grid = self._grid(scan, index)
         image_hu, _ = read_cube(scan, grid)
-        return PlacedImage(image_hu[None], grid)
+        return ImageWithGeometry(image_hu[None], grid)
 
     def example(self, index: int) -> Example:
         """Return a nodule's image with the consensus of the contours as they were drawn on it."""
@@ -168,7 +168,7 @@ class NativeInputs(SampleInputs):
         grid = self._grid(scan, index)
         image_hu, coverage = read_cube(scan, grid)
         mask = self._consensus_on(grid, scan, index)
-        return Example(PlacedImage(image_hu[None], grid), mask[None], coverage)
+        return Example(ImageWithGeometry(image_hu[None], grid), mask[None], coverage)
 
     def structure_combinations(self, index: int) -> set[int]:
         """Return {1}, the combination of the nodule alone: there is no other structure."""
@@ -201,9 +201,9 @@ class NativeInputs(SampleInputs):
         """
         annotation_ids = self._nodules[str(self.samples.sample_id[index])].annotation_ids
         contours = [self._contours_of(annotation_id) for annotation_id in annotation_ids]
-        drawn = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))
+        reader_masks = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))
         padding_vox = int(self.samples.attributes["staple_padding_vox"])
-        readers, start = crop_with_margin(*resample_readers(drawn, grid), padding_vox)
+        readers, start = crop_with_margin(*resample_readers(reader_masks, grid), padding_vox)
 
         num_readers = int(self.samples.num_readers[index])
         staple = None
@@ -214,7 +214,11 @@ class NativeInputs(SampleInputs):
         )
 
     def _contours_of(self, annotation_id: str) -> list[Contour]:
-        return [contour for piece in pieces_of(annotation_id) for contour in self._contours[piece]]
+        return [
+            contour
+            for part in split_annotation_id(annotation_id)
+            for contour in self._contours[part]
+        ]
 
 
 def combination_map(masks: BoolArray) -> Array:

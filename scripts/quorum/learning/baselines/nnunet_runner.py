@@ -21,7 +21,7 @@ from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE
 from quorum.images.geometry import Geometry
 from quorum.learning.baselines.nnunet_data import DATASET_ID, DATASET_NAME
-from quorum.learning.baselines.nnunet_inputs import PlacedImage
+from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry
 from quorum.learning.training.gpu_locks import claim_gpu, visible_gpu_ids
 
 _JOB_SCRIPT = Path(__file__).resolve().with_name("nnunet_job.py")
@@ -57,7 +57,7 @@ class Training(TypedDict):
 
 
 class Job(Training):
-    """The file job.json: all that `nnunet_job.py` is told."""
+    """The file job.json: the input of `nnunet_job.py`."""
 
     dataset: int
     preprocessed: str
@@ -148,7 +148,7 @@ def run_job(
     python: Path,
     folder: Path,
     training: Training,
-    images: Iterable[PlacedImage],
+    images: Iterable[ImageWithGeometry],
     *,
     flips: bool,
     threads: int,
@@ -157,7 +157,7 @@ def run_job(
     """Let nnU-Net plan, train and predict. It resumes from what it finds in its folder.
 
     Args:
-        python: That of nnU-Net's environment.
+        python: The interpreter of nnU-Net's environment.
         folder: Where it works. `raw_folder(folder)` holds the data set.
         training: The split and the budget.
         images: What to predict.
@@ -171,9 +171,9 @@ def run_job(
     for name in ("preprocessed", "results", "images", "probabilities"):
         (folder / name).mkdir(parents=True, exist_ok=True)
     geometries = []
-    for number, placed in enumerate(images):
-        np.save(folder / "images" / f"{number}.npy", placed.image)
-        geometries.append(placed.geometry)
+    for number, volume in enumerate(images):
+        np.save(folder / "images" / f"{number}.npy", volume.image)
+        geometries.append(volume.geometry)
 
     job: Job = {
         **training,
@@ -194,7 +194,6 @@ def run_job(
 
 
 def _run_script(python: Path, folder: Path) -> None:
-    """Run nnunet_job.py on a folder's job.json, and raise an `InputError` if it fails."""
     environment = os.environ | {
         "nnUNet_raw": str(raw_folder(folder)),
         "nnUNet_preprocessed": str(folder / "preprocessed"),

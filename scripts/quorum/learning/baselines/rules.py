@@ -7,7 +7,7 @@
                         of the box's sides; uses neither image nor click
     coverage_threshold  a HU threshold within such an ellipsoid
 
-The last two measure how much the borders of cut-out volumes give away.
+The last two measure how much the borders of cut-out volumes leak about the mask.
 """
 
 import abc

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from quorum.learning.networks.blocks.convolution import Backbone
 
 NUM_POSITION_CHANNELS = 3
-"""The input `position` adds the crop's place in the patient: z, y and x."""
+"""The input `position` adds the crop's position in the patient: z, y and x."""
 
 SupervisedLoss: TypeAlias = Callable[["Tensor", "Tensor", "Tensor"], "Tensor"]
 """The experiment's loss of logits, a target, and the weight with which each voxel counts."""

@@ -89,7 +89,7 @@ def choose_architecture(draft: Draft) -> None:
         InputError: If the data set mixes planes, but its slices alone can't be segmented.
     """
     if draft.is_open("network") and draft.settings.task.predicts_masks:
-        _require_known_sides(draft.data)
+        _require_known_laterality(draft.data)
     if isinstance(draft.settings.task, ImageLevelTaskConfig):
         _plan_classifier(draft)
     elif _suits_pretrained_segmenter(draft):
@@ -121,7 +121,7 @@ def fits_gpu(draft: Draft, cost: NetworkCost, batch_size: int) -> bool:
     return fits_memory and cost.work(batch_size) * _MIN_GPU_STEPS <= draft.total_work
 
 
-def _require_known_sides(data: Fingerprint) -> None:
+def _require_known_laterality(data: Fingerprint) -> None:
     if data.mixes_planes and data.left_right_pair and "z" in data.left_right_axes:
         first, second = data.left_right_pair
         raise InputError(
@@ -137,8 +137,8 @@ def _may_start_from_dinov2(draft: Draft) -> bool:
     data = draft.data
     has_weights = draft.settings.may_have_dinov2
     is_free = draft.is_open("network") and draft.given_crop_vox is None and has_weights
-    is_picture = data.is_2d and data.num_channels in (1, 3)
-    return is_free and is_picture and math.prod(data.median_vox) >= _MIN_PRETRAINED_PIXELS
+    is_grey_or_rgb_2d = data.is_2d and data.num_channels in (1, 3)
+    return is_free and is_grey_or_rgb_2d and math.prod(data.median_vox) >= _MIN_PRETRAINED_PIXELS
 
 
 def _suits_pretrained_segmenter(draft: Draft) -> bool:
@@ -152,7 +152,9 @@ def _suits_pretrained_segmenter(draft: Draft) -> bool:
 
 def _has_thin_structures(data: Fingerprint) -> bool:
     """Return whether any structure is only a few pixels thick within a slice."""
-    thicknesses_px = (np.divide(one.thickness_mm, data.spacing_mm)[1:] for one in data.structures)
+    thicknesses_px = (
+        np.divide(structure.thickness_mm, data.spacing_mm)[1:] for structure in data.structures
+    )
     return any(thickness_px.min() < _THIN_PX for thickness_px in thicknesses_px)
 
 
@@ -176,7 +178,7 @@ def _choose_dinov2_weights(draft: Draft) -> None:
 
 
 def _plan_classifier(draft: Draft) -> None:
-    """Plan a task with one answer per image, whose crop is the whole image."""
+    """Plan a task with one prediction per image, whose crop is the whole image."""
     data = draft.data
     task = draft.settings.task
     assert isinstance(task, ImageLevelTaskConfig)
@@ -354,7 +356,6 @@ def _prediction_window(data: Fingerprint, divisors: Shape, *, is_2d: bool) -> Sh
 
 
 def _suits_slices(data: Fingerprint) -> bool:
-    """Return whether volumes are best seen slice by slice."""
     # A sagittal slice doesn't show on which side it is.
     needs_side = data.left_right_pair is not None and data.left_right_axes == ("z",)
     return data.mixes_planes or (are_slices_thick(data.spacing_mm) and not needs_side)

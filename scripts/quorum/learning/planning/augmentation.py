@@ -40,7 +40,7 @@ _NNUNET_DEGRADATIONS = {
     "low_resolution.probability": 0.25,
     "gamma.probability": 0.4,
 }
-# ASSUME: from this many fully drawn patients on, the data vary enough by themselves (choice).
+# ASSUME: from this many fully labelled patients on, the data vary enough by themselves (choice).
 _MIN_PATIENTS_FOR_MILD_AUGMENTATION = 16
 # ASSUME: a shorter trial ends before it overfits (choice).
 _MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
@@ -78,19 +78,20 @@ def choose_window(draft: Draft) -> None:
 def choose_intensity_augmentation(draft: Draft) -> None:
     """Choose how much the intensities vary in training."""
     data = draft.data
-    is_picture = data.window == _EIGHT_BIT_WINDOW
+    is_eight_bit = data.window == _EIGHT_BIT_WINDOW
     if data.is_scaled_per_image and (why_scarce := why_labels_are_scarce(draft)):
         draft.choose(
             {"intensity.max_scale": _STRONG_CONTRAST_CHANGE},
             f"{why_scarce}, and without a unit, a tissue's brightness differs between patients",
         )
     lower, upper = draft.settings.intensity_window
-    has_unit = not (is_picture or data.is_scaled_per_image)
+    noise_std = 0.0 if is_eight_bit else round(_NOISE_SHARE * (upper - lower), 4)
+    has_unit = not (is_eight_bit or data.is_scaled_per_image)
     draft.choose(
         {
             "intensity.max_shift": round(_SHIFT_SHARE * (upper - lower), 4),
             "intensity.max_scale": _MAX_CT_CONTRAST_CHANGE if has_unit else _MAX_CONTRAST_CHANGE,
-            "intensity.noise_std": 0.0 if is_picture else round(_NOISE_SHARE * (upper - lower), 4),
+            "intensity.noise_std": noise_std,
         },
         "brightness, contrast and noise vary in proportion to the window",
     )
@@ -126,14 +127,14 @@ def choose_spatial_augmentation(draft: Draft) -> None:
             "scaling.field_of_view": _FIELD_OF_VIEW,
             "max_translation": _MAX_TRANSLATION,
         },
-        "structures vary in size and place",
+        "structures vary in size and position",
     )
     if draft.budget >= GPU_BUDGET:
         draft.choose(_NNUNET_DEGRADATIONS, "a long run would overfit; these are nnU-Net's")
     if draft.data.window == _EIGHT_BIT_WINDOW and not draft.settings.start_from.weights:
         draft.choose(
             {"gamma.probability": _NNUNET_DEGRADATIONS["gamma.probability"]},
-            "pictures differ in exposure, which a network trained from scratch has to learn",
+            "8-bit images differ in exposure, which a network trained from scratch has to learn",
         )
     unused = dict.fromkeys((*PROBABILITY_KEYS, "elastic.max_displacement_vox"), 0.0)
     draft.choose(
@@ -143,7 +144,7 @@ def choose_spatial_augmentation(draft: Draft) -> None:
 
 
 def why_labels_are_scarce(draft: Draft) -> str | None:
-    """Return why a segmenter would learn its few labels by heart, if it would."""
+    """Return why a segmenter would overfit its few labels, if it would."""
     settings = draft.settings
     num_patients = draft.data.num_fully_drawn_patients
     is_trial = (
@@ -152,7 +153,7 @@ def why_labels_are_scarce(draft: Draft) -> str | None:
     if is_trial or num_patients is None or not settings.task.predicts_masks:
         return None
     if num_patients < _MIN_PATIENTS_FOR_MILD_AUGMENTATION:
-        return f"fewer than {_MIN_PATIENTS_FOR_MILD_AUGMENTATION} patients are fully drawn"
+        return f"fewer than {_MIN_PATIENTS_FOR_MILD_AUGMENTATION} patients are fully labelled"
     return None
 
 
@@ -196,9 +197,9 @@ def _why_not_flipped(data: Fingerprint, axis: int) -> str | None:
 def _could_be_mirror_images(
     first: StructureFingerprint, second: StructureFingerprint, axis: int
 ) -> bool:
-    """Return whether two structures are of like size, and follow each other along an axis.
+    """Return whether two structures are of similar size, and follow each other along an axis.
 
-    Unlike their places in the image, this holds in any field of view.
+    Unlike their positions in the image, this holds in any field of view.
     """
     ratios = np.divide(first.extent_mm, second.extent_mm)
     are_alike = np.maximum(ratios, 1 / ratios).max() < _MAX_PAIR_SIZE_RATIO

@@ -15,15 +15,15 @@ GROWTH_EXPONENT = 0.2
 FLOAT32_MEMORY_FACTOR = 2
 """A step in float32 takes up to this many times the planned memory, which assumes 16 bits."""
 
-# ASSUME: with a budget of 1, a laptop affords crops, volumes and pictures of these sizes.
+# ASSUME: with a budget of 1, a laptop affords crops, volumes and 2D images of these sizes.
 _CROP_VOXELS = 32 * 48 * 48
 _CROP_PIXELS = 128 * 128
 _VOLUME_VOXELS = 128**3
 _CLASSIFIED_VOLUME_VOXELS = 64 * 64 * 32
-_PICTURE_SIDE_PX = 168
+_IMAGE_2D_SIDE_PX = 168
 _PROBED_SIDE_PX = 224
 # ASSUME: DINOv2 was last trained on this size (Oquab 2024, arXiv 2304.07193).
-_MAX_PICTURE_SIDE_PX = 518
+_MAX_2D_SIDE_PX = 518
 
 # ASSUME: on a CPU, moving a number through memory takes as long as this many operations. These
 # are for a stored activation, for a voxel of a crop's channel or output, and for a weight's update.
@@ -46,14 +46,14 @@ _RUNTIME_BYTES = 1e9
 def affordable_voxels(budget: float, *, is_2d: bool, is_segmented: bool) -> float:
     """Return the number of voxels in an image that a budget can learn from."""
     if is_2d:
-        return float(min(_PICTURE_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
+        return float(min(_IMAGE_2D_SIDE_PX * budget ** (1 / 6), _MAX_2D_SIDE_PX) ** 2)
     return (_VOLUME_VOXELS if is_segmented else _CLASSIFIED_VOLUME_VOXELS) * math.sqrt(budget)
 
 
 def probed_voxels(budget: float, *, is_2d: bool) -> float:
     """Return the most voxels in an image for a linear probe, which sees each image only once."""
     if is_2d:
-        return float(min(_PROBED_SIDE_PX * budget ** (1 / 6), _MAX_PICTURE_SIDE_PX) ** 2)
+        return float(min(_PROBED_SIDE_PX * budget ** (1 / 6), _MAX_2D_SIDE_PX) ** 2)
     return _VOLUME_VOXELS
 
 

@@ -8,9 +8,9 @@ from pydantic import JsonValue
 
 from quorum.config.experiment import Choice
 from quorum.config.network import NetworkConfig
+from quorum.config.sweeps import nest_dotted_keys
 from quorum.config.training import AUTO_KEYS, TrainingConfig
 from quorum.config.types import Shape
-from quorum.core.yaml_files import Block
 from quorum.learning.networks import count_inputs
 from quorum.learning.planning.costs import WORK_PER_BUDGET, NetworkCost, count_cost
 from quorum.learning.planning.fingerprint import Fingerprint
@@ -65,11 +65,7 @@ class Draft:
         chosen = {key: _plain(value) for key, value in values.items() if self.is_open(key)}
         if not chosen:
             return
-        changes: Block = {}
-        for key, value in chosen.items():
-            block, _, name = key.rpartition(".")
-            (changes.setdefault(block, {}) if block else changes)[name] = value
-        self.settings = self.settings.with_changes(changes, "the plan")
+        self.settings = self.settings.with_changes(nest_dotted_keys(chosen), "the plan")
         self.choices.append(Choice(values=chosen, reason=reason))
 
     def cost_of(self, network: NetworkConfig, crop_vox: Shape) -> NetworkCost:

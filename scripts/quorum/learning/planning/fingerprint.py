@@ -28,15 +28,15 @@ _Case = TypeVar("_Case")
 
 # The masks of this many cases give stable medians, and are read in seconds.
 _MAX_MEASURED_CASES = 40
-# ASSUME: this many fully drawn cases tell more of a structure than any sparse ones (choice).
-_MIN_FULLY_DRAWN_CASES = 3
-# A structure is in one piece if its largest component has this share of its voxels.
+# ASSUME: this many fully labelled cases describe a structure better than sparse ones (choice).
+_MIN_FULLY_LABELLED_CASES = 3
+# A structure counts as connected if its largest component has this share of its voxels.
 _MIN_SHARE_OF_LARGEST = 0.95
-# ASSUME: an organ is in one piece in nearly all of at least 10 cases, is at least a tenth as
+# ASSUME: an organ is connected in nearly all of at least 10 cases, is at least a tenth as
 # thick as it is long, and moves by at most a tenth of a slice from case to case. Across the
 # slices it may move more, since scans begin and end at different levels.
 _MIN_ORGAN_CASES = 10
-_MIN_SHARE_IN_ONE_PIECE = 0.95
+_MIN_CONNECTED_SHARE = 0.95
 _MIN_ORGAN_COMPACTNESS = 0.1
 _MAX_ORGAN_SPREAD = 0.1
 # ASSUME: along at least one axis, an organ moves by less than this share of the image (choice).
@@ -44,7 +44,7 @@ _MIN_LESION_SPREAD = 0.08
 # ASSUME: the halves of a pair differ by less than this in width, and are further apart than they
 # are wide (choice).
 _MAX_PAIR_WIDTH_RATIO = 1.5
-# ASSUME: closer halves are a pair if their boxes are mirror images in most cases: of like size
+# ASSUME: closer halves are a pair if their boxes are mirror images in most cases: of similar size
 # along each axis, level with each other, and overlapping by at most a fifth (choice).
 _MAX_MIRRORED_SIDE_RATIO = 1.25
 _MIN_MIRRORED_COSINE = 0.95
@@ -71,19 +71,19 @@ class StructureFingerprint(Settings):
     """Standard deviation of that position."""
 
     @property
-    def is_one_piece(self) -> bool:
+    def is_connected(self) -> bool:
         """Whether it is one connected component in nearly all cases."""
-        return self.share_in_one_piece >= _MIN_SHARE_IN_ONE_PIECE
+        return self.share_in_one_piece >= _MIN_CONNECTED_SHARE
 
     @property
     def looks_like_organ(self) -> bool:
-        """Whether it is compact, keeps its place, and is in one piece.
+        """Whether it is compact, has a stable position, and is connected.
 
         That holds neither for lesions, which can be anywhere, nor for vessels.
         """
         compactness = np.divide(self.thickness_mm, self.extent_mm).min()
         return bool(
-            self.is_one_piece
+            self.is_connected
             and compactness >= _MIN_ORGAN_COMPACTNESS
             and max(self.offset_spread[1:]) <= _MAX_ORGAN_SPREAD
         )
@@ -106,7 +106,7 @@ class Fingerprint(Settings):
     num_fully_drawn_patients: int | None = None
     """Number of patients with masks that aren't sparse; None if no whole image has a mask."""
     has_sparse_masks: bool = False
-    """Whether hardly any case is fully drawn, so that `structures` come from sparse masks."""
+    """Whether hardly any case is fully labelled, so that `structures` come from sparse masks."""
     spacing_mm: Spacing
     median_vox: Shape
     """Median size of the images."""
@@ -126,7 +126,7 @@ class Fingerprint(Settings):
     left_right_axes: tuple[Axis, ...] = ("x",)
     """The axis that is closest to the patient's left and right; with mixed planes, each one's."""
     left_right_pair: tuple[str, str] | None = None
-    """Two structures of like size on either side of the patient, such as the kidneys."""
+    """Two structures of similar size on either side of the patient, such as the kidneys."""
     num_structures: int = 1
     has_exclusive_labels: bool = True
     """Whether no reader put a voxel into two structures."""
@@ -144,7 +144,7 @@ class _Measurement(NamedTuple):
 
     extent_mm: FloatArray
     thickness_mm: FloatArray
-    is_one_piece: bool
+    is_connected: bool
     offset: FloatArray
 
 
@@ -160,14 +160,17 @@ def extract_fingerprint(
     """
     sizes_vox = samples.size_vox[list(indices)]
     segmented = [index for index in indices if samples.is_whole and samples.num_readers[index]]
-    fully_drawn = [index for index in segmented if not samples.is_sparse[index]]
-    measured = fully_drawn if len(fully_drawn) >= _MIN_FULLY_DRAWN_CASES else segmented
-    masks = ((_filled_in(samples, index), samples.spacing_zyx_mm) for index in spread_out(measured))
-    channels = samples.legend.channels
+    fully_labelled = [index for index in segmented if not samples.is_sparse[index]]
+    measured = fully_labelled if len(fully_labelled) >= _MIN_FULLY_LABELLED_CASES else segmented
+    masks = (
+        (_completed_masks(samples, index), samples.spacing_zyx_mm) for index in spread_out(measured)
+    )
+    labelled_patients = set(samples.patient_id[fully_labelled])
+    units = {channel.unit for channel in samples.legend.channels}
     planes = samples.legend.planes or (AXIAL,)
     return Fingerprint(
         num_cases=len(indices),
-        num_fully_drawn_patients=len(set(samples.patient_id[fully_drawn])) if segmented else None,
+        num_fully_drawn_patients=len(labelled_patients) if segmented else None,
         has_sparse_masks=bool(samples.is_sparse[measured].any()),
         spacing_mm=samples.spacing_zyx_mm,
         median_vox=np.ceil(np.median(sizes_vox, axis=0)).tolist(),
@@ -175,7 +178,7 @@ def extract_fingerprint(
         largest_vox=samples.shape_vox,
         window=np.asarray(window).tolist(),
         num_channels=samples.arrays["image"][0],
-        is_scaled_per_image=bool(channels) and all(one.unit == RELATIVE for one in channels),
+        is_scaled_per_image=units == {RELATIVE},
         are_cubes=not samples.is_whole,
         mixes_planes=len(planes) > 1,
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
@@ -220,7 +223,7 @@ def measure_structures(
 
 
 def _find_left_right_pair(samples: "SampleSet", indices: Sequence[int]) -> tuple[str, str] | None:
-    """Return the first two structures that only their side of the patient may tell apart."""
+    """Return the first two structures that may differ only in their laterality."""
     if not indices:
         return None
     spacing_mm = np.array(samples.spacing_zyx_mm)
@@ -264,8 +267,8 @@ def _are_mirrored(boxes_mm: FloatArray, leftwards: FloatArray) -> bool:
     return bool((are_alike & are_level & are_apart).mean() > 0.5)
 
 
-def _filled_in(samples: "SampleSet", index: int) -> LabelMap:
-    """Return a sample's masks. Sparse ones are completed, or they would seem thin and in pieces."""
+def _completed_masks(samples: "SampleSet", index: int) -> LabelMap:
+    """Return a sample's masks. Sparse ones are completed, or they would seem thin and broken."""
     label_map = samples.label_map(index)
     if not samples.is_sparse[index]:
         return label_map
@@ -283,7 +286,7 @@ def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
     return _Measurement(
         extent_mm=inside.shape * spacing_mm,
         thickness_mm=num_voxels / num_runs * spacing_mm,
-        is_one_piece=bool(largest_vox >= _MIN_SHARE_OF_LARGEST * num_voxels),
+        is_connected=bool(largest_vox >= _MIN_SHARE_OF_LARGEST * num_voxels),
         offset=centroid / mask.shape - 0.5,
     )
 
@@ -295,13 +298,13 @@ def _count_runs(inside: BoolArray, axis: int) -> int:
 
 
 def _summarize(name: str, rows: Sequence[_Measurement]) -> StructureFingerprint:
-    extents_mm, thicknesses_mm, is_one_piece, offsets = map(np.array, zip(*rows, strict=True))
+    extents_mm, thicknesses_mm, is_connected, offsets = map(np.array, zip(*rows, strict=True))
     return StructureFingerprint(
         name=name,
         num_cases=len(rows),
         extent_mm=_rounded(np.median(extents_mm, axis=0)),
         thickness_mm=_rounded(np.median(thicknesses_mm, axis=0)),
-        share_in_one_piece=round(float(is_one_piece.mean()), _DECIMALS),
+        share_in_one_piece=round(float(is_connected.mean()), _DECIMALS),
         offset=_rounded(offsets.mean(axis=0)),
         offset_spread=_rounded(offsets.std(axis=0)),
     )

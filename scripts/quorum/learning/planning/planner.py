@@ -38,10 +38,10 @@ _WARMUP_SHARE = 0.08
 _MAX_WARMUP_STEPS = 200
 # ASSUME: each optimizer's learning rate and weight decay; those of `sgd` are nnU-Net's.
 _OPTIMIZERS = {"muon": (0.007, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5)}
-# ASSUME: a network knows fewer cases by heart, so they don't show its stray pieces (choice).
+# ASSUME: a network overfits fewer cases, so they don't show its false positives (choice).
 _MIN_CASES_TO_TRY_POSTPROCESSING = 20
-# ASSUME: fewer cases don't show whether a structure keeps its place (choice).
-_MIN_CASES_TO_TELL_ORGANS = 3
+# ASSUME: fewer cases don't show whether a structure has a stable position (choice).
+_MIN_CASES_TO_RECOGNISE_ORGANS = 3
 
 
 def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
@@ -206,7 +206,7 @@ def _choose_outputs(draft: Draft) -> None:
         draft.choose({"activation": "softmax"}, "the structures never overlap, so they compete")
     else:
         draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
-    draft.choose({"target": "soft"}, "it learns the share of the readers who drew each voxel")
+    draft.choose({"target": "soft"}, "it learns the share of the readers who labelled each voxel")
 
 
 def _choose_losses(draft: Draft) -> None:
@@ -228,10 +228,11 @@ def _choose_postprocessing(draft: Draft) -> None:
         return
     structures = draft.data.structures
     if draft.data.has_sparse_masks:
+        names = [structure.name for structure in structures]
         draft.choose(
-            {"largest_component": [], "try_largest_component": [one.name for one in structures]},
-            "sparse masks don't show how many pieces a structure has; each run keeps only the "
-            "largest predicted piece if the others usually hold no drawn voxel",
+            {"largest_component": [], "try_largest_component": names},
+            "sparse masks don't show how many components a structure has; each run keeps only the "
+            "largest predicted component if the others usually hold no labelled voxel",
         )
         return
     num_cases = max((structure.num_cases for structure in structures), default=0)
@@ -240,13 +241,13 @@ def _choose_postprocessing(draft: Draft) -> None:
         candidates = [
             structure.name
             for structure in structures
-            if structure.is_one_piece and not structure.looks_like_lesion
+            if structure.is_connected and not structure.looks_like_lesion
         ]
         reason = "every structure has several components or can be anywhere, so all are kept"
         if candidates:
             reason = (
-                "these are drawn in one piece; each run keeps only their largest predicted piece "
-                "if that raises the Dice on its training or validation cases"
+                "these are labelled as one connected component; each run keeps only the largest "
+                "predicted one if that raises the Dice on its training or validation cases"
             )
         draft.choose({"largest_component": [], "try_largest_component": candidates}, reason)
         return
@@ -254,12 +255,12 @@ def _choose_postprocessing(draft: Draft) -> None:
     organs = [
         structure.name
         for structure in structures
-        if structure.looks_like_organ and structure.num_cases >= _MIN_CASES_TO_TELL_ORGANS
+        if structure.looks_like_organ and structure.num_cases >= _MIN_CASES_TO_RECOGNISE_ORGANS
     ]
-    finding = "no structure is known to be a single organ, so all predicted pieces are kept"
+    conclusion = "no structure is known to be a single organ, so all predicted components are kept"
     if organs:
-        finding = "these are compact, keep their place, and are drawn in one piece"
+        conclusion = "these are compact, have a stable position, and are one connected component"
     draft.choose(
         {"largest_component": organs, "try_largest_component": []},
-        f"too few fully drawn cases to measure a gain, so the fingerprint decides: {finding}",
+        f"too few fully labelled cases to measure a gain, so the fingerprint decides: {conclusion}",
     )

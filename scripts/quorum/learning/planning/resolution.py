@@ -12,7 +12,7 @@ from quorum.config.training import GPU_BUDGET
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.data.samples.context import ReadContext
-from quorum.data.samples.grid import turn
+from quorum.data.samples.grid import reorient
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import never_trained_parts
@@ -38,8 +38,8 @@ _CONTEXT_IN_SLICES = 2
 _MIN_THICKNESS_FOR_CONTEXT_VOX = 8
 # ASSUME: for thin structures, images may have this many times the voxels that the budget affords.
 _MAX_VOLUME_EXCESS = 8
-_MAX_PICTURE_EXCESS = 64
-# ASSUME: pictures show the same field of view if nearly all sides are within this factor of the
+_MAX_2D_EXCESS = 64
+# ASSUME: 2D images show the same field of view if nearly all sides are within this factor of the
 # median's.
 _MAX_SIZE_RATIO = 3
 _NEARLY_ALL_PERCENT = 95
@@ -105,7 +105,7 @@ def choose_resolution(
     affords them and a crop holds an organ, but only while the structures stay a few voxels thick.
 
     Args:
-        sizes: The size and spacing of each training image. Pictures have a spacing of 1.
+        sizes: The size and spacing of each training image. Raster images have a spacing of 1.
         structures: The fingerprints of those that were measured; None if the images are only
             classified.
         budget: As in `TrainingConfig`; None to keep the resolution of segmented images.
@@ -136,10 +136,13 @@ def choose_resolution(
         return Resolution(_rounded(finest_mm), f"the median, as in nnU-Net; {originals}")
 
     is_coarsened = affordable_mm > finest_mm
-    thinnest_mm = {one.name: np.array(one.thickness_mm)[is_coarsened].min() for one in structures}
+    thinnest_mm = {
+        structure.name: np.array(structure.thickness_mm)[is_coarsened].min()
+        for structure in structures
+    }
     limit_mm = _coarsest_spacing(list(thinnest_mm.values()))
     if limit_mm < affordable_mm[is_coarsened].max():
-        excess = _MAX_PICTURE_EXCESS if is_2d else _MAX_VOLUME_EXCESS
+        excess = _MAX_2D_EXCESS if is_2d else _MAX_VOLUME_EXCESS
         spacing_mm = np.maximum(
             _coarsened(finest_mm, extent_mm, excess * wanted_voxels),
             np.where(is_coarsened, limit_mm, 0),
@@ -149,8 +152,8 @@ def choose_resolution(
         reason = f"kept fine for {thinnest}, which is then {thickness_vox:.1f} voxels thick"
         return Resolution(_rounded(spacing_mm), f"{reason}; {originals}")
 
-    are_pictures = is_2d and bool((spacings_mm == 1).all())
-    if are_pictures and _are_alike(shapes_vox):
+    are_raster_images = is_2d and bool((spacings_mm == 1).all())
+    if are_raster_images and _have_similar_sizes(shapes_vox):
         return _common_size(extent_mm, affordable_mm)
     return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
 
@@ -194,7 +197,7 @@ def _read_masks(
         except Dropped:
             # The rule make_samples counts it, with its reason.
             continue
-        sample = turn(sample, find_orientation(sample.grid, planes))
+        sample = reorient(sample, find_orientation(sample.grid, planes))
         if sparse_masks := sample.sparse_masks:
             yield sparse_masks.completed(sample.spacing_mm), sample.spacing_mm
         elif sample.masks is not None:
@@ -236,8 +239,8 @@ def _coarsened(spacing_mm: FloatArray, extent_mm: FloatArray, max_voxels: float)
     return coarse_mm
 
 
-def _are_alike(shapes_vox: FloatArray) -> bool:
-    """Return whether resizing pictures (n, 3) to one size keeps their scale and shape plausible."""
+def _have_similar_sizes(shapes_vox: FloatArray) -> bool:
+    """Return whether resizing 2D images (n, 3) to one size keeps scale and shape plausible."""
     ratios = shapes_vox / np.median(shapes_vox, axis=0)
     return bool(
         np.percentile(np.maximum(ratios, 1 / ratios)[:, 1:], _NEARLY_ALL_PERCENT) <= _MAX_SIZE_RATIO
@@ -245,13 +248,13 @@ def _are_alike(shapes_vox: FloatArray) -> bool:
 
 
 def _common_size(median_px: FloatArray, spacing_px: FloatArray) -> Resolution:
-    """Return the grid on which all pictures are equally large, and a whole number of patches."""
+    """Return the grid on which all 2D images are equally large, and a whole number of patches."""
     num_patches = np.rint(median_px[1:] / spacing_px[1:] / DINOV2_PATCH_PX).clip(min=1)
     sides_px = num_patches * DINOV2_PATCH_PX
     height, width = (round(side) for side in median_px[1:])
     reason = (
-        f"every picture is resized to {sides_px[0]:.0f} x {sides_px[1]:.0f}, to be seen whole; "
-        f"lengths are in pixels of the median picture, {height} x {width}"
+        f"every image is resized to {sides_px[0]:.0f} x {sides_px[1]:.0f}, to be seen whole; "
+        f"lengths are in pixels of the median image, {height} x {width}"
     )
     return Resolution(_rounded([1, *((height, width) / sides_px)]), reason, (height, width))
 

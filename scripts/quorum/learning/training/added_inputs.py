@@ -27,7 +27,7 @@ from quorum.core.errors import InputError, check_name
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet
 from quorum.images.geometry import Geometry
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
 from quorum.learning.training.store import MemoryStore, Store
 
@@ -112,22 +112,22 @@ def position_in_scan(cube: Geometry, scan: Geometry) -> FloatArray:
 
 
 def crop_positions(
-    position: Tensor, shape_vox: Sequence[int], draw: Draw, crop_vox: Sequence[int]
+    position: Tensor, shape_vox: Sequence[int], spec: BatchSpec, crop_vox: Sequence[int]
 ) -> Tensor:
     """Return each crop's position, mirrored if it is flipped: float32 (batch, 3).
 
     Args:
         position: The samples' rows of `sample_positions`, (batch, 2, 3).
         shape_vox: Size of the samples.
-        draw: Where the crops begin.
+        spec: Where the crops begin.
         crop_vox: Size of the crops.
     """
     size_difference = torch.tensor(crop_vox, dtype=torch.float32) - torch.tensor(shape_vox)
     # From the sample's centre to the crop's.
-    offset_vox = draw.start + size_difference / 2
+    offset_vox = spec.start + size_difference / 2
     sample_center, change_per_voxel = position.unbind(1)
     crop_center = sample_center + offset_vox * change_per_voxel
-    return torch.where(draw.is_flipped, -crop_center, crop_center)
+    return torch.where(spec.is_flipped, -crop_center, crop_center)
 
 
 def fit_clinical(
@@ -182,17 +182,19 @@ def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:
     return {"image": 1} | {name: encoding.num_channels for name, encoding in clinical.items()}
 
 
-def append_channels(images: Tensor, store: Store, draw: Draw, crop_vox: Sequence[int]) -> Tensor:
+def append_channels(
+    images: Tensor, store: Store, spec: BatchSpec, crop_vox: Sequence[int]
+) -> Tensor:
     """Return crops (batch, channel, z, y, x) with constant channels added, if the store has any.
 
     These are the crop's position, then the sample's clinical data.
     """
     values = []
     if "position" in store.columns:
-        position = store.columns["position"][draw.sample]
-        values.append(crop_positions(position, store.shape_vox, draw, crop_vox))
+        position = store.columns["position"][spec.sample]
+        values.append(crop_positions(position, store.shape_vox, spec, crop_vox))
     if "clinical" in store.columns:
-        values.append(store.columns["clinical"][draw.sample])
+        values.append(store.columns["clinical"][spec.sample])
     if not values:
         return images
     channels = torch.cat(values, 1).to(images.device)[..., None, None, None]

@@ -18,7 +18,7 @@ from quorum.learning.training.step_sequence import Steps
 _TOLERANCE = 0.05
 # A bias before a normalisation has no gradient but rounding. So a layer's gradient counts as at
 # least this share of the whole network's.
-_LEAST_SHARE = 0.001
+_MIN_GRADIENT_SHARE = 0.001
 
 
 def find_step_problem(trainer: Trainer) -> str | None:
@@ -46,7 +46,7 @@ def find_step_problem(trainer: Trainer) -> str | None:
         return None
     whole_norm = sum(float(gradient.norm()) ** 2 for gradient in on_cpu.values()) ** 0.5
     for name, expected in on_cpu.items():
-        allowed = _TOLERANCE * max(float(expected.norm()), _LEAST_SHARE * whole_norm)
+        allowed = _TOLERANCE * max(float(expected.norm()), _MIN_GRADIENT_SHARE * whole_norm)
         # This comparison is also false for NaN.
         if not (on_gpu[name] - expected).norm() <= allowed:
             return f"Apple's GPU and the CPU differ in the gradient of this network's {name}"

@@ -1,7 +1,7 @@
 """Augmentations: their random choices, made on the CPU, and their effect on a batch's device.
 
-`quorum.config.augmentation` declares them. Each one that changes some of the crops registers a
-function here: with `draw_matrices` if it moves the voxels, and else with `draw_changes`.
+`quorum.config.augmentation` declares them. Each `RandomTransformConfig` registers a
+function here: with `sample_matrices` if it moves the voxels, and otherwise with `sample_changes`.
 """
 
 import math
@@ -25,7 +25,7 @@ from quorum.config.augmentation import (
     ElasticConfig,
     GammaConfig,
     LowResolutionConfig,
-    OccasionalConfig,
+    RandomTransformConfig,
     RotationConfig,
     ScalingConfig,
 )
@@ -63,8 +63,8 @@ class BatchGrid:
         return has_neighbours & is_fine
 
 
-def draw_occasional(
-    configs: Sequence[OccasionalConfig], grid: BatchGrid, rng_of: Callable[[int], Generator]
+def sample_transforms(
+    configs: Sequence[RandomTransformConfig], grid: BatchGrid, rng_of: Callable[[int], Generator]
 ) -> tuple[Tensor, list[tuple[int, ImageChange]]]:
     """Choose the crops that each augmentation changes, and how.
 
@@ -74,8 +74,8 @@ def draw_occasional(
         rng_of: Returns the batch's generator for the number of a stream.
 
     Returns:
-        The product of all `draw_matrices`, or an empty tensor if no crop is warped; and the changes
-        of the images, each with its row in the batch.
+        The product of all `sample_matrices`, or an empty tensor if no crop is warped; and the
+        changes of the images, each with its row in the batch.
     """
     affine = torch.empty(0)
     changes = []
@@ -84,30 +84,32 @@ def draw_occasional(
         is_changed = rng.random(grid.batch_size) < config.probability
         if not is_changed.any():
             continue
-        if type(config) in draw_matrices.registry:
-            drawn = draw_matrices(config, grid, rng)
-            matrices = _as_float32(np.where(is_changed[:, None, None], drawn, np.eye(3)))
+        if type(config) in sample_matrices.registry:
+            sampled = sample_matrices(config, grid, rng)
+            matrices = _as_float32(np.where(is_changed[:, None, None], sampled, np.eye(3)))
             affine = affine @ matrices if affine.numel() else matrices
         else:
-            by_row = enumerate(draw_changes(config, grid, rng))
+            by_row = enumerate(sample_changes(config, grid, rng))
             changes += [(row, change) for row, change in by_row if is_changed[row]]
     return affine, changes
 
 
 @singledispatch
-def draw_matrices(config: OccasionalConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
+def sample_matrices(config: RandomTransformConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
     """Return a random matrix for each crop, which warps voxel offsets (z, y, x): (batch, 3, 3)."""
     raise NotImplementedError(f"{type(config).__name__} is no warp")
 
 
 @singledispatch
-def draw_changes(config: OccasionalConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
+def sample_changes(
+    config: RandomTransformConfig, grid: BatchGrid, rng: Generator
+) -> list[ImageChange]:
     """Return a random change for each crop's image."""
     raise NotImplementedError(f"no function is registered for {type(config).__name__}")
 
 
-@draw_matrices.register
-def _draw_rotations(config: RotationConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
+@sample_matrices.register
+def _sample_rotations(config: RotationConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
     """Return rotations that are rigid in millimetres, whatever the voxels' shape."""
     may_rotate = [grid.is_resampled[list(plane)].all() for plane in _ROTATION_PLANES]
     max_angles_rad = np.radians(config.max_angle_deg) * may_rotate
@@ -118,28 +120,30 @@ def _draw_rotations(config: RotationConfig, grid: BatchGrid, rng: Generator) -> 
     return rotations
 
 
-@draw_matrices.register
-def _draw_scalings(config: ScalingConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
+@sample_matrices.register
+def _sample_scalings(config: ScalingConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
     factors = rng.uniform(*config.field_of_view, (grid.batch_size, 1))
     return np.stack([np.diag(by_axis) for by_axis in np.where(grid.is_resampled, factors, 1)])
 
 
-@draw_changes.register
-def _draw_blurs(config: BlurConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
+@sample_changes.register
+def _sample_blurs(config: BlurConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
     sigmas_vox = rng.uniform(*config.sigma_vox, (grid.batch_size, 3)) * grid.is_resampled
     return [partial(blur, sigma_vox=by_axis) for by_axis in _as_float32(sigmas_vox).tolist()]
 
 
-@draw_changes.register
-def _draw_resolutions(
+@sample_changes.register
+def _sample_resolutions(
     config: LowResolutionConfig, grid: BatchGrid, rng: Generator
 ) -> list[ImageChange]:
     shares = np.where(grid.is_resampled, rng.uniform(*config.resolution, (grid.batch_size, 1)), 1)
-    return [partial(lower_resolution, resolution=one) for one in _as_float32(shares).tolist()]
+    return [
+        partial(lower_resolution, resolution=by_axis) for by_axis in _as_float32(shares).tolist()
+    ]
 
 
-@draw_changes.register
-def _draw_gammas(config: GammaConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
+@sample_changes.register
+def _sample_gammas(config: GammaConfig, grid: BatchGrid, rng: Generator) -> list[ImageChange]:
     """As in nnU-Net, an exponent is as likely to lie below 1 as above, if its range has both."""
     lowest, highest = config.exponent
     median = 1 if lowest < 1 < highest else (lowest + highest) / 2
@@ -152,8 +156,8 @@ def _draw_gammas(config: GammaConfig, grid: BatchGrid, rng: Generator) -> list[I
     ]
 
 
-@draw_changes.register
-def _draw_bias_fields(
+@sample_changes.register
+def _sample_bias_fields(
     config: BiasFieldConfig, grid: BatchGrid, rng: Generator
 ) -> list[ImageChange]:
     num_points = np.minimum(grid.crop_vox, _BIAS_FIELD_POINTS)
@@ -161,21 +165,21 @@ def _draw_bias_fields(
     return [partial(apply_bias_field, log_field=log_field) for log_field in log_fields]
 
 
-@draw_changes.register
-def _draw_channel_contrasts(
+@sample_changes.register
+def _sample_channel_contrasts(
     config: ChannelContrastConfig, grid: BatchGrid, rng: Generator
 ) -> list[ImageChange]:
     return [partial(_change_contrasts, config=config, seed=seed) for seed in _seeds(grid, rng)]
 
 
-@draw_changes.register
-def _draw_channel_dropouts(
+@sample_changes.register
+def _sample_channel_dropouts(
     config: ChannelDropoutConfig, grid: BatchGrid, rng: Generator
 ) -> list[ImageChange]:
     return [partial(_drop_channels, config=config, seed=seed) for seed in _seeds(grid, rng)]
 
 
-def draw_displacement(elastic: ElasticConfig, grid: BatchGrid, rng: Generator) -> Tensor:
+def sample_displacement(elastic: ElasticConfig, grid: BatchGrid, rng: Generator) -> Tensor:
     """Return the argument of `deform`, or an empty tensor if the settings ask for no deformation.
 
     Single and thick slices stay in their planes.
@@ -295,8 +299,8 @@ def _drop_channels(image: Tensor, config: ChannelDropoutConfig, seed: int) -> Te
 
 
 def _change_contrasts(image: Tensor, config: ChannelContrastConfig, seed: int) -> Tensor:
-    drawn = np.random.default_rng(seed).uniform(-1, 1, (2, len(image), 1, 1, 1))
-    exponents, shifts = _as_float32(drawn).to(image.device)
+    uniform = np.random.default_rng(seed).uniform(-1, 1, (2, len(image), 1, 1, 1))
+    exponents, shifts = _as_float32(uniform).to(image.device)
     brightness = (image + 1) / 2
     changed: Tensor = brightness * config.max_gain**exponents + config.max_offset * shifts
     return 2 * changed.clamp(0, 1) - 1

@@ -21,8 +21,8 @@ from quorum.core.arrays import IntArray
 from quorum.learning.training.augmentation import (
     BatchGrid,
     ImageChange,
-    draw_displacement,
-    draw_occasional,
+    sample_displacement,
+    sample_transforms,
 )
 from quorum.learning.training.store import Store
 
@@ -31,9 +31,9 @@ AXES = ("z", "y", "x")
 
 @unique
 class Stream(IntEnum):
-    """Independent streams of random numbers: more draws from one don't change the others.
+    """Independent streams of random numbers: sampling from one doesn't change the others.
 
-    Each `OccasionalConfig` has a further one.
+    Each `RandomTransformConfig` has a further one.
     """
 
     ORDER = 0
@@ -41,8 +41,8 @@ class Stream(IntEnum):
     NOISE = 2
     DROPOUT = 3
     ELASTIC = 4
-    PLACES = 5
-    """For a task that moves crops to places of its own choice."""
+    LOCATIONS = 5
+    """For a task that chooses the locations of its crops itself."""
     NODULES = 6
     """For a detector, which moves crops to nodules."""
     TRANSLATION = 12
@@ -87,7 +87,7 @@ def _no_values() -> Tensor:
 
 
 @dataclass
-class Draw:
+class BatchSpec:
     """The samples of a batch, and how each is cropped and augmented. All tensors are on the CPU."""
 
     sample: Tensor
@@ -120,10 +120,10 @@ class Draw:
         return bool(self.affine.numel() or self.displacement.numel())
 
 
-def plain_draw(
+def fixed_spec(
     sample: ArrayLike | Tensor, start: ArrayLike | Tensor, is_flipped: Tensor | None = None
-) -> Draw:
-    """Return a draw without randomness or augmentation.
+) -> BatchSpec:
+    """Return a batch spec without randomness or augmentation.
 
     Args:
         sample: Rows of the store: (batch,).
@@ -134,7 +134,7 @@ def plain_draw(
     size = len(rows)
     if is_flipped is None:
         is_flipped = torch.zeros((size, 3), dtype=torch.bool)
-    return Draw(
+    return BatchSpec(
         sample=rows,
         start=torch.as_tensor(start, dtype=torch.int64).reshape(size, 3),
         is_flipped=is_flipped,
@@ -167,13 +167,13 @@ def sample_by_epoch(store: Store, batch_size: int, key: BatchKey) -> IntArray:
     return rows
 
 
-def random_draw(
+def random_spec(
     store: Store,
     rows: IntArray,
     settings: TrainingConfig,
     key: BatchKey,
     spacing_mm: Spacing = (1.0, 1.0, 1.0),
-) -> Draw:
+) -> BatchSpec:
     """Return random crops and augmentations for the rows (batch,) of a store.
 
     `spacing_mm` is the size of its voxels along z, y and x; only their ratios matter.
@@ -188,7 +188,7 @@ def random_draw(
 
     num_readers = store.columns["num_readers"].numpy()[rows]
     reader_bits = store.columns["reader_bits"].numpy()[rows]
-    # For the target `random_reader`: one of the readers who drew each sample.
+    # For the target `random_reader`: one of the readers who labelled each sample.
     nth = (rng.random(size) * num_readers).astype(np.int64)
     choices = [reader_indices(bits) or [0] for bits in reader_bits]
     reader = np.array([readers[n] for readers, n in zip(choices, nth, strict=True)])
@@ -198,8 +198,8 @@ def random_draw(
     shift_hu = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_shift)
 
     grid = BatchGrid(size, settings.train_crop_vox, spacing_mm)
-    affine, image_changes = draw_occasional(settings.occasional_augmentations(), grid, key.rng)
-    return Draw(
+    affine, image_changes = sample_transforms(settings.random_transforms(), grid, key.rng)
+    return BatchSpec(
         sample=torch.from_numpy(rows),
         start=torch.from_numpy(start),
         is_flipped=torch.from_numpy(is_flipped),
@@ -209,7 +209,7 @@ def random_draw(
         shift_hu=torch.from_numpy(shift_hu),
         noise_std=intensity.noise_std,
         noise_seed=key.torch_seed(Stream.NOISE),
-        displacement=draw_displacement(settings.elastic, grid, key.rng(Stream.ELASTIC)),
+        displacement=sample_displacement(settings.elastic, grid, key.rng(Stream.ELASTIC)),
         affine=affine,
         image_changes=image_changes,
     )
@@ -229,10 +229,10 @@ def _random_starts(
     max_shift = np.array(settings.max_shift_vox)
     # The voxels along each axis that a crop leaves over.
     spare = np.array(store.shape_vox) - crop_vox
-    drawn_shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
+    sampled_shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
 
     # Crops of a sample that is smaller than the others move less, to stay in it.
     sizes_vox = store.columns["size_vox"].numpy()[rows]
     share_of_spare = (sizes_vox - crop_vox).clip(min=0) / np.maximum(spare, 1)
-    shift = np.rint(drawn_shift * share_of_spare).astype(int)
+    shift = np.rint(sampled_shift * share_of_spare).astype(int)
     return clip_starts((sizes_vox - crop_vox) // 2 + shift, sizes_vox, crop_vox)

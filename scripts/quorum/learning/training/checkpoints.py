@@ -29,7 +29,7 @@ RunKey: TypeAlias = Mapping[str, object]
 _NUM_KEPT = 2
 _DIGEST_LENGTH = 16
 _FILE_NAME = re.compile(r"step\d{8}-[0-9a-f]{16}\.pt")
-_WITHOUT_RESUME = "remove --resume to start this run from its own checkpoints"
+_REMOVE_RESUME = "remove --resume to start this run from its own checkpoints"
 
 
 def find_checkpoint(
@@ -54,7 +54,7 @@ def find_checkpoint(
     checkpoint = load_newest(resume)
     if checkpoint is None:
         raise InputError(
-            f"{resume} has no valid checkpoint", "a complete file step*.pt", _WITHOUT_RESUME
+            f"{resume} has no valid checkpoint", "a complete file step*.pt", _REMOVE_RESUME
         )
     return resume, checkpoint
 
@@ -153,5 +153,5 @@ def _check_same_run(folder: Path, key: RunKey) -> None:
         raise InputError(
             f"the checkpoints in {folder} belong to another run: {'; '.join(differences)}",
             "checkpoints of the same experiment, data, code, fold, seed and number of processes",
-            _WITHOUT_RESUME,
+            _REMOVE_RESUME,
         )

@@ -13,7 +13,7 @@ from quorum.data.samples.shards import SampleSet
 from quorum.learning.networks.blocks.warping import affine_sources, warp
 from quorum.learning.training.added_inputs import append_channels
 from quorum.learning.training.augmentation import deform, normalize
-from quorum.learning.training.batches import Draw, plain_draw
+from quorum.learning.training.batches import BatchSpec, fixed_spec
 from quorum.learning.training.store import LabelCrops, Store, StreamedStore
 
 EVALUATION_BATCH_SIZE = 8
@@ -73,50 +73,50 @@ def center_crops(
         part = store.part(first, min(first + EVALUATION_BATCH_SIZE, len(store)))
         is_flipped = torch.tensor([list(flip)] * len(part))
         starts = (part.columns["size_vox"] - torch.tensor(crop_vox)) // 2
-        draw = plain_draw(torch.arange(len(part)), starts, is_flipped)
-        loaded, loaded_draw = read_crops(part, draw, crop_vox)
-        yield CenterCrops(part, *crop_batch(loaded, loaded_draw, crop_vox, settings))
+        spec = fixed_spec(torch.arange(len(part)), starts, is_flipped)
+        loaded, loaded_spec = read_crops(part, spec, crop_vox)
+        yield CenterCrops(part, *crop_batch(loaded, loaded_spec, crop_vox, settings))
 
 
-def read_crops(store: Store, draw: Draw, crop_vox: Sequence[int]) -> tuple[Store, Draw]:
-    """Return a store with a draw's crops (z, y, x) in memory, and the draw renumbered for it.
+def read_crops(store: Store, spec: BatchSpec, crop_vox: Sequence[int]) -> tuple[Store, BatchSpec]:
+    """Return a store with a batch's crops (z, y, x) in memory, and the spec renumbered for it.
 
     A store that is in memory already is returned as it is. Of a streamed one, only the crops are
     read, with the margin that warping them needs.
     """
     if not isinstance(store, StreamedStore):
-        return store, draw
-    margin = torch.tensor(_warp_margin(draw, crop_vox, store.shape_vox))
-    lower = draw.start - margin
-    upper = draw.start + torch.tensor(crop_vox) + margin
+        return store, spec
+    margin = torch.tensor(_warp_margin(spec, crop_vox, store.shape_vox))
+    lower = spec.start - margin
+    upper = spec.start + torch.tensor(crop_vox) + margin
     boxes = torch.stack([lower, upper], 1)
-    visible_boxes = torch.stack(_visible_box(store, draw), 1)
-    loaded = store.read_boxes(draw.sample, boxes, visible_boxes)
-    return loaded, replace(draw, sample=torch.arange(len(loaded)))
+    visible_boxes = torch.stack(_visible_box(store, spec), 1)
+    loaded = store.read_boxes(spec.sample, boxes, visible_boxes)
+    return loaded, replace(spec, sample=torch.arange(len(loaded)))
 
 
 def crop_batch(
-    store: Store, draw: Draw, crop_vox: Sequence[int], settings: TrainingConfig
+    store: Store, spec: BatchSpec, crop_vox: Sequence[int], settings: TrainingConfig
 ) -> Crops:
-    """Return a draw's crops, cut out of a store and augmented.
+    """Return a batch's crops, cut out of a store and augmented.
 
     Where the image isn't covered or is hidden, it repeats the nearest valid voxel, so that it
     reveals as little as possible about its coverage.
 
     Args:
         store: The samples, in memory; see `read_crops`.
-        draw: Which of them to crop, where, and how to augment them.
+        spec: Which of them to crop, where, and how to augment them.
         crop_vox: The size of the crops (z, y, x).
         settings: They give the window and the kind of inputs.
     """
     images = store.arrays["image"]
-    cropper = _Cropper(store, draw, images.device)
-    coordinates = _flipped_coordinates(crop_vox, draw.is_flipped, images.device)
+    cropper = _Cropper(store, spec, images.device)
+    coordinates = _flipped_coordinates(crop_vox, spec.is_flipped, images.device)
 
-    if draw.is_warped:
-        margin = _warp_margin(draw, crop_vox, store.shape_vox)
+    if spec.is_warped:
+        margin = _warp_margin(spec, crop_vox, store.shape_vox)
         padded = _crops_with_margin(cropper, images, crop_vox, margin)
-        warped = _sources(coordinates, draw, images.device)
+        warped = _sources(coordinates, spec, images.device)
         hu = warp(padded, [source + width for source, width in zip(warped, margin, strict=True)])
         # Masks aren't interpolated: they take the nearest voxel.
         coordinates = [coordinate.round().long() for coordinate in warped]
@@ -131,16 +131,16 @@ def crop_batch(
     }
     is_valid = cropper.visible.contains(coordinates) & masks.pop("coverage").bool()
     if "label_map" in masks:
-        masks["label_table"] = store.columns["label_table"][draw.sample]
+        masks["label_table"] = store.columns["label_table"][spec.sample]
 
     if settings.inputs == "coverage":
         inputs = is_valid[:, None].float() * 2 - 1
     else:
         window = settings.intensity_window
-        inputs = normalize(_change_intensity(hu, draw, lowest_hu=window[0]), window)
-        for row, change in draw.image_changes:
+        inputs = normalize(_change_intensity(hu, spec, lowest_hu=window[0]), window)
+        for row, change in spec.image_changes:
             inputs[row] = change(inputs[row])
-    return Crops(append_channels(inputs, store, draw, crop_vox), masks, is_valid)
+    return Crops(append_channels(inputs, store, spec, crop_vox), masks, is_valid)
 
 
 class _Box(NamedTuple):
@@ -163,7 +163,7 @@ class _Box(NamedTuple):
 
 
 class _Cropper:
-    """Looks up voxels of a draw's samples by their coordinates within the crops.
+    """Looks up voxels of a batch's samples by their coordinates within the crops.
 
     As all coordinates are relative to the crops, crops that were read alone give exactly the same
     numbers as whole samples in memory.
@@ -173,22 +173,21 @@ class _Cropper:
         whole: All of each sample.
     """
 
-    def __init__(self, store: Store, draw: Draw, device: torch.device) -> None:
-        """Compute the boxes of the draw's samples, relative to each crop's first voxel."""
-        origin = torch.zeros_like(draw.start)
-        end = store.columns["size_vox"][draw.sample].long()
+    def __init__(self, store: Store, spec: BatchSpec, device: torch.device) -> None:
+        origin = torch.zeros_like(spec.start)
+        end = store.columns["size_vox"][spec.sample].long()
         # Only a store from `read_boxes` has this column: where each box begins in its sample.
         has_only_crops = "corner" in store.columns
-        stored_origin = store.columns["corner"][draw.sample] if has_only_crops else origin
-        corners = [*_visible_box(store, draw), origin, end, stored_origin]
+        stored_origin = store.columns["corner"][spec.sample] if has_only_crops else origin
+        corners = [*_visible_box(store, spec), origin, end, stored_origin]
         # One copy to the device for all of them.
-        relative = torch.stack([_by_axis(corner - draw.start) for corner in corners]).to(device)
+        relative = torch.stack([_by_axis(corner - spec.start) for corner in corners]).to(device)
 
         self.visible = _Box(lower=relative[0], upper=relative[1])
         self.whole = _Box(lower=relative[2], upper=relative[3])
         self._stored_origin = relative[4]
         self._stored_vox = store.arrays["image"].shape[-3:]
-        self._rows = draw.sample.to(device)
+        self._rows = spec.sample.to(device)
 
     def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
         """Return where voxels are in a flattened stored volume: int32 (batch, z, y, x).
@@ -232,20 +231,20 @@ class _Cropper:
         return stored.to(torch.int32)
 
 
-def _change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
-    """Return images with the draw's change of contrast, shift of intensity, and noise.
+def _change_intensity(hu: Tensor, spec: BatchSpec, lowest_hu: float) -> Tensor:
+    """Return images with the batch's change of contrast, shift of intensity, and noise.
 
     The contrast is scaled about `lowest_hu`, so the scaling leaves that value unchanged. The images
     and the result are float32 (batch, channel, z, y, x) [HU].
     """
-    if draw.scale.any() or draw.shift_hu.any():
-        scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
-        shift_hu = draw.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)
+    if spec.scale.any() or spec.shift_hu.any():
+        scale = spec.scale.to(hu.device).view(-1, 1, 1, 1, 1)
+        shift_hu = spec.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)
         hu = (hu - lowest_hu) * (1 + scale) + lowest_hu + shift_hu
-    if draw.noise_std > 0:
-        generator = torch.Generator(hu.device).manual_seed(draw.noise_seed)
+    if spec.noise_std > 0:
+        generator = torch.Generator(hu.device).manual_seed(spec.noise_seed)
         noise = torch.randn(hu.shape, generator=generator, device=hu.device)
-        hu = hu + draw.noise_std * noise
+        hu = hu + spec.noise_std * noise
     return hu
 
 
@@ -259,48 +258,48 @@ def _crops_with_margin(
     return cropper.gather(images, cropper.flat_index(coordinates, cropper.visible))
 
 
-def _sources(coordinates: list[Tensor], draw: Draw, device: torch.device) -> list[Tensor]:
-    """Return where the voxels come from after the draw's rotation, scaling and deformation.
+def _sources(coordinates: list[Tensor], spec: BatchSpec, device: torch.device) -> list[Tensor]:
+    """Return where the voxels come from after the batch's rotation, scaling and deformation.
 
     The coordinates along z, y and x broadcast to (batch, z, y, x), the shape of the three results.
     """
-    if draw.affine.numel():
-        coordinates = affine_sources(coordinates, draw.affine.to(device))
-    if draw.displacement.numel():
-        coordinates = deform(coordinates, draw.displacement.to(device))
+    if spec.affine.numel():
+        coordinates = affine_sources(coordinates, spec.affine.to(device))
+    if spec.displacement.numel():
+        coordinates = deform(coordinates, spec.displacement.to(device))
     return coordinates
 
 
-def _warp_margin(draw: Draw, crop_vox: Sequence[int], shape_vox: Sequence[int]) -> list[int]:
+def _warp_margin(spec: BatchSpec, crop_vox: Sequence[int], shape_vox: Sequence[int]) -> list[int]:
     """Return how many voxels along z, y and x are needed around the crops to warp them."""
     margin = torch.zeros(3)
-    if draw.affine.numel():
+    if spec.affine.numel():
         center_to_corner = (torch.tensor(crop_vox) - 1) / 2
         # Along each axis, how far from the centre the source of any crop's corner can lie.
-        farthest = (draw.affine.abs() @ center_to_corner).amax(dim=0)
+        farthest = (spec.affine.abs() @ center_to_corner).amax(dim=0)
         margin += (farthest - center_to_corner).clamp(min=0)
-    if draw.displacement.numel():
-        margin += draw.displacement.abs().max()
+    if spec.displacement.numel():
+        margin += spec.displacement.abs().max()
     # A margin that reaches both ends of the sample is enough: a wider one only repeats its edge.
     # That is `spare`, unless a crop is translated past the border.
     spare = torch.tensor(shape_vox) - torch.tensor(crop_vox)
-    to_farther_end = torch.maximum(draw.start, spare - draw.start)
+    to_farther_end = torch.maximum(spec.start, spare - spec.start)
     enough = torch.cat([spare[None], to_farther_end]).amax(0).clamp(min=0)
     return torch.minimum(margin.ceil().long(), enough).tolist()
 
 
-def _visible_box(store: Store, draw: Draw) -> tuple[Tensor, Tensor]:
-    """Return the box of each sample that has data, without the end slices that the draw hides.
+def _visible_box(store: Store, spec: BatchSpec) -> tuple[Tensor, Tensor]:
+    """Return the box of each sample that has data, without the end slices that the spec hides.
 
     These are its first voxel and the one past its last: each int64 (batch, 3), as z, y, x.
     """
-    box = store.columns["coverage_box"][draw.sample].long()
+    box = store.columns["coverage_box"][spec.sample].long()
     lower = box[:, :3].clone()
     upper = box[:, 3:].clone()
     # ASSUME: hidden ends leave at least half of the slices (a nodule of 3 slices stays a nodule).
     max_hidden = (upper[:, 0] - lower[:, 0]) // 4
-    lower[:, 0] += torch.minimum(draw.hidden[:, 0], max_hidden)
-    upper[:, 0] -= torch.minimum(draw.hidden[:, 1], max_hidden)
+    lower[:, 0] += torch.minimum(spec.hidden[:, 0], max_hidden)
+    upper[:, 0] -= torch.minimum(spec.hidden[:, 1], max_hidden)
     return lower, upper
 
 

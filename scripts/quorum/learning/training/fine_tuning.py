@@ -44,7 +44,7 @@ def load_start(network: nn.Module, run: RunSpec) -> None:
             f"no weight of the earlier {earlier.settings.network.name} fits this run's "
             f"{run.settings.network.name}",
             "a network that shares layers with the earlier one",
-            "remove train_model.network to inherit it, or start_from.study to train from nothing",
+            "remove train_model.network to inherit it, or start_from.study to train from scratch",
         )
     if fitting != backbone:
         LOG.warning(
@@ -104,12 +104,14 @@ def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> W
             if name in weights:
                 weights[name] = _mix(weights[name], initial[name], mixing, axis, width)
 
-    return {name: one for name, one in weights.items() if one.shape == initial[name].shape}
+    return {name: tensor for name, tensor in weights.items() if tensor.shape == initial[name].shape}
 
 
 def _earlier_names(names: Sequence[str], legend: Legend, earlier: Legend) -> list[str]:
     """Return structures' earlier names. The value decides, unless the user named both."""
-    known = {one.name.casefold() for one in earlier.structures if one.has_own_name}
+    known = {
+        structure.name.casefold() for structure in earlier.structures if structure.has_own_name
+    }
     renamed = {
         new.name: old.name
         for new, old in itertools.product(legend.structures, earlier.structures)

@@ -21,7 +21,7 @@ from torch.optim.swa_utils import AveragedModel
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG, progress
-from quorum.learning.training.batches import BatchKey, Draw, Stream
+from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
 from quorum.learning.training.checkpoints import list_checkpoints, save_checkpoint
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.monitoring import TensorBoardWriter
@@ -57,8 +57,8 @@ class Trainer:
         average: The moving average of the weights, which is validated and kept.
         state: The progress so far.
         seed: The seed of the batches.
-        got_sigterm: Whether this process was told to end.
-        must_stop: Whether any process of the run was; all agree on this after each step.
+        got_sigterm: Whether this process received SIGTERM.
+        must_stop: Whether any process of the run did; all agree on this after each step.
     """
 
     def __init__(
@@ -164,14 +164,14 @@ class Trainer:
         if self.group.world_size > 1:
             LOG.info("digest of the weights in rank %d: %s", self.group.rank, _digest(self.network))
 
-    def training_step(self, number: int, draws: list[tuple[Store, Draw]]) -> Metrics:
+    def training_step(self, number: int, specs: list[tuple[Store, BatchSpec]]) -> Metrics:
         """Update the weights once, and return the losses, averaged over all processes.
 
         Args:
             number: The number of the step, from 0.
-            draws: For each of its batches, the result of `Task.read_batch`.
+            specs: For each of its batches, the result of `Task.read_batch`.
         """
-        self._current_step = Step(number, draws)
+        self._current_step = Step(number, specs)
         freeze_layers(self.network, self.settings, number)
         rate = learning_rate(self.settings, number)
         for optimizer in self.optimizers:
@@ -184,9 +184,9 @@ class Trainer:
 
     def batches(self, step: Step) -> Iterator[object]:
         """Yield a step's batches one by one, and seed the network's randomness for each."""
-        first_number = step.number * len(step.draws)
-        for number, (store, draw) in enumerate(step.draws, start=first_number):
-            batch = self.task.make_batch(store.to(self.device), draw)
+        first_number = step.number * len(step.specs)
+        for number, (store, spec) in enumerate(step.specs, start=first_number):
+            batch = self.task.make_batch(store.to(self.device), spec)
             key = BatchKey(self.seed, number, self.group.rank)
             _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
             yield batch
@@ -207,7 +207,7 @@ class Trainer:
         """
         values = []
         for count, batch in enumerate(batches, start=1):
-            with self._replica.no_sync(is_enabled=count < len(self._current_step.draws)):
+            with self._replica.no_sync(is_enabled=count < len(self._current_step.specs)):
                 batch_loss = self._replica.forward(functools.partial(loss, self, batch))
                 values.append(self._backpropagate(batch_loss))
         return sum(values) / len(values)
@@ -312,9 +312,8 @@ class Trainer:
         return value
 
     def _train_and_record(self, step: Step) -> None:
-        """Take a step, and add its row to the history."""
         started_s = time.monotonic()
-        losses = self.training_step(step.number, step.draws)
+        losses = self.training_step(step.number, step.specs)
         self.state.step = step.number + 1
         self.state.history.append(
             {
@@ -380,11 +379,10 @@ class Trainer:
         self.got_sigterm = True
 
     def _divergence_error(self, what: str, value: float) -> InputError:
-        """Return the error for an exploded loss or gradient, which names the step's samples."""
         sample_ids = {
             store.sample_id[row]
-            for store, draw in self._current_step.draws
-            for row in draw.sample.tolist()
+            for store, spec in self._current_step.specs
+            for row in spec.sample.tolist()
         }
         saved = list_checkpoints(self.checkpoint_folder) if self.checkpoint_folder else []
         last_good = saved[0] if saved else "none yet"

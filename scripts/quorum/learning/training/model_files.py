@@ -1,7 +1,7 @@
 """A trained model, and its file `model.pt`.
 
 The file holds only tensors and plain values. It is read with `weights_only=True` and validated, so
-a model from a stranger can't run code.
+an untrusted model can't run code.
 """
 
 import pickle
@@ -142,8 +142,8 @@ class TrainedModel:
             InputError: If the name or any setting differs.
         """
         trained = self.settings.to_dict()
-        given = experiment.settings.to_dict()
-        different_keys = [key for key in sorted(trained) if trained[key] != given[key]]
+        requested = experiment.settings.to_dict()
+        different_keys = [key for key in sorted(trained) if trained[key] != requested[key]]
         if different_keys or self.run.experiment.name != experiment.name:
             raise InputError(
                 f"the model was trained for the experiment {self.run.experiment.name}, but this "

@@ -53,7 +53,7 @@ class CompileTrial(Settings):
 
 
 class SpeedRecord(Settings):
-    """What the block `speed` came to on the run's machine."""
+    """The block `speed`, as it was resolved on the run's machine."""
 
     device: str
     """`cpu`, `cuda` or `mps`."""

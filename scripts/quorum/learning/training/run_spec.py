@@ -90,7 +90,7 @@ class RunSpec(Settings):
     legend: Legend = Legend()
     """The channels' units and the structures' labels in the user's files, if known."""
     domain: TrainingDomain | None = None
-    """What its training images were like; None for cubes around nodules."""
+    """The distribution of its training images; None for cubes around nodules."""
     classes: tuple[str, ...] = ()
     """Names of a classifier's outputs; `Task.select` fills them in."""
     has_findings: bool = False

@@ -90,7 +90,7 @@ def prepare_run(
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
     if settings.start_from.study and run.structures:
-        _warn_of_undrawn_labels(samples, parts.train, start.patients)
+        _warn_of_unlabelled_structures(samples, parts.train, start.patients)
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
@@ -98,7 +98,7 @@ def prepare_run(
     return task, TrainingData(samples, parts, start.patients)
 
 
-def _warn_of_undrawn_labels(
+def _warn_of_unlabelled_structures(
     samples: SampleSet, training: Sequence[int], earlier_patients: Collection[str]
 ) -> None:
     """Warn of structures that only new patients have, and that count as absent in the others."""
@@ -109,8 +109,8 @@ def _warn_of_undrawn_labels(
     if names := [samples.structures[k] for k in np.flatnonzero(is_added & is_taken_as_absent)]:
         LOG.warning(
             "warning: none of the earlier model's %d cases has %s, so the model learns that it is "
-            "absent there. If it wasn't drawn, add the line `missing: not_drawn` to quorum.yaml in "
-            "the folder",
+            "absent there. If it wasn't labelled, add the line `missing: not_drawn` to quorum.yaml "
+            "in the folder",
             len(earlier),
             ", ".join(names),
         )

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import torch
 
-from quorum.learning.training.batches import BatchKey, Draw
+from quorum.learning.training.batches import BatchKey, BatchSpec
 from quorum.learning.training.store import Store, StreamedStore
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.workers import map_in_workers
@@ -20,7 +20,7 @@ class Step(NamedTuple):
 
     number: int
     """The number of the step, from 0."""
-    draws: list[tuple[Store, Draw]]
+    specs: list[tuple[Store, BatchSpec]]
     """For each of its batches, the result of `Task.read_batch`."""
 
 
@@ -47,15 +47,15 @@ class Steps:
         return self.task.settings.max_steps - self.first
 
     def __getitem__(self, index: int) -> Step:
-        """Return the step `first + index`, with its batches drawn and their crops read."""
+        """Return the step `first + index`, with its batches sampled and their crops read."""
         step = self.first + index
         batches_per_step = self.task.settings.accumulate_batches
-        draws = []
+        specs = []
         for number in range(step * batches_per_step, (step + 1) * batches_per_step):
             key = BatchKey(self.seed, number, self.rank, self.world_size)
-            draw = self.task.sample_batch(self.store, key)
-            draws.append(self.task.read_batch(self.store, draw))
-        return Step(step, draws)
+            spec = self.task.sample_batch(self.store, key)
+            specs.append(self.task.read_batch(self.store, spec))
+        return Step(step, specs)
 
     def prefetch(self, num_workers: int) -> Iterator[Step]:
         """Yield the steps. If they are read from files or feed a GPU, workers read them ahead."""

@@ -39,7 +39,7 @@ COMMON_COLUMNS = (
     "position",
     "clinical",
 )
-"""What every draw and crop needs. Not all samples have `drawn_by`, `position` and `clinical`."""
+"""What every batch needs. Not all samples have `drawn_by`, `position` and `clinical`."""
 
 STAPLE_TABLE = "staple_table"
 """A column that is computed on request: STAPLE's probability, in the shape of `label_table`."""
@@ -113,7 +113,7 @@ class Store(ABC):
 
     @property
     def drawn_by(self) -> Tensor:
-        """The bits of the readers who drew each structure of each sample: (n, structure)."""
+        """The bits of the readers who labelled each structure of each sample: (n, structure)."""
         return self.columns.get("drawn_by", self.columns["reader_bits"][:, None])
 
     @property
@@ -141,8 +141,8 @@ class Stores(NamedTuple):
 class MemoryStore(Store):
     """Samples in memory, or only crops of them, which then begin at the column `corner`.
 
-    By default, the arrays are whole samples of one size, and every reader drew each of them. They
-    have one structure, and the values of their label maps are the readers' bits.
+    By default, the arrays are whole samples of one size, and every reader labelled each of them.
+    They have one structure, and the values of their label maps are the readers' bits.
     """
 
     sample_id: list[str]

@@ -20,7 +20,13 @@ from quorum.learning.networks.blocks.added_inputs import (
     add_encoder_features,
 )
 from quorum.learning.training.added_inputs import clinical_widths
-from quorum.learning.training.batches import BatchKey, Draw, Sampler, random_draw, sample_by_epoch
+from quorum.learning.training.batches import (
+    BatchKey,
+    BatchSpec,
+    Sampler,
+    random_spec,
+    sample_by_epoch,
+)
 from quorum.learning.training.crops import read_crops
 from quorum.learning.training.optimizers import build_optimizer, parameter_groups
 from quorum.learning.training.precision import Predict, choose_speed
@@ -153,23 +159,23 @@ class Task(Generic[BatchT, CalibrationT]):
         """Return the optimizers. A group's optional `rate_factor` multiplies its learning rate."""
         return [build_optimizer(self.settings.optimizer, parameter_groups(network))]
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+    def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
         """Return which samples a batch has, and how each is cropped and augmented.
 
         The result must depend only on the arguments, or a resumed run would differ.
         """
         samples = self.sampler(store, self.settings.batch_size, key)
-        return random_draw(store, samples, self.settings, key, self.run.spacing_zyx_mm)
+        return random_spec(store, samples, self.settings, key, self.run.spacing_zyx_mm)
 
-    def read_batch(self, store: Store, draw: Draw) -> tuple[Store, Draw]:
-        """Return a store with all that `make_batch` needs, and the draw that refers to it.
+    def read_batch(self, store: Store, spec: BatchSpec) -> tuple[Store, BatchSpec]:
+        """Return a store with all that `make_batch` needs, and the spec that refers to it.
 
         If the samples are streamed, worker processes do this ahead of the step.
         """
-        return read_crops(store, draw, self.settings.train_crop_vox)
+        return read_crops(store, spec, self.settings.train_crop_vox)
 
-    def make_batch(self, store: Store, draw: Draw) -> BatchT:
-        """Return the batch of a draw, on the store's device."""
+    def make_batch(self, store: Store, spec: BatchSpec) -> BatchT:
+        """Return the batch that a spec describes, on the store's device."""
         raise NotImplementedError
 
     def loss(self, trainer: "Trainer", batch: BatchT) -> Tensor:

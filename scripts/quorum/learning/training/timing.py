@@ -1,4 +1,4 @@
-"""Time an experiment's training steps before its samples exist, on a made-up nodule."""
+"""Time an experiment's training steps before its samples exist, on a synthetic nodule."""
 
 import torch
 
@@ -31,7 +31,7 @@ def why_untimed(settings: TrainingConfig, samples: SamplesConfig) -> str | None:
 
 
 def time_experiment(experiment: Experiment, device: torch.device, max_threads: int) -> float:
-    """Return how long a training step of an experiment takes on a made-up sample [s].
+    """Return how long a training step of an experiment takes on a synthetic sample [s].
 
     The time includes the augmentation. The network has random weights, and isn't compiled.
     `max_threads` is what the experiment's jobs get.

@@ -99,11 +99,11 @@ class AnalysisPlan(Settings):
     lesions: tuple[str, ...] = ("auto",)
     """The structures in which lesions are tested, as for `quorum compare`."""
     margin_lesions: float | None = Field(default=None, gt=0, le=0.2)
-    """Non-inferiority margin for the shares of missed and invented lesions; without it, no test."""
+    """Non-inferiority margin for missed and false-positive lesions; without it, no test."""
     margin_lesions_reason: _Explanation | None = None
     """Reason for that margin."""
     min_lesion_mm: NonNegativeFloat = MIN_LESION_MM
-    """A lesion's least diameter, as for `quorum compare` [mm]."""
+    """Minimum lesion diameter, as for `quorum compare` [mm]."""
     margin_boundary: float | None = Field(default=None, gt=0, le=1)
     """Non-inferiority margin for the ratio of Hausdorff distances; without it, no test."""
     margin_boundary_reason: _Explanation | None = None

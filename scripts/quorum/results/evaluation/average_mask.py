@@ -1,6 +1,6 @@
 """The baseline for whole images: the average training mask, which ignores the image.
 
-It is to masks what always answering the commonest class is to classes. Every image is stretched to
+It is the counterpart of a classifier's majority-class baseline. Every image is stretched to
 one grid of points, so a structure that is always in the same place gets a high Dice.
 """
 
@@ -15,13 +15,13 @@ from quorum.data.samples.shards import SampleSet
 
 # ASSUME: 40 masks at 32,768 points are enough for an average shape (choice).
 _MAX_MASKS = 40
-_VOLUME_GRID = (32, 32, 32)
-_PICTURE_GRID = (1, 181, 181)
+_GRID_3D = (32, 32, 32)
+_GRID_2D = (1, 181, 181)
 _LEVELS = np.linspace(0.05, 1, 20)
 
 
 class AverageMask:
-    """Each structure's mean training mask, cut at the level that gives these masks the best Dice.
+    """Each structure's mean training mask, at the threshold that gives these masks the best Dice.
 
     Args:
         samples: Whole images.
@@ -34,7 +34,7 @@ class AverageMask:
         self._consensus = consensus
         step = -(-len(training) // _MAX_MASKS)
         masks = np.stack([self._at_points(index) for index in training[::step]], axis=1)
-        self._masks = np.stack([_best_cut(of_structure) for of_structure in masks])
+        self._masks = np.stack([_threshold_mean(of_structure) for of_structure in masks])
 
     def dice(self, index: int) -> FloatArray:
         """Return a sample's Dice at the grid's points: (structure,); nan if none is in its mask."""
@@ -44,7 +44,7 @@ class AverageMask:
     def _at_points(self, index: int) -> BoolArray:
         """Return a sample's consensus at the grid's points: (structure, point)."""
         label_map = self._samples.native_masks(index).consensus_map(self._consensus)
-        grid = _PICTURE_GRID if self._samples.shape_vox[0] == 1 else _VOLUME_GRID
+        grid = _GRID_2D if self._samples.shape_vox[0] == 1 else _GRID_3D
         voxels = [
             ((np.arange(num_points) + 0.5) * length / num_points).astype(int)
             for num_points, length in zip(grid, label_map.shape, strict=True)
@@ -53,13 +53,13 @@ class AverageMask:
         return np.asarray(label_map.table[values].T > 0)
 
 
-def _best_cut(masks: BoolArray) -> BoolArray:
-    """Return the cut through the mean of masks (sample, point) that overlaps them best."""
+def _threshold_mean(masks: BoolArray) -> BoolArray:
+    """Return the mean of masks (sample, point) at the threshold that overlaps them best."""
     mean = masks.mean(axis=0)
     is_ever_inside = mean > 0
-    cuts = mean >= _LEVELS[:, None] * max(mean.max(), np.finfo(float).eps)
+    candidates = mean >= _LEVELS[:, None] * max(mean.max(), np.finfo(float).eps)
     inside = masks[:, is_ever_inside]
-    best: BoolArray = max(cuts, key=lambda cut: _dice(cut[is_ever_inside], inside).sum())
+    best: BoolArray = max(candidates, key=lambda mask: _dice(mask[is_ever_inside], inside).sum())
     return best
 
 

@@ -76,7 +76,7 @@ def score_clicks(models: Models, results: Path, part: str) -> pd.DataFrame:
 
     sample_ids = {samples.sample_id[index] for index in whole}
     listing = read_listing(results / "list_samples/samples.parquet")
-    nodules = [each.recipe_as(NoduleInCube) for each in listing if each.sample_id in sample_ids]
+    nodules = [item.recipe_as(NoduleInCube) for item in listing if item.sample_id in sample_ids]
     return pd.DataFrame(_score(models, nodule, samples) for nodule in progress(nodules, "nodules"))
 
 
@@ -137,17 +137,19 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
     center_vox = cube.geometry.lps_to_index(nodule.center_lps_mm(nodule.series_grid.raster))
     click = cube.geometry.index_to_lps(np.rint(center_vox))
     region = point_region(cube, click, models.segmentation.metadata, name="click")
-    _, found = RegionSegmenter(models.segmentation).segment(cube, region)
+    _, segmented = RegionSegmenter(models.segmentation).segment(cube, region)
 
     mask = np.zeros(samples.shape_vox, bool)
-    if found:
-        on_grid = to_series(found[0].mask, found[0].geometry, samples.geometry(index))
+    if segmented:
+        on_grid = to_series(segmented[0].mask, segmented[0].geometry, samples.geometry(index))
         mask = paste(on_grid.mask, on_grid.start, samples.shape_vox)
-    ratings = rate_nodule(models.rating, cube, found[0]) if found and models.rating else None
+    ratings = (
+        rate_nodule(models.rating, cube, segmented[0]) if segmented and models.rating else None
+    )
 
     image_hu = samples.array("image", index)[0]
     readers = samples.readers(index)[0]
-    drawn = [readers & (1 << reader) > 0 for reader in range(_NUM_READERS)]
+    reader_masks = [readers & (1 << reader) > 0 for reader in range(_NUM_READERS)]
     others = [leave_one_out_mask(readers, _NUM_READERS, reader) for reader in range(_NUM_READERS)]
     return {
         "sample_id": nodule.sample_id,
@@ -159,9 +161,9 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
         "malignancy": np.nanmedian(nodule.ratings["malignancy"]),
         "model": np.mean([dice(mask, reference, if_empty=np.nan) for reference in others]),
         "reader": np.mean(
-            [dice(*pair, if_empty=np.nan) for pair in zip(drawn, others, strict=True)]
+            [dice(*pair, if_empty=np.nan) for pair in zip(reader_masks, others, strict=True)]
         ),
-        "has_leaked": mask.sum() > _LEAK_RATIO * np.count_nonzero(drawn) / _NUM_READERS,
+        "has_leaked": mask.sum() > _LEAK_RATIO * np.count_nonzero(reader_masks) / _NUM_READERS,
         "share_suspecting": ratings.share_suspecting if ratings else np.nan,
         "rated_texture": ratings.texture if ratings else None,
     }

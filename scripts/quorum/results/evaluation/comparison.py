@@ -122,7 +122,7 @@ def central_clicks(scores: pd.DataFrame) -> pd.DataFrame:
     return scores[~is_model | is_central]
 
 
-def set_absent_apart(scores: pd.DataFrame) -> pd.DataFrame:
+def separate_absent_structures(scores: pd.DataFrame) -> pd.DataFrame:
     """Return the scores with missing measures wherever no reader marked a structure in a sample.
 
     There, a Dice could only be 0 or undefined, so it would punish false positives and never reward
@@ -228,7 +228,7 @@ def pair_with_left_out_readers(
 
 def sample_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleValues:
     """Return each measure's `run_means` for the summary, from one experiment's two tables."""
-    rows = set_absent_apart(central_clicks(scores))
+    rows = separate_absent_structures(central_clicks(scores))
     is_present = rows[FALSE_POSITIVE_RATE].isna()
     rates = {rate: rows[column].astype(float).where(is_present) for rate, column in _RATES.items()}
     rows = rows.assign(**rates, baseline_gain=rows["dice"] - rows["baseline_dice"])
@@ -280,7 +280,6 @@ def _distribution_values(distributions: pd.DataFrame) -> SampleValues:
 
 
 def _run_means_by_measure(rows: pd.DataFrame, measures: list[str]) -> dict[str, pd.DataFrame]:
-    """Return the `run_means` of several columns."""
     means = _means_per_run_and_sample(rows, measures)
     keys = means.index.to_frame(index=False)
     return {measure: keys.assign(value=means[measure].to_numpy()) for measure in measures}
@@ -294,7 +293,6 @@ def _means_per_run_and_sample(rows: pd.DataFrame, measures: list[str]) -> pd.Dat
 
 
 def _scored_samples(rows: pd.DataFrame) -> set[tuple[object, ...]]:
-    """Return the distinct (experiment, fold, seed, sample_id) of a table."""
     return set(rows[[*_RUN, "sample_id"]].itertuples(index=False, name=None))
 
 

@@ -9,9 +9,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 from scipy.ndimage import distance_transform_edt
 
-from quorum.agreement.consensus import (
-    share_of_readers,
-)
+from quorum.agreement.consensus import share_of_readers
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
 from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.tables import Row

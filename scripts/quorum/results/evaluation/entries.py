@@ -95,9 +95,9 @@ def score_masks(
     rows = []
     votes = []
     for index in progress(indices, "masks"):
-        own_rows, own_votes = _score_nodule(mask_of(index), samples, index)
-        rows += own_rows
-        votes.append(own_votes)
+        nodule_rows, nodule_votes = _score_nodule(mask_of(index), samples, index)
+        rows += nodule_rows
+        votes.append(nodule_votes)
     scores = pd.DataFrame(rows).assign(
         experiment=name,
         fold=ENSEMBLE,

@@ -18,7 +18,7 @@ from quorum.agreement.fifth_reader.endpoints import (
     readers_only,
 )
 from quorum.agreement.fifth_reader.judging import judge
-from quorum.agreement.fifth_reader.power import chance_of_passing
+from quorum.agreement.fifth_reader.power import estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
@@ -109,7 +109,7 @@ class StructureTest:
     def power_rows(self) -> list[Row]:
         """Return its rows of the table `fifth_reader_power`."""
         pilot = readers_only(_read_cases(self.votes))
-        rows = chance_of_passing(pilot, self._criteria(pilot))
+        rows = estimate_power(pilot, self._criteria(pilot))
         return [row | {"structure": self.structure} for row in rows]
 
     def _criteria(self, cases: list[CaseVotes]) -> Criteria:
@@ -203,16 +203,16 @@ def count_votes(
         coverage: The voxels that count, (z, y, x).
         samples: For the readers' names.
         spacing_mm: The voxels' spacing along z, y, x.
-        min_lesion_mm: A lesion's least diameter.
+        min_lesion_mm: The minimum lesion diameter.
     """
     legend = samples.legend
     readers: dict[str, BoolArray] = {}
     box = tight_box(mask, *references.values())
-    for reference, drawn in references.items():
+    for reference, reader_mask in references.items():
         if reference.startswith("reader"):
             name = legend.reader_name(int(reference.removeprefix("reader")) - 1)
             reader = legend.repeats[name][0] if name in legend.repeats else name
-            readers.setdefault(reader, drawn[box] & coverage[box])
+            readers.setdefault(reader, reader_mask[box] & coverage[box])
     model = {MODEL: mask[box] & coverage[box]}
     votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion_mm, coverage[box])
     return votes.as_row() | {"is_located": not samples.is_whole}

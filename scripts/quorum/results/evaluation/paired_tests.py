@@ -10,7 +10,7 @@ from numpy.typing import ArrayLike
 
 from quorum.agreement.measures import MEASURES
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap, number_patients
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap, number_patients, sum_by_patient
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
@@ -63,8 +63,8 @@ def sign_flip_test(
         differences: (samples, columns); nan is missing.
         patients: Each sample's patient.
         max_flips: If there are no more possible flips than this, the test is exact. Otherwise this
-            many are drawn.
-        seed: Seed of that draw.
+            many are sampled.
+        seed: Seed of that sampling.
     """
     patient_ids, patient_numbers = number_patients(patients)
     values = np.nan_to_num(np.asarray(differences, float))
@@ -192,10 +192,9 @@ def mean_kendall_tau(ranks: FloatArray, resampled_ranks: FloatArray) -> float:
 
 def _resampled_means(table: pd.DataFrame, patients: pd.Series, bootstrap: Bootstrap) -> FloatArray:
     """Return each column's mean in each resample of the rows' patients: (resamples, columns)."""
-    names, patient_numbers = number_patients(patients.to_numpy(str))
-    patient_sums = np.stack([np.bincount(patient_numbers, table[name]) for name in table], axis=1)
-    rows_per_patient = np.bincount(patient_numbers)
-    weights = bootstrap.patient_weights(len(names))
+    patient_sums = sum_by_patient(table.to_numpy(float), patients)
+    rows_per_patient = sum_by_patient(np.ones(len(table)), patients)
+    weights = bootstrap.patient_weights(len(patient_sums))
     means: FloatArray = (weights @ patient_sums) / (weights @ rows_per_patient)[:, None]
     return means
 

@@ -87,7 +87,7 @@ def predict_ratings(features: FeatureTable, nodules: RatedNodules, parts: Array)
 
     Args:
         features: The nodules' features.
-        nodules: What the readers said of them.
+        nodules: The readers' ratings of them.
         parts: Each nodule's fold, such as `fold0`.
 
     Raises:

@@ -26,11 +26,11 @@ def judge_scan(
     calibrated = []
     marks_by_run = []
     for (fold, seed), calibration in calibrations.items():
-        own = candidates[(candidates["fold"] == fold) & (candidates["seed"] == seed)]
-        logits = logit(own["probability"].to_numpy(float))
+        of_run = candidates[(candidates["fold"] == fold) & (candidates["seed"] == seed)]
+        logits = logit(of_run["probability"].to_numpy(float))
         probability = expit(calibration.slope * logits + calibration.intercept)
-        calibrated.append(own.assign(probability=probability))
-        listed = own[probability >= calibration.min_probability]
+        calibrated.append(of_run.assign(probability=probability))
+        listed = of_run[probability >= calibration.min_probability]
         marks_by_run.append(listed[COORDINATES].to_numpy(float).tolist())
 
     thresholds = [calibration.min_probability for calibration in calibrations.values()]
@@ -60,7 +60,7 @@ def _f1(marks: pd.DataFrame, reference: Luna16Tables) -> float:
     centers_mm = marks[COORDINATES].to_numpy(float)
     hits = hit_matrix(centers_mm, reference.nodules)
     is_ignored = hit_matrix(centers_mm, reference.excluded).any(axis=1)
-    num_found = int(hits.any(axis=0).sum())
+    num_detected = int(hits.any(axis=0).sum())
     num_false = int((~hits.any(axis=1) & ~is_ignored).sum())
-    num_errors = num_false + len(reference.nodules) - num_found
-    return 2 * num_found / (2 * num_found + num_errors) if num_errors else 1.0
+    num_errors = num_false + len(reference.nodules) - num_detected
+    return 2 * num_detected / (2 * num_detected + num_errors) if num_errors else 1.0

@@ -1,6 +1,6 @@
 """How well a ranking of cases puts the poor results first: the area under the risk-coverage curve.
 
-Cases are accepted from the most trusted to the least. The curve is the mean risk of the accepted
+Cases are accepted in order of decreasing confidence. The curve is the mean risk of the accepted
 cases against their share. Its area, the AURC, is the mean risk for a random order; lower is better.
 Tied cases count as the mean over all their orders.
 
@@ -22,20 +22,20 @@ CHANCE = "chance"
 IDEAL = "ideal"
 
 
-def trust_by_ranking(cases: pd.DataFrame) -> dict[str, FloatArray]:
-    """Return how much each ranking trusts rows of the table `ranked_cases`."""
-    trust = {
+def confidence_by_ranking(cases: pd.DataFrame) -> dict[str, FloatArray]:
+    """Return each ranking's confidence in the rows of the table `ranked_cases`."""
+    confidence = {
         AGREEMENT: cases["expected_quality"].to_numpy(float),
         SIZE: cases["size"].to_numpy(float, na_value=np.nan),
         CHANCE: np.zeros(len(cases)),
         IDEAL: -cases["risk"].to_numpy(float),
     }
-    return {name: values for name, values in trust.items() if np.isfinite(values).all()}
+    return {name: values for name, values in confidence.items() if np.isfinite(values).all()}
 
 
-def risk_coverage_curve(trust: FloatArray, risk: FloatArray) -> FloatArray:
-    """Return the mean risk of the 1, 2, .. n most trusted cases. All arrays are (n,)."""
-    _, levels, counts = np.unique(-trust, return_inverse=True, return_counts=True)
+def risk_coverage_curve(confidence: FloatArray, risk: FloatArray) -> FloatArray:
+    """Return the mean risk of the 1, 2, .. n most confident cases. All arrays are (n,)."""
+    _, levels, counts = np.unique(-confidence, return_inverse=True, return_counts=True)
     ordered_risk = np.repeat(np.bincount(levels, risk) / counts, counts)
     return np.cumsum(ordered_risk) / np.arange(1, len(risk) + 1)
 
@@ -50,15 +50,18 @@ def compare_rankings(cases: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
 
     areas = {}
     rows: list[Row] = []
-    for name, trust in trust_by_ranking(cases).items():
-        curves = (risk_coverage_curve(trust.repeat(drawn), risk.repeat(drawn)) for drawn in weights)
+    for name, confidence in confidence_by_ranking(cases).items():
+        curves = (
+            risk_coverage_curve(confidence.repeat(counts), risk.repeat(counts))
+            for counts in weights
+        )
         # Rounded, so that equal rankings differ by exactly 0.
         areas[name] = np.round([curve.mean() for curve in curves], 10)
         rows.append(
             {
                 "ranking": name,
                 "aurc": areas[name][0],
-                "num_worst_found": _chance_among_lowest(trust, num_checked) @ among_worst,
+                "num_worst_found": _chance_among_lowest(confidence, num_checked) @ among_worst,
                 "num_worst": num_worst,
                 "num_checked": num_checked,
                 "num_cases": len(cases),
@@ -74,18 +77,18 @@ def compare_rankings(cases: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
 def describe_ranking(rankings: pd.DataFrame) -> str:
     """Return in a few sentences whether the ranking works, from one experiment's `rankings`."""
     rows = rankings.set_index("ranking")
-    own = rows.loc[AGREEMENT]
-    cases = f"{own['num_cases']} test cases that no fold learned from"
-    if own["num_patients"] < MIN_PATIENTS:
+    row = rows.loc[AGREEMENT]
+    cases = f"{row['num_cases']} test cases that no fold learned from"
+    if row["num_patients"] < MIN_PATIENTS:
         return f"The ranking can't be judged: the test set has fewer than {MIN_PATIENTS} patients."
-    if own["num_worst"] == 0:
-        return f"The ranking can't be judged: all {cases} are right."
+    if row["num_worst"] == 0:
+        return f"The ranking can't be judged: all {cases} are correct."
     others = [name for name in (SIZE, CHANCE) if name in rows.index]
     areas = " and ".join(f"{rows.loc[name, 'aurc']:.3f} by {name}" for name in others)
     return (
-        f"{_verdict(rows)} On {cases}, its AURC is {own['aurc']:.3f}, beside {areas}; "
-        f"lower is better. The most doubtful {own['num_checked']} held "
-        f"{round(own['num_worst_found'], 1):g} of the worst {own['num_worst']}."
+        f"{_verdict(rows)} On {cases}, its AURC is {row['aurc']:.3f}, beside {areas}; "
+        f"lower is better. The {row['num_checked']} least confident cases included "
+        f"{round(row['num_worst_found'], 1):g} of the worst {row['num_worst']}."
     )
 
 
@@ -105,7 +108,7 @@ def _verdict(rows: pd.DataFrame) -> str:
 
 
 def _chance_among_lowest(values: FloatArray, count: int) -> FloatArray:
-    """Return each value's probability of being among the `count` lowest, if ties are drawn."""
+    """Return each value's probability of being among the `count` lowest, with random ties."""
     # Importing scipy.stats for its ranks would take longer than the whole step.
     ascending = np.sort(values)
     num_lower = np.searchsorted(ascending, values, "left")

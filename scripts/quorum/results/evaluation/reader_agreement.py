@@ -185,7 +185,7 @@ def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row
     `share_marked_by_<n>` is the share of the nodules that exactly n readers drew.
     """
     patients = nodules["patient_id"].to_numpy(str)
-    num_drawing = nodules["num_annotations"].clip(upper=NUM_READERS).astype(int).tolist()
+    num_outlining = nodules["num_annotations"].clip(upper=NUM_READERS).astype(int).tolist()
     statuses = [list(readers) for readers in nodules["reader_status"]]
 
     def agreement_on(num_marking: list[int], num_readers: list[int] | int) -> CohortEstimate:
@@ -196,17 +196,17 @@ def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row
     has_statuses = bool(statuses) and all(statuses)
     if has_statuses:
         num_readers = [len(readers) for readers in statuses]
-        yield _row("existence_drawn", agreement_on(num_drawing, num_readers), _EXISTENCE_NOTE)
+        yield _row("existence_drawn", agreement_on(num_outlining, num_readers), _EXISTENCE_NOTE)
         any_mark = (ReaderStatus.MARKED, ReaderStatus.OTHER_MARK)
         num_marking = [sum(status in any_mark for status in readers) for readers in statuses]
         note = f"any mark counts, also a single point; {_EXISTENCE_NOTE}"
         yield _row("existence_any_mark", agreement_on(num_marking, num_readers), note)
     else:
         note = f"{_EXISTENCE_NOTE}; each annotation counts as a reader"
-        yield _row("existence_drawn", agreement_on(num_drawing, NUM_READERS), note)
+        yield _row("existence_drawn", agreement_on(num_outlining, NUM_READERS), note)
 
     for count in range(1, NUM_READERS + 1):
-        share = bootstrap.mean(np.equal(num_drawing, count), patients)
+        share = bootstrap.mean(np.equal(num_outlining, count), patients)
         yield _row(f"share_marked_by_{count}", share)
 
 

@@ -15,7 +15,7 @@ from quorum.images.contours import Contour, annotation_mask, contour_box, contou
 
 
 @dataclass(frozen=True)
-class DrawnNodule:
+class AnnotatedNodule:
     """A nodule as its readers drew it."""
 
     sample_id: str
@@ -35,9 +35,9 @@ class DrawnNodule:
         return np.stack(masks), self.slice_z_mm[first_slice:stop_slice]
 
 
-def drawn_nodules(
+def annotated_nodules(
     nodules: pd.DataFrame, series: pd.DataFrame, slices: pd.DataFrame, contours: pd.DataFrame
-) -> list[DrawnNodule]:
+) -> list[AnnotatedNodule]:
     """Return each nodule with its readers' contours. Each argument is the table of its name."""
     contours_of = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
     slice_z_mm = z_by_series(slices[slices["series_uid"].isin(nodules["series_uid"])])
@@ -46,7 +46,7 @@ def drawn_nodules(
         for row in series.itertuples()
     }
     return [
-        DrawnNodule(
+        AnnotatedNodule(
             sample_id=nodule.sample_id,
             readers=[contours_of[annotation_id] for annotation_id in nodule.annotation_ids],
             slice_z_mm=slice_z_mm[nodule.series_uid],
@@ -56,7 +56,7 @@ def drawn_nodules(
     ]
 
 
-def mean_over_pairs(nodule: DrawnNodule, measure: str) -> float:
+def mean_over_pairs(nodule: AnnotatedNodule, measure: str) -> float:
     """Return a measure's mean over all pairs of readers; nan if no pair has a value."""
     masks, slice_z_mm = nodule.rasterize()
     readers = [GridMask(mask, nodule.spacing_mm, slice_z_mm=slice_z_mm) for mask in masks]
@@ -64,7 +64,7 @@ def mean_over_pairs(nodule: DrawnNodule, measure: str) -> float:
     return float(pd.Series(values, dtype=float).mean())
 
 
-def overlap_rows(nodule: DrawnNodule) -> list[Row]:
+def overlap_rows(nodule: AnnotatedNodule) -> list[Row]:
     """Return a nodule's rows of the table `agreement`; none if it has a single reader.
 
     Every pair of readers is compared, and then each reader with the majority of the others.
@@ -88,6 +88,5 @@ def overlap_rows(nodule: DrawnNodule) -> list[Row]:
 
 
 def _measure_overlap(pair: MaskPair) -> Row:
-    """Return the columns of the table `agreement` that compare two masks."""
     values = {name: measure.between_readers(pair) for name, measure in COMMON_MEASURES.items()}
     return {**values, "is_empty_mask": pair.num_empty > 0}

@@ -116,9 +116,9 @@ def _sensitivity(name: str, nodules: pd.DataFrame) -> GroupSensitivity:
 
 def _both_ways(candidates: pd.DataFrame, nodules: pd.DataFrame) -> pd.DataFrame:
     def best_score(sample_id: str, row: int) -> float:
-        own = candidates[candidates["sample_id"] == sample_id]
-        is_hit = hit_matrix(own[COORDINATES].to_numpy(float), nodules.iloc[[row]])[:, 0]
-        return float(own["probability"].to_numpy(float)[is_hit].max(initial=0))
+        in_sample = candidates[candidates["sample_id"] == sample_id]
+        is_hit = hit_matrix(in_sample[COORDINATES].to_numpy(float), nodules.iloc[[row]])[:, 0]
+        return float(in_sample["probability"].to_numpy(float)[is_hit].max(initial=0))
 
     return nodules[["threshold"]].assign(
         cube=[best_score(name, row) for row, name in enumerate(nodules["sample_id"])],

@@ -55,11 +55,11 @@ def reference_masks(
     if reader_indices is None:
         reader_indices = range(num_readers)
     masks = {CONSENSUS: consensus_mask(readers, num_readers, staple, consensus)}
-    drawn = np.array([(readers >> index & 1) > 0 for index in reader_indices])
-    for index, mask in zip(reader_indices, drawn, strict=True):
+    reader_masks = np.array([(readers >> index & 1) > 0 for index in reader_indices])
+    for index, mask in zip(reader_indices, reader_masks, strict=True):
         masks[f"reader{index + 1}"] = mask
-    if len(drawn) > 1:
-        for index, majority in zip(reader_indices, majorities_of_others(drawn), strict=True):
+    if len(reader_masks) > 1:
+        for index, majority in zip(reader_indices, majorities_of_others(reader_masks), strict=True):
             masks[f"others{index + 1}"] = majority
     if latent is not None:
         masks[LATENT] = latent > 0
@@ -117,25 +117,25 @@ def score_structure(
     def on_grid(mask: BoolArray) -> GridMask:
         return GridMask(mask[window], spacing_mm, coverage=coverage[window])
 
-    drawn = {name: on_grid(mask) for name, mask in references.items()}
+    masks = {name: on_grid(mask) for name, mask in references.items()}
     central_offset_mm, *other_offsets_mm = sorted(predicted)
     central = on_grid(predicted[central_offset_mm])
 
     def score_model(reference: str) -> Row:
-        return _score_pair(MaskPair(central, drawn[reference], readers_distance_mm), penalty_mm)
+        return _score_pair(MaskPair(central, masks[reference], readers_distance_mm), penalty_mm)
 
     against_consensus = score_model(CONSENSUS)
     rows = []
     for reference in references:
         # A single reader is the consensus, and distances between large surfaces are slow.
-        is_consensus = np.array_equal(drawn[reference].mask, drawn[CONSENSUS].mask)
+        is_consensus = np.array_equal(masks[reference].mask, masks[CONSENSUS].mask)
         scores = against_consensus if is_consensus else score_model(reference)
         rows.append(_key_columns(central_offset_mm, MODEL, reference) | scores)
     for reader, reference in reader_comparisons(references):
-        pair = MaskPair(drawn[reader], drawn[reference], readers_distance_mm)
+        pair = MaskPair(masks[reader], masks[reference], readers_distance_mm)
         rows.append(_key_columns(0.0, reader, reference) | _score_pair(pair, penalty_mm))
     for offset_mm in other_offsets_mm:
-        pair = MaskPair(on_grid(predicted[offset_mm]), drawn[CONSENSUS])
+        pair = MaskPair(on_grid(predicted[offset_mm]), masks[CONSENSUS])
         scores = _score_pair(pair, penalty_mm, has_distances=False)
         rows.append(_key_columns(offset_mm, MODEL, CONSENSUS) | scores)
     return rows

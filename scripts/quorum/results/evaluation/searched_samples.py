@@ -54,12 +54,12 @@ def search_again(
 def search_cube(detector: Network[DetectionMetadata], path: Path) -> list[Candidate]:
     """Return all candidates in a cube. A detector at 1 mm gets the cube's own voxels."""
     cube = open_cube(path)
-    own = cube.geometry.canonical()
-    stride = detector.metadata.map_spacing_mm / own.spacing_mm[0]
-    shape = [math.ceil(side / stride) for side in own.shape]
-    origin_lps_mm = own.index_to_lps([(stride - 1) / 2] * 3)
+    cube_grid = cube.geometry.canonical()
+    stride = detector.metadata.map_spacing_mm / cube_grid.spacing_mm[0]
+    shape = [math.ceil(side / stride) for side in cube_grid.shape]
+    origin_lps_mm = cube_grid.index_to_lps([(stride - 1) / 2] * 3)
     spacing_mm = [detector.metadata.map_spacing_mm] * 3
-    grid = Geometry.regular(shape, spacing_mm, origin_lps_mm, own.direction)
+    grid = Geometry.regular(shape, spacing_mm, origin_lps_mm, cube_grid.direction)
     return search_region(detector, cube, np.ones(shape, bool), grid, min_probability=0)
 
 

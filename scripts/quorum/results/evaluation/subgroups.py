@@ -151,7 +151,6 @@ def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
 
 
 def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
-    """Return each sample's level in the group `is_truncated`."""
     is_truncated = samples["is_truncated"].astype(bool)
     return pd.DataFrame(
         {
@@ -164,7 +163,6 @@ def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
 
 
 def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap) -> Row:
-    """Return a subgroup's mean results, with intervals from resampling its patients."""
     consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
     difference = bootstrap.mean(samples["difference"], samples["patient_id"])
     return {

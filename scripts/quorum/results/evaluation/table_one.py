@@ -153,7 +153,6 @@ def model_dice(scores: pd.DataFrame) -> pd.DataFrame:
 
 
 def _count(nodules: pd.DataFrame) -> Row:
-    """Return the numbers of patients, series and nodules, as columns of `table_one`."""
     return {
         "num_patients": nodules["patient_id"].nunique(),
         "num_series": nodules["series_uid"].nunique(),

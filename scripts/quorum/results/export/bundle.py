@@ -58,7 +58,6 @@ def write_bundle(model: TrainedModel, folder: Path) -> None:
 
 
 def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Path) -> None:
-    """Write a bundle's configuration, metadata and README from their templates."""
     settings = model.settings
     operating_point = calibration.operating_point()
     context = {

@@ -32,7 +32,7 @@ from quorum.results.export.run_masks import RunMasks
 _MAX_UNEVENNESS_MM = 0.01
 
 
-def has_own_files(source: SourceConfig) -> bool:
+def has_local_files(source: SourceConfig) -> bool:
     """Return whether a data set's masks are files on this machine, as `export_cases` needs."""
     return isinstance(source, CaseSource) and not source.downloaded_collection
 
@@ -59,10 +59,11 @@ def export_cases(
         with reading(sample_id, "the files that the study used", "put them back", Dropped):
             masks = read_masks(case, source.root_folder or Path())
         writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
-        predicted = _predicted(run, sample_id, case.legend.structures, masks.geometry)
+        label_map = run.predictions.label_map(sample_id)
+        predicted = _resampled(run, sample_id, case.legend.structures, label_map, masks.geometry)
         writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)
-        if agreed := list(_agreed(case, masks, consensus)):
-            writer.write_masks(folder / "consensus", agreed, f"consensus {consensus}")
+        if references := list(_consensus_masks(case, masks, consensus)):
+            writer.write_masks(folder / "consensus", references, f"consensus {consensus}")
 
 
 def export_stored(
@@ -102,8 +103,9 @@ def export_stored(
     references = _resampled(
         run, sample_id, structures, samples.native_masks(index).consensus_map(consensus), grid
     )
+    predicted = _resampled(run, sample_id, structures, run.predictions.label_map(sample_id), grid)
     masks_by_name = {
-        "prediction": list(_predicted(run, sample_id, structures, grid)),
+        "prediction": list(predicted),
         "consensus": list(itertools.compress(references, samples.drawn_by[index])),
     }
     methods = {"prediction": run.subjects[1].label, "consensus": run.subjects[0].label}
@@ -133,12 +135,6 @@ def require_even_slices(name: str, geometry: Geometry) -> None:
         )
 
 
-def _predicted(
-    run: RunMasks, sample_id: str, structures: Sequence[Structure], grid: Geometry
-) -> Iterator[NewMask]:
-    return _resampled(run, sample_id, structures, run.predictions.label_map(sample_id), grid)
-
-
 def _resampled(
     run: RunMasks, sample_id: str, structures: Sequence[Structure], scored: LabelMap, grid: Geometry
 ) -> Iterator[NewMask]:
@@ -146,24 +142,29 @@ def _resampled(
     samples = run.cubes
     scored_grid = samples.prediction_grid(run.index_of[sample_id])
     orientation = orientation_to(grid, scored_grid)
-    turned = nominal_geometry(orientation.apply_to_geometry(grid), samples.legend)
-    upright = scored.resampled(scored_grid, as_stored(turned, scored_grid))
+    reoriented = nominal_geometry(orientation.apply_to_geometry(grid), samples.legend)
+    upright = scored.resampled(scored_grid, as_stored(reoriented, scored_grid))
     masks = LabelMap(orientation.undo(upright.values), upright.table)
     return (NewMask.of(structure, masks.mask(k)) for k, structure in enumerate(structures))
 
 
-def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:
+def _consensus_masks(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:
     legend = case.legend
     coverage = np.ones(masks.geometry.shape, bool) if masks.ignored is None else ~masks.ignored
     label_map = to_label_map(masks, legend)
-    drawn_by = np.array(
-        [sum(1 << legend.readers.index(name) for name in drawn) for drawn in masks.drawn.values()]
+    labelled_by = np.array(
+        [
+            sum(1 << legend.readers.index(name) for name in names)
+            for names in masks.by_structure.values()
+        ]
     )
-    staple = staple_table(label_map, drawn_by, coverage) if consensus == "staple" else None
-    is_inside = consensus_table(label_map.table, drawn_by, staple, consensus)
-    for number in np.flatnonzero(drawn_by).tolist():
+    staple = staple_table(label_map, labelled_by, coverage) if consensus == "staple" else None
+    is_inside = consensus_table(label_map.table, labelled_by, staple, consensus)
+    for number in np.flatnonzero(labelled_by).tolist():
         box = label_map.box(number, margin=1)
-        shares = share_of_readers(label_map.readers(number, box), int(drawn_by[number]).bit_count())
+        shares = share_of_readers(
+            label_map.readers(number, box), int(labelled_by[number]).bit_count()
+        )
         start = np.array([side.start for side in box])
         mask = is_inside[:, number][label_map.values[box]]
         yield NewMask(legend.structures[number], mask, shares, start)

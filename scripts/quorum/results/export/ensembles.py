@@ -8,7 +8,6 @@ import onnx
 import torch
 from torch import Tensor, nn
 
-from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, safe_file_name
 from quorum.core.onnx_sessions import open_session
 from quorum.inference import onnx_file
@@ -17,18 +16,18 @@ from quorum.learning.networks import NUM_POSITION_CHANNELS, HasClassMap
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.evaluation.ensemble_cards import make_card
 from quorum.results.export.onnx import trace_onnx
-from quorum.results.export.screening_models import ScreeningGraph, example_images, model_metadata
+from quorum.results.export.screening_models import (
+    ScreeningGraph,
+    example_images,
+    export_error,
+    model_metadata,
+)
 from quorum.results.prediction.describing import (
     describe_classifier,
     describe_runs,
     describe_segmenter,
 )
-from quorum.results.prediction.ensembles import (
-    Ensemble,
-    is_for_nodules,
-    kind_of,
-    needs_crf,
-)
+from quorum.results.prediction.ensembles import Ensemble, is_for_nodules, kind_of, needs_crf
 from quorum.results.prediction.networks import ClassifierGraph, RunGraph, SegmenterGraph
 
 # Rounding changes a probability by far less; a trace that has frozen a branch, by more.
@@ -56,7 +55,7 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
             graph, traced_image, has_dynamic_size=has_dynamic_size, output_names=graph.output_names
         )
     except RuntimeError as error:
-        raise _refusal(ensemble, str(error).partition("\n")[0]) from error
+        raise export_error(ensemble.models[0], str(error).partition("\n")[0]) from error
     proto = onnx.load_from_string(traced)
     onnx.helper.set_model_props(proto, _metadata(ensemble, proto.graph.SerializeToString()))
     content = proto.SerializeToString()
@@ -67,7 +66,7 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
     with torch.no_grad():
         expected, *_ = graph(other_image)
     if not np.allclose(output, expected.numpy(), atol=_MAX_ERROR):
-        raise _refusal(ensemble, "its graph gives other results than PyTorch")
+        raise export_error(ensemble.models[0], "its graph gives other results than PyTorch")
     path = folder / f"{safe_file_name(ensemble.name)}{onnx_file.ENSEMBLE_SUFFIX}"
     with atomic_file(path) as temporary:
         temporary.write_bytes(content)
@@ -109,9 +108,9 @@ class _EnsembleGraph(nn.Module):
             outputs += by_run
         if self._has_class_maps:
             # ONNX Runtime computes the layers that these share with the probabilities only once.
-            classifiers = [one for one in self.members if isinstance(one, ClassifierGraph)]
+            classifiers = [run for run in self.members if isinstance(run, ClassifierGraph)]
             maps = [classifier.class_maps(image) for classifier in classifiers]
-            outputs.append(_mean([one for one in maps if one is not None]))
+            outputs.append(_mean([run_map for run_map in maps if run_map is not None]))
         return tuple(outputs)
 
 
@@ -159,7 +158,9 @@ def _describe(ensemble: Ensemble) -> ModelDescription:
 def _metadata(ensemble: Ensemble, graph: bytes) -> dict[str, str]:
     models = ensemble.models
     if is_for_ct_reader(models[0]):
-        runs = [model_metadata(one).to_dict() | {"needs_crf": needs_crf(one)} for one in models]
+        runs = [
+            model_metadata(model).to_dict() | {"needs_crf": needs_crf(model)} for model in models
+        ]
         return {"runs": json.dumps(runs), "clinical": json.dumps(_describe(ensemble).clinical)}
     if is_for_nodules(models[0]):
         return {"classifier": describe_classifier(models).model_dump_json()}
@@ -171,11 +172,3 @@ def _metadata(ensemble: Ensemble, graph: bytes) -> dict[str, str]:
     ).model_dump_json()
     checksum = onnx_file.checksum(graph, text.encode())
     return {onnx_file.METADATA_KEY: text, onnx_file.CHECKSUM_KEY: checksum}
-
-
-def _refusal(ensemble: Ensemble, reason: str) -> InputError:
-    return InputError(
-        f"the model of {ensemble.name} can't be exported: {reason}",
-        "a model that runs in ONNX Runtime alone",
-        "choose another model",
-    )

@@ -56,9 +56,9 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
         InputError: If the model can't read scans, needs a CRF, or can't be expressed in ONNX.
     """
     kind = metadata_class(model)
-    refuse_unfit(model, is_whole=kind is WholeImageMetadata)
+    require_suitable(model, is_whole=kind is WholeImageMetadata)
     if needs_crf(model):
-        raise _refusal(model, "it needs a CRF")
+        raise export_error(model, "it needs a CRF")
     graph = ScreeningGraph(model).eval()
     traced_image, other_image = example_images(model)
     with torch.no_grad():
@@ -71,7 +71,7 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
         try:
             traced = trace_onnx(graph, traced_image, has_dynamic_size=kind.role in _SEARCHING_TASKS)
         except RuntimeError as error:
-            raise _refusal(model, str(error).partition("\n")[0]) from error
+            raise export_error(model, str(error).partition("\n")[0]) from error
         proto = onnx.load_from_string(traced)
         declare_equal_shapes(proto.graph)
         onnx.helper.set_model_props(proto, {METADATA_KEY: metadata.model_dump_json()})
@@ -80,9 +80,9 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
         try:
             output = Network(temporary, kind, threads=1).run(other_image[0].numpy())
         except InputError as error:
-            raise _refusal(model, error.what) from error
+            raise export_error(model, error.what) from error
         if not _is_close(output, expected):
-            raise _refusal(model, "its graph gives other results than PyTorch")
+            raise export_error(model, "its graph gives other results than PyTorch")
     return path
 
 
@@ -99,7 +99,7 @@ def metadata_class(model: TrainedModel) -> type[Metadata]:
     return WholeImageMetadata if model.run.structures else SegmentationMetadata
 
 
-def why_unfit(model: TrainedModel, *, is_whole: bool = False) -> str | None:
+def why_unsuitable(model: TrainedModel, *, is_whole: bool = False) -> str | None:
     """Return why a model can't read a scan, if so: it must be a network that sees only the CT.
 
     Args:
@@ -127,18 +127,27 @@ def why_unfit(model: TrainedModel, *, is_whole: bool = False) -> str | None:
     return None
 
 
-def refuse_unfit(model: TrainedModel, *, is_whole: bool = False) -> None:
+def require_suitable(model: TrainedModel, *, is_whole: bool = False) -> None:
     """Check that a model can read a scan.
 
     Raises:
-        InputError: If it can't; see `why_unfit`.
+        InputError: If it can't; see `why_unsuitable`.
     """
-    if reason := why_unfit(model, is_whole=is_whole):
+    if reason := why_unsuitable(model, is_whole=is_whole):
         raise InputError(
             f"the model of {model.run.experiment.name} {reason}",
             "a network trained on nodules on CT",
             "choose another model",
         )
+
+
+def export_error(model: TrainedModel, reason: str) -> InputError:
+    """Return the error for a model that can't be exported to ONNX."""
+    return InputError(
+        f"the model of {model.run.experiment.name} can't be exported: {reason}",
+        "a model that runs in ONNX Runtime alone",
+        "choose another model",
+    )
 
 
 class ScreeningGraph(nn.Module):
@@ -279,11 +288,3 @@ def _is_close(output: FloatArray, expected: FloatArray) -> bool:
     # The sigmoid of ONNX Runtime has an absolute error, which counts in an almost empty map.
     tolerance = _MAX_RELATIVE_ERROR * np.abs(expected).mean() + np.finfo(np.float32).eps
     return bool(np.abs(output - expected).mean() <= tolerance)
-
-
-def _refusal(model: TrainedModel, reason: str) -> InputError:
-    return InputError(
-        f"the model of {model.run.experiment.name} can't be exported: {reason}",
-        "a model that runs in ONNX Runtime alone",
-        "choose another model",
-    )

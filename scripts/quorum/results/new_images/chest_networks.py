@@ -66,7 +66,7 @@ class EnsembleNetwork(Network[_Metadata]):
         self._position_zyx: FloatArray | None = None
         fields = [run.metadata.to_dict() for run in runs]
         thresholds = {
-            name: float(np.mean([own[name] for own in fields]))
+            name: float(np.mean([run_fields[name] for run_fields in fields]))
             for name in ("threshold", "min_probability")
             if name in fields[0]
         }
@@ -161,7 +161,7 @@ def mask_agreement(reading: ScanReading, finding: Finding) -> float | None:
     region = next(region for region in regions if region.name == finding.region)
     segmenters = map(RegionSegmenter, several_runs(reading.models.segmentation))
     return dice_between_runs(
-        [one.predict(reading.scan, region, reading.lungs).mask for one in segmenters]
+        [segmenter.predict(reading.scan, region, reading.lungs).mask for segmenter in segmenters]
     )
 
 

@@ -49,7 +49,7 @@ def load_models(locations: Sequence[Path], threads: int) -> Models:
     """Open exported files or a study's results. torch is imported only for the latter.
 
     Raises:
-        InputError: If they hold no model for whole images, or the choice is open.
+        InputError: If they hold no model for whole images, or several that could be meant.
     """
     ignore_pydicom_warnings()
     if files := exported_files(locations):
@@ -83,7 +83,7 @@ def prepare_test(models: Models, folder: FolderDescription) -> ExternalTest:
         structures=match_structures(folder, segmenter) if segmenter else {},
     )
     cases = fit_to_model(folder, predictor.models[0])
-    cases, warnings = _without_learned(cases, folder.root, predictor, models.ensembles)
+    cases, warnings = _without_training_cases(cases, folder.root, predictor, models.ensembles)
     warnings += _caveats(models.predictor, scorer, folder)
     batch = replace(loaded.batch(cases, folder.root), read=scorer.read_case)
     return ExternalTest(predictor, batch, warnings)
@@ -115,26 +115,27 @@ def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> N
         )
 
 
-def _without_learned(
+def _without_training_cases(
     cases: list[Case], root: Path, predictor: Predictor, ensembles: "Sequence[Ensemble]"
 ) -> tuple[list[Case], list[str]]:
     """Return the cases, of which the training's are `dropped`, and what remains in doubt."""
     if not ensembles:
         return cases, [_UNCHECKED]
     # Only an installation that can train reads a study's samples.
-    from quorum.results.new_images.learned_images import find_overlap
+    from quorum.results.new_images.training_overlap import find_overlap
 
     ensemble_of = {ensemble.name: ensemble for ensemble in ensembles}
     warnings = []
     for model in predictor.models:
         overlap = find_overlap(ensemble_of[model.name], model, cases, root)
         cases = [
-            replace(case, dropped=overlap.learned.get(case.name, case.dropped)) for case in cases
+            replace(case, dropped=overlap.duplicates.get(case.name, case.dropped)) for case in cases
         ]
         warnings += overlap.warnings
-        if all(case.dropped for case in cases) and overlap.learned:
+        if all(case.dropped for case in cases) and overlap.duplicates:
             raise InputError(
-                f"{model.name} has learned from all {len(overlap.learned)} usable images in {root}",
+                f"{model.name} has learned from all {len(overlap.duplicates)} usable images "
+                f"in {root}",
                 "images that are new to it",
                 "choose another folder",
             )

@@ -39,10 +39,10 @@ class LoadedModels(NamedTuple):
             cases: Those of `list_images`, with their clinical data if the models need any.
             root: The folder that the files of their series are relative to.
             out_folder: It is replaced as a whole.
-            max_pictured: Most images to show pictures of.
+            max_pictured: Maximum number of images that the page shows.
 
         Returns:
-            The results, the most doubtful first, and why the other cases are excluded.
+            The results, the least confident first, and why the other cases are excluded.
 
         Raises:
             InputError: If no case suits the models, or the folder can't be written.
@@ -129,9 +129,13 @@ def _load_with_torch(
     predictor = NodulePredictor(ensembles, points, outputs, threads)
     shown = [
         ShownEnsemble(
-            one.name, one.kind, len(one.models), make_card(one).ranking, is_for_nodules=True
+            ensemble.name,
+            ensemble.kind,
+            len(ensemble.models),
+            make_card(ensemble).ranking,
+            is_for_nodules=True,
         )
-        for one in ensembles
+        for ensemble in ensembles
     ]
     return LoadedModels(
         predictor.read_case, predictor.models, shown, predictor.contour_names, files

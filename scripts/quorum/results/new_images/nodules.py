@@ -82,7 +82,9 @@ class NodulePredictor:
         outputs: Outputs,
         threads: int,
     ) -> None:
-        self.models = [describe_runs([model.run for model in one.models]) for one in ensembles]
+        self.models = [
+            describe_runs([model.run for model in ensemble.models]) for ensemble in ensembles
+        ]
         self._runs: dict[Kind, list[ChestRun]] = {}
         self._classifier: Classifier | None = None
         self._classifier_takes_position = False
@@ -124,17 +126,17 @@ class NodulePredictor:
         case = replace(case, legend=_CT)
         predictions = [self._describe_search(reading, list(clinical))]
         for finding in reading.findings:
-            own = [_box(reading, finding)]
+            results = [_box(reading, finding)]
             if finding.ratings:
-                own.append(_ratings(reading, finding))
+                results.append(_ratings(reading, finding))
             if self._classifier and finding.segmentation and not finding.is_indeterminate:
-                own.append(self._classes(case, reading.scan, finding, clinical, folder))
-            for row in itertools.chain.from_iterable(one.rows for one in own):
+                results.append(self._classes(case, reading.scan, finding, clinical, folder))
+            for row in itertools.chain.from_iterable(result.rows for result in results):
                 row.update(image=case.name, finding=finding.rank)
-            predictions += own
+            predictions += results
         shown = reading.findings[:_MAX_PICTURES]
         return CasePredictions(
-            predictions, lambda: [_draw(case, reading.scan, one) for one in shown]
+            predictions, lambda: [_draw(case, reading.scan, finding) for finding in shown]
         )
 
     def _classes(
@@ -233,7 +235,7 @@ def _ratings(reading: ScanReading, finding: Finding) -> Prediction:
         rows.append(
             {"rating": name, "mean": round(mean, 2), "spread": round(ratings.spread[name], 2)}
         )
-        if means := [own.mean[name] for own in by_run]:
+        if means := [run.mean[name] for run in by_run]:
             rows[-1] |= {"lowest": round(min(means), 2), "highest": round(max(means), 2)}
             agreements.append(rating_agreement(name, means))
     rows += [{"rating": name, "category": word} for name, word in ratings.categories.items()]

@@ -26,7 +26,7 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
         threads: Number of threads of ONNX Runtime; 0 for one per core.
 
     Raises:
-        InputError: If a file is damaged or unsafe, the model is for nodules, or the choice is open.
+        InputError: If a file is damaged or unsafe, or the model is ambiguous or for nodules.
     """
     locations = list(map(Path, models))
     if files := exported_files(locations):
@@ -40,7 +40,7 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
             "an .onnx file, or an installation with the extra train",
             "export the model with quorum export onnx where it was trained",
         ) from error
-    # A study's baselines are skipped without a word: the cards say which models were taken.
+    # A study's baselines are skipped silently: the cards say which models were taken.
     with collecting_warnings():
         return to_predictor(load_ensembles(locations))
 

@@ -70,13 +70,7 @@ class PaperInputs:
         Raises:
             InputError: If the paper names none.
         """
-        if self.files is None:
-            raise InputError(
-                "the protocol reads files, but got none",
-                "a folder as --files",
-                "add the block files to the paper",
-            )
-        return self.files
+        return _require(self.files, "--files", "add the block files to the paper")
 
     def require_checkpoints(self) -> Path:
         """Return the folder for a training's checkpoints.
@@ -84,13 +78,7 @@ class PaperInputs:
         Raises:
             InputError: If there is none.
         """
-        if self.checkpoints is None:
-            raise InputError(
-                "the protocol trains a network, but got no folder for its checkpoints",
-                "one as --checkpoints",
-                "name a new folder",
-            )
-        return self.checkpoints
+        return _require(self.checkpoints, "--checkpoints", "name a new folder")
 
     def require_study(self) -> Path:
         """Return the results folder of the protocol's study.
@@ -98,20 +86,15 @@ class PaperInputs:
         Raises:
             InputError: If there is none.
         """
-        if self.study_results is None:
-            raise InputError(
-                "the protocol reads a study's results, but got none",
-                "their folder as --study-results",
-                "run the study, and name its folder",
-            )
-        return self.study_results
+        return _require(self.study_results, "--study-results", "run the study, and name its folder")
+
+
+def _require(path: Path | None, flag: str, fix: str) -> Path:
+    if path is None:
+        raise InputError(f"the protocol needs {flag}, which is missing", "a path", fix)
+    return path
 
 
 def _read_required(path: Path | None, table: str) -> pd.DataFrame:
-    if path is None:
-        raise InputError(
-            f"the protocol reads the table {table}, but didn't get it",
-            f"its file as --{table}",
-            "set needs_annotations in the protocol's class",
-        )
-    return read_table(path, table)
+    fix = "set needs_annotations in the protocol's class"
+    return read_table(_require(path, f"--{table}", fix), table)

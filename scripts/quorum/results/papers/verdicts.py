@@ -35,7 +35,7 @@ class Verdict(NamedTuple):
             return "compared"
         if not self._matches(self.ours):
             return "differs"
-        if not all(self._matches(each) for each in self.alternatives):
+        if not all(self._matches(other) for other in self.alternatives):
             return "depends on a guess"
         return "reproduced"
 
@@ -96,7 +96,7 @@ class Reproduction:
 
     def _judge(self, figure: Figure) -> Verdict:
         alternatives = [self._find(name) for name in figure.alternatives]
-        measured = tuple(each for each in alternatives if each is not None)
+        measured = tuple(other for other in alternatives if other is not None)
         is_comparison = self.paper.kind == "comparison"
         return Verdict(figure, self._find(figure.measurement), measured, is_comparison)
 

@@ -22,7 +22,7 @@ from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
 def describe_runs(runs: Sequence[RunSpec]) -> ModelDescription:
     """Return what some runs of one experiment expect of an image."""
     run = runs[0]
-    domains = [one.domain for one in runs if one.domain]
+    domains = [member.domain for member in runs if member.domain]
     return ModelDescription(
         name=run.experiment.name,
         num_runs=len(runs),
@@ -40,7 +40,7 @@ def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
     """Return the description of an ensemble that segments whole images."""
     calibrations = [model.calibration_as(WholeImageCalibration) for model in models]
     # After a softmax, no run has any.
-    thresholds = tuple(one.thresholds for one in calibrations if one.thresholds is not None)
+    thresholds = tuple(run.thresholds for run in calibrations if run.thresholds is not None)
     return SegmenterDescription(
         **dict(describe_runs([model.run for model in models])),
         structures=models[0].run.structures,

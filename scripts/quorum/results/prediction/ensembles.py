@@ -64,7 +64,7 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
         locations: Each is a model.pt, or a folder. In folders, unsuitable models are skipped.
 
     Raises:
-        InputError: If a named file is unsuitable, no model is left, or the choice is open.
+        InputError: If a named file is unsuitable, no model is left, or the choice is ambiguous.
     """
     models = []
     skipped = set()
@@ -77,9 +77,9 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
             elif location.is_dir():
                 skipped.add(f"{model.run.experiment.name} {reason}")
             else:
-                raise _refusal(f"the model {path} {reason}")
+                raise _unsuitable_error(f"the model {path} {reason}")
     if not models:
-        raise _refusal(f"no model can be applied: {', '.join(sorted(skipped))}")
+        raise _unsuitable_error(f"no model can be applied: {', '.join(sorted(skipped))}")
     for remark in sorted(skipped):
         LOG.warning("skipped: %s", remark)
 
@@ -180,7 +180,9 @@ def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:
     """Return whether two runs differ only in their fold and seed, and what follows from these."""
     # The scaling of the clinical data and the domain come from each run's own training samples.
     aligned = other.replace(fold=run.fold, seed=run.seed, clinical=run.clinical, domain=run.domain)
-    return aligned == run
+    # The planner's choices are in the settings. Versions may word their reasons differently.
+    experiment = other.experiment.replace(plan=run.experiment.plan)
+    return aligned.replace(experiment=experiment) == run
 
 
 def _model_files(location: Path) -> list[Path]:
@@ -228,7 +230,7 @@ def is_outdated(model_file: Path) -> bool:
     return is_replaced and model_file.stat().st_mtime < changed_s
 
 
-def _refusal(what: str) -> InputError:
+def _unsuitable_error(what: str) -> InputError:
     return InputError(
         what,
         "a network that predicts masks, classes, ratings or boxes",

@@ -37,7 +37,7 @@ def load_predictor(model: TrainedModel, precision: str = "fp32") -> LoadedNetwor
 def load_predictor_for(model: TrainedModel, samples: SampleSet) -> LoadedNetwork:
     """Load a model's network, to apply it to a study's samples.
 
-    It runs in the precision of its experiment. A task with one answer per image runs in fp32, as in
+    It runs in the precision of its experiment. A task with one label per image runs in fp32, as in
     `quorum predict`, because rounding changes the class of borderline images.
 
     The clinical data that it uses are added to `samples`, and so to every store made of them later.

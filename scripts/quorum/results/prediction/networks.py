@@ -71,7 +71,9 @@ class RunGraph(nn.Module):
         for index, (name, encoding) in enumerate(self.run.clinical.items(), start):
             values = crops[:, index]
             if isinstance(encoding, CategoricalColumn):
-                channels += [values == self._categories[name].index(one) for one in encoding.values]
+                channels += [
+                    values == self._categories[name].index(value) for value in encoding.values
+                ]
             else:
                 z_scores = (values - encoding.mean) / encoding.spread
                 channels += [~values.isnan(), z_scores.nan_to_num()]

@@ -20,7 +20,7 @@ from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.prediction.predict import WholeImageSegmenter
 
-# ASSUME: so many whole images show stray pieces, and cost little beside the training (choice).
+# ASSUME: this many images reveal false positives, and cost little beside the training (choice).
 _MAX_CASES = 20
 # ASSUME: a smaller gain in Dice, or one in fewer cases, isn't worth a lost finding (choice).
 _MIN_GAIN = 0.001
@@ -51,8 +51,8 @@ def with_chosen_postprocessing(
     mean_gains = {name: float(np.mean(gains[name])) for name in judged}
     chosen = {name for name, gain in mean_gains.items() if gain >= _MIN_GAIN}
     for name, gain in mean_gains.items():
-        outcome = "only the largest piece is kept" if name in chosen else "all pieces are kept"
-        LOG.info("%s: %s (%+.4f in Dice, %d cases)", name, outcome, gain, len(gains[name]))
+        outcome = "only the largest component is" if name in chosen else "all components are"
+        LOG.info("%s: %s kept (%+.4f in Dice, %d cases)", name, outcome, gain, len(gains[name]))
     calibration = model.calibration_as(WholeImageCalibration)
     chosen.update(calibration.largest_component)
     calibration = calibration.replace(
@@ -65,17 +65,17 @@ def with_chosen_postprocessing(
 def _deciding_cases(samples: SampleSet, parts: RunSamples, structures: list[int]) -> list[int]:
     """Return samples that have any of the structures, those of validation first.
 
-    Sparse ones only take part if too few are fully drawn.
+    Sparse ones only take part if too few are fully labelled.
     """
-    drawn = {
+    labelled = {
         index
         for index in (*parts.validate, *parts.train)
         if samples.columns["label_table"][index][:, structures].any()
     }
-    fully_drawn = {index for index in drawn if not samples.is_sparse[index]}
+    fully_labelled = {index for index in labelled if not samples.is_sparse[index]}
 
     def can_decide(index: int) -> bool:
-        return index in (fully_drawn if len(fully_drawn) >= _MIN_CASES else drawn)
+        return index in (fully_labelled if len(fully_labelled) >= _MIN_CASES else labelled)
 
     cases = spread_out(list(filter(can_decide, parts.validate)), _MAX_CASES)
     others = [index for index in parts.train if index not in cases and can_decide(index)]
@@ -99,7 +99,7 @@ def _measure_gains(
             if reference.num_voxels:
                 predicted = predictions.mask(number)
                 if samples.is_sparse[index]:
-                    # On the drawn voxels alone, stray pieces would cost nothing.
+                    # On the labelled voxels alone, false positives would cost nothing.
                     reference = with_touched_components(reference, predicted)
                 largest, _ = largest_component(predicted)
                 gains[name].append(largest.dice(reference) - predicted.dice(reference))

@@ -22,10 +22,7 @@ from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
-from quorum.learning.tasks.segmentation.calibration import (
-    NoduleCalibration,
-    OperatingPoint,
-)
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
 from quorum.learning.tasks.segmentation.nodules import crop_probability, flip_sets
 from quorum.learning.tasks.segmentation.postprocessing import (
     NONE,
@@ -36,7 +33,7 @@ from quorum.learning.tasks.segmentation.postprocessing import (
     steps_of,
 )
 from quorum.learning.training.added_inputs import with_clinical
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
@@ -204,7 +201,7 @@ class WholeImageSegmenter:
 
 
 class MaskSampler:
-    """Draws several masks of each nodule from a probabilistic network.
+    """Samples several masks of each nodule from a probabilistic network.
 
     Args:
         model: A model for which `num_sampled_masks` isn't 0.
@@ -220,13 +217,13 @@ class MaskSampler:
         self._network = cast(SamplesMasks, model.load_network(self._device))
 
     def sample(self, index: int, box: IntArray) -> BoolArray:
-        """Draw masks of a nodule, (draws, z, y, x), in the crop `box`: z0 y0 x0 z1 y1 x1.
+        """Sample masks of a nodule, (masks, z, y, x), in the crop `box`: z0 y0 x0 z1 y1 x1.
 
         A mask is where the probability of the network's first head exceeds one half.
         """
         store = load_store(self._samples, [index], device=self._device)
-        draw = plain_draw([0], [box[:3].tolist()])
-        inputs = crop_batch(store, draw, self._settings.crop_vox, self._settings).inputs
+        spec = fixed_spec([0], [box[:3].tolist()])
+        inputs = crop_batch(store, spec, self._settings.crop_vox, self._settings).inputs
         generator = nodule_generator(self._samples.stable_id(index), self._seed)
         torch_generator = torch.Generator().manual_seed(int(generator.integers(2**63)))
         with torch.inference_mode():
@@ -321,14 +318,10 @@ class _Baseline:
             case = replace(case, center=case.center + (click - clicks[0]))
             masks.append(apply_baseline(self._model.settings.method, self._model.numbers, case))
         probabilities = np.stack(masks).astype(np.float32)
-        boxes = np.tile(_whole_box(self._samples), (len(clicks), 1))
+        whole_box = [0, 0, 0, *self._samples.shape_vox]
+        boxes = np.tile(whole_box, (len(clicks), 1))
         blank_images = np.zeros_like(probabilities)
         return _ClickOutputs(boxes, probabilities, images=blank_images)
-
-
-def _whole_box(samples: SampleSet) -> IntArray:
-    """Return the box z0 y0 x0 z1 y1 x1 [voxels] that covers a whole sample."""
-    return np.array([0, 0, 0, *samples.shape_vox])
 
 
 def _clinical_columns(samples: SampleSet, index: int, model: TrainedModel) -> dict[str, Array]:

@@ -264,7 +264,6 @@ class Predictions:
         structure: What each of a sample's masks shows: str (masks,).
         offsets_mm: The distance of each mask's click from the centre: (masks,).
         thresholds: The lowest probability inside each mask: (masks,).
-        is_argmax: Whether the masks are those of the most probable structure instead.
         central: For each structure, the mask whose click is nearest to the centre.
 
     Raises:
@@ -290,7 +289,6 @@ class Predictions:
         threshold = self.attributes.get("threshold", 0.5)
         self.row_of = {name: row for row, name in enumerate(self.sample_id)}
         self.thresholds: FloatArray = np.broadcast_to(threshold, self.offsets_mm.shape)
-        self.is_argmax = "threshold" not in self.attributes
         self.central: IntArray = np.flatnonzero(self.offsets_mm == self.offsets_mm.min())
 
     @property

@@ -9,10 +9,7 @@ from typing import NamedTuple
 
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.config.training import TrainingConfig
-from quorum.core.data_kinds import (
-    DataLabel,
-    label_of,
-)
+from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.splits.split import TEST_PART
@@ -137,7 +134,9 @@ class StudyFacts:
     @property
     def segmentations(self) -> list[ExperimentFacts]:
         """The experiments that predict masks."""
-        return [each for each in self.experiments if each.settings.task.predicts_masks]
+        return [
+            experiment for experiment in self.experiments if experiment.settings.task.predicts_masks
+        ]
 
     @property
     def is_lidc(self) -> bool:
@@ -147,7 +146,9 @@ class StudyFacts:
     @property
     def tasks(self) -> list[str]:
         """The names of the experiments' tasks."""
-        return sorted({each.settings.task.name.replace("_", " ") for each in self.experiments})
+        return sorted(
+            {experiment.settings.task.name.replace("_", " ") for experiment in self.experiments}
+        )
 
     @functools.cached_property
     def results(self) -> list[Answer]:
@@ -178,7 +179,7 @@ class StudyFacts:
     @property
     def network(self) -> ExperimentFacts | None:
         """The main network that segments, or else that of another task; None without any."""
-        segmenting = [each for each in self.main_networks if each in self.segmentations]
+        segmenting = [network for network in self.main_networks if network in self.segmentations]
         return next(iter(segmenting or self.main_networks), None)
 
     @property
@@ -343,8 +344,9 @@ class StudyFacts:
         part = terms.code_label("part", rows[0]["part"])
         statements = Statement.by_structure(rows[0]["experiment"], rows)
         text = " ".join(
-            f"Fifth-reader test ({', '.join(filter(None, [structure, part]))}): {each.paragraph()}"
-            for structure, each in statements.items()
+            f"Fifth-reader test ({', '.join(filter(None, [structure, part]))}): "
+            f"{statement.paragraph()}"
+            for structure, statement in statements.items()
         )
         if self.max_readers > 2 and (averaging := averaging_gain(rows)):
             text += (

@@ -78,7 +78,7 @@ class ReportInputs:
         links: To the cards.
         benchmarks: The folder of Snakemake's benchmarks.
         niivue: The script of the 3D viewer.
-        max_viewer_samples: Most samples that the viewer can open; 0 for as many as fit.
+        max_viewer_samples: Maximum number of samples in the viewer; 0 for as many as fit.
     """
 
     study: StudyConfig = field(default_factory=StudyConfig)
@@ -233,9 +233,9 @@ class ReportInputs:
         names = sorted(self.experiments, key=lambda name: name != self.shown_experiment)
         return {name: position % _NUM_CONTOUR_COLORS for position, name in enumerate(names)}
 
-    def drawn_run(self, experiment: str, sample_id: str) -> Predictions | None:
+    def shown_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""
-        return self._drawn_runs.get((experiment, sample_id))
+        return self._shown_runs.get((experiment, sample_id))
 
     @functools.cached_property
     def shown_fits(self) -> dict[str, float]:
@@ -292,7 +292,6 @@ class ReportInputs:
                 )
 
     def _data_kinds(self) -> set[str]:
-        """Return the kinds of images, such as `scan`, in all predictions, shards and tables."""
         data_kinds: set[str] = {run.data_kind for run in self.predictions}
         if self.samples:
             data_kinds.add(self.samples.data_kind)
@@ -325,7 +324,7 @@ class ReportInputs:
         return names - set(runs.loc[is_control, "experiment"])
 
     @functools.cached_property
-    def _drawn_runs(self) -> dict[tuple[str, str], Predictions]:
+    def _shown_runs(self) -> dict[tuple[str, str], Predictions]:
         """The run with the lowest seed that predicted a sample, by experiment and sample id."""
         runs: dict[tuple[str, str], Predictions] = {}
         for run in sorted(self.predictions, key=lambda run: (run.seed, run.fold)):

@@ -1,4 +1,4 @@
-"""What a reader sees in place of the codes and column names of tables."""
+"""What the report shows in place of the codes and column names of tables."""
 
 from dataclasses import dataclass
 
@@ -175,7 +175,6 @@ class Terms:
         }
 
     def _declared_measure_label(self, name: str) -> str:
-        """Return a measure's label from labels.yaml, or else from `MEASURES` with its unit."""
         if name in LABELS.codes["measure"]:
             return self.fill(LABELS.codes["measure"][name])
         return MEASURES[name].heading(self.length)

@@ -47,7 +47,7 @@ class Axis(NamedTuple):
     @classmethod
     def spanning(cls, measurements: Iterable[Measurement]) -> Self:
         """Return an axis that holds all these values and their intervals."""
-        ends = [end for each in measurements for end in (each.value, each.low, each.high)]
+        ends = [end for ours in measurements for end in (ours.value, ours.low, ours.high)]
         finite_ends = [end for end in ends if math.isfinite(end)]
         span = max(finite_ends) - min(finite_ends)
         padding = (_PADDING * span) or 1.0  # an axis around a single value needs a width too
@@ -88,17 +88,17 @@ def render_page(reproductions: Sequence[Reproduction], context: Sequence[Publish
     )
     # Reproductions that were run come first, and among them those with the most published numbers.
     ordered = sorted(
-        reproductions, key=lambda each: (each.measurements is None, -len(each.paper.figures))
+        reproductions, key=lambda entry: (entry.measurements is None, -len(entry.paper.figures))
     )
-    papers = [each for each in ordered if each.paper.kind == "paper"]
-    verdicts = [verdict for each in papers for verdict in each.verdicts()]
+    papers = [entry for entry in ordered if entry.paper.kind == "paper"]
+    verdicts = [verdict for entry in papers for verdict in entry.verdicts()]
     totals = {
         title: Counter(verdict.status for verdict in verdicts if verdict.figure.kind == kind)
         for kind, title in _KIND_TITLES.items()
     }
     return templates.get_template("page.html.j2").render(
         papers=papers,
-        others=[each for each in ordered if each.paper.kind != "paper"],
+        others=[entry for entry in ordered if entry.paper.kind != "paper"],
         totals=totals,
         statuses=[status for status in get_args(Status) if status != "compared"],
         context=[row for file in context for row in _context_rows(file)],
@@ -116,12 +116,11 @@ def _amount(value: float, unit: Unit) -> str:
 
 def _interval_kinds(measurements: Iterable[Measurement | None]) -> list[str]:
     """Return the distinct descriptions of the measurements' intervals, such as a bootstrap's."""
-    kinds = [each.interval for each in measurements if each and each.interval]
+    kinds = [ours.interval for ours in measurements if ours and ours.interval]
     return list(dict.fromkeys(kinds))
 
 
 def _context_rows(file: PublishedFile) -> list[ContextRow]:
-    """Return the results in a file of published detections or scores; none for other files."""
     if isinstance(file, PublishedDetections):
         data = "detection, LUNA16"
         return [

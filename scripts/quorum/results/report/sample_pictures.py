@@ -155,23 +155,23 @@ def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
 
 
 def _choose_view(
-    inputs: ReportInputs, index: int, drawn: BoolArray, references: Sequence[Mask]
+    inputs: ReportInputs, index: int, labelled: BoolArray, references: Sequence[Mask]
 ) -> View:
-    """Return the planes to show. In a whole scan, they cut a lesion that was missed or invented."""
+    """Return the planes to show. In a whole scan, they cut a missed or false-positive lesion."""
     samples = inputs.require_samples()
     sample_id = str(samples.sample_id[index])
-    is_whole_scan = samples.is_whole and drawn.shape[0] > 1
+    is_whole_scan = samples.is_whole and labelled.shape[0] > 1
     run = None
     if is_whole_scan and inputs.predictions and len(references) <= _MAX_LESION_STRUCTURES:
-        run = inputs.drawn_run(inputs.shown_experiment, sample_id)
+        run = inputs.shown_run(inputs.shown_experiment, sample_id)
     if run is None:
-        return sample_view(samples, index, drawn, references)
-    consensus = Mask.merge(drawn.shape, references).to_array()
+        return sample_view(samples, index, labelled, references)
+    consensus = Mask.merge(labelled.shape, references).to_array()
     predicted = inputs.predicted_masks(run, sample_id).values > 0
     lesions = label_lesions(consensus | predicted, np.array(samples.spacing_zyx_mm))
     wrong = largest_missed(lesions, [consensus], [predicted])
     cut = references if wrong is None else [Mask.of(wrong)]
-    return sample_view(samples, index, drawn | predicted, cut)
+    return sample_view(samples, index, labelled | predicted, cut)
 
 
 def _reference_contours(
@@ -196,10 +196,9 @@ def _reference_contours(
 
 
 def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Contour]:
-    """Return the contour of each experiment that has predicted a sample."""
     contours = []
     for number, experiment in enumerate(inputs.experiments):
-        run = inputs.drawn_run(experiment, sample_id)
+        run = inputs.shown_run(experiment, sample_id)
         if run is None:
             continue
         css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"

@@ -11,13 +11,7 @@ from quorum.core.settings import Settings
 from quorum.core.table_schemas import load_schema, schema_paths
 from quorum.core.tables import csv_text
 from quorum.core.yaml_files import load_yaml
-from quorum.pages.formatting import (
-    MISSING,
-    NO_BREAK_SPACE,
-    Record,
-    format_interval,
-    python_rows,
-)
+from quorum.pages.formatting import MISSING, NO_BREAK_SPACE, Record, format_interval, python_rows
 from quorum.results.report.folders import report_template_folders
 from quorum.results.report.labels import LABELS, LIDC_TERMS, Terms
 

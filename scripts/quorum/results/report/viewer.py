@@ -127,7 +127,7 @@ def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
         yield mask
     reference = _structures_layer("consensus", "consensus", consensus, colors)
     # In the same colours, a model's contours and these couldn't be told apart.
-    run = inputs.drawn_run(inputs.shown_experiment, str(samples.sample_id[index]))
+    run = inputs.shown_run(inputs.shown_experiment, str(samples.sample_id[index]))
     reference["is_shown"] = not (colors and run)
     yield reference
     # Only simulated samples have `latent`: their true mask.
@@ -138,7 +138,7 @@ def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
 def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
     """Yield a sample's mask and probability from each experiment, then its heat maps."""
     for experiment, color in inputs.contour_colors.items():
-        run = inputs.drawn_run(experiment, sample_id)
+        run = inputs.shown_run(experiment, sample_id)
         if run is None:
             continue
         predicted = inputs.predicted_masks(run, sample_id)
@@ -153,7 +153,7 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
     samples = inputs.require_samples()
     size_vox = samples.size_vox[samples.index_of[sample_id]]
     for explanations in inputs.explanations:
-        for label, heat_map in explanations.of_nodule(sample_id, size_vox):
+        for label, heat_map in explanations.of_sample(sample_id, size_vox):
             yield _layer("map", label, _quantize(heat_map))
 
 

@@ -128,13 +128,13 @@ def _seeds(image: _Image) -> _Sections:
     depth_mm, height_mm, width_mm = np.multiply(image.hu.shape, image.spacing_mm)
     front_mm, back_mm = np.multiply(SEARCH.seed_rows, height_mm)
     right_mm, left_mm = np.multiply(SEARCH.seed_columns, width_mm)
-    places = itertools.product(
+    positions = itertools.product(
         np.multiply(SEARCH.seed_heights, depth_mm),
         np.arange(front_mm, back_mm, SEARCH.cell_mm),
         np.arange(right_mm, left_mm, SEARCH.cell_mm),
         SEARCH.seed_radii_mm,
     )
-    seeds = np.array(list(places))
+    seeds = np.array(list(positions))
     num_seeds = len(seeds)
     sections = _Sections(
         center_mm=seeds[:, :3],

@@ -24,7 +24,7 @@ MAX_SLAB_VOXELS = 24_000_000
 
 
 class Candidate(NamedTuple):
-    """A place where a detector sees a nodule."""
+    """A location where a detector sees a nodule."""
 
     center_lps_mm: Point
     probability: float

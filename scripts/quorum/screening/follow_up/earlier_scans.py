@@ -42,7 +42,7 @@ class FollowUp:
         return replace(self, nodules=nodules)
 
 
-def follow_back(
+def compare_with_earlier(
     present: ScanRecord,
     earlier_scans: Sequence[Scan],
     segmenter: RegionSegmenter,

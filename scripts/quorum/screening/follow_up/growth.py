@@ -21,7 +21,7 @@ from quorum.screening.measurements.size import MeasuredNodule, measured
 from quorum.screening.points import Point, rounded_point
 
 NotShown: TypeAlias = Literal["outside the scan", "not registered"]
-"""Why a nodule's place isn't known in a scan."""
+"""Why a nodule's location isn't known in a scan."""
 
 
 GROWTH_MM = 1.5
@@ -29,7 +29,7 @@ GROWTH_MM = 1.5
 
 # ASSUME: a mask that is centred more than 3 mm outside a nodule's radius is of another structure
 # (choice).
-_PLACE_TOLERANCE_MM = 3.0
+_LOCATION_TOLERANCE_MM = 3.0
 # ASSUME: a nodule is new, or gone, if the other scan lacks half of its density above the lung's. It
 # has changed if a fifth is lacking where only one mask is, as edges are blurred (choice).
 _MIN_LACKING_OF_NODULE = 0.5
@@ -50,7 +50,7 @@ class Change:
     """A nodule compared with an earlier scan: columns of the table `scan_findings`."""
 
     in_earlier: Literal["segmented", "absent", "unclear"] | NotShown
-    """What the earlier scan shows at its place. Sizes are known only if it was segmented there."""
+    """What the earlier scan shows at its location. Sizes are known only if it was segmented."""
     interval_days: int | None = None
     """None unless both scans have a date."""
     previous_volume_mm3: float | None = None
@@ -71,7 +71,7 @@ class Change:
 
     @property
     def is_gone(self) -> bool:
-        """Whether the later scan shows only lung at the nodule's place."""
+        """Whether the later scan shows only lung at the nodule's location."""
         return self.compared_volume_mm3 == 0
 
 
@@ -114,8 +114,8 @@ class NoduleComparer:
             slices_mm = max(
                 view.volume.reconstruction.slice_thickness_mm for view in (earlier, later)
             )
-        before = _Sighting(earlier, self.segment(earlier))
-        after = _Sighting(later, self.segment(later))
+        before = _SegmentedView(earlier, self.segment(earlier))
+        after = _SegmentedView(later, self.segment(later))
         if before.nodule is None or after.nodule is None:
             return _appearance(before, after, days)
 
@@ -133,8 +133,11 @@ class NoduleComparer:
 
         # A notable change of the masks counts only if the images' densities differ there too.
         if abs(growth) > limit or abs(diameter_change_mm) > GROWTH_MM:
-            sightings = [_Sighting(earlier, mask_before), _Sighting(later, mask_after)]
-            smaller, larger = sightings if growth > 0 else reversed(sightings)
+            segmented_views = [
+                _SegmentedView(earlier, mask_before),
+                _SegmentedView(later, mask_after),
+            ]
+            smaller, larger = segmented_views if growth > 0 else reversed(segmented_views)
             if _lacking_share(larger, smaller) < _MIN_LACKING_OF_RIM:
                 return Change("unclear", days)
         return Change(
@@ -187,9 +190,9 @@ class NoduleComparer:
         nodule = measured(masks[0], scan)
         measurements = nodule.measurements
         distance_mm = math.dist(measurements.center_lps_mm, view.center_lps_mm)
-        is_at_place = distance_mm < self.long_axis_mm / 2 + _PLACE_TOLERANCE_MM
+        is_at_location = distance_mm < self.long_axis_mm / 2 + _LOCATION_TOLERANCE_MM
         is_visible = measurements.mean_hu >= view.lung_hu + _MIN_CONTRAST_HU
-        return nodule if nodule.is_whole_nodule and is_at_place and is_visible else None
+        return nodule if nodule.is_whole_nodule and is_at_location and is_visible else None
 
 
 def doubling_time_days(growth: float, days: float) -> float:
@@ -201,7 +204,7 @@ def doubling_time_days(growth: float, days: float) -> float:
 
 
 @dataclass(frozen=True)
-class _Sighting:
+class _SegmentedView:
     """A view, and what was segmented in it."""
 
     view: View
@@ -219,7 +222,7 @@ class _Sighting:
         return self.view.image_on(grid) - self.view.lung_hu
 
 
-def _appearance(before: _Sighting, after: _Sighting, days: int | None) -> Change:
+def _appearance(before: _SegmentedView, after: _SegmentedView, days: int | None) -> Change:
     """Return the change of a nodule that was segmented in at most one of two scans.
 
     It is new ("absent" earlier) or gone (a growth of -1) only if the other scan really lacks its
@@ -240,7 +243,7 @@ def _volumes_mm3(before: MeasuredNodule, after: MeasuredNodule) -> tuple[float, 
     return before.measurements.volume_mm3, after.measurements.volume_mm3
 
 
-def _lacking_share(larger: _Sighting, smaller: _Sighting) -> float:
+def _lacking_share(larger: _SegmentedView, smaller: _SegmentedView) -> float:
     """Return the share of the larger nodule's extra tissue that the other image really lacks.
 
     The rim is the voxels in the mask of `larger` but not in that of `smaller`. In it, each image's
@@ -248,7 +251,7 @@ def _lacking_share(larger: _Sighting, smaller: _Sighting) -> float:
     shows only lung there.
     """
     assert larger.nodule is not None
-    side_mm = 2 * larger.nodule.measurements.long_axis_mm + 2 * _PLACE_TOLERANCE_MM
+    side_mm = 2 * larger.nodule.measurements.long_axis_mm + 2 * _LOCATION_TOLERANCE_MM
     shape = (_DENSITY_GRID_VOX,) * 3
     larger_grid = larger.view.grid(shape, side_mm / _DENSITY_GRID_VOX)
     smaller_grid = smaller.view.grid(shape, side_mm / _DENSITY_GRID_VOX)

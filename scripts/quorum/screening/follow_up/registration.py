@@ -1,7 +1,7 @@
-"""Find the places of one chest CT in another, and tell whether both show the same lungs.
+"""Find the locations of one chest CT in another, and tell whether both show the same lungs.
 
 Three steps each refine the one before: the shift at which the scans agree best, even if one shows
-only a part; a smooth deformation; and around each place that is asked for, another small shift.
+only a part; a smooth deformation; and around each location that is asked for, another small shift.
 """
 
 import itertools
@@ -23,11 +23,11 @@ from quorum.screening.lungs.extent import SPACING_MM
 from quorum.screening.points import Point, rounded_point
 
 # ASSUME: two scans show the same lungs if the pattern of their vessels correlates by at least 0.6
-# at most places (chosen by measuring: 0.19 to 0.47 in five pairs of people,
+# at most locations (chosen by measuring: 0.19 to 0.47 in five pairs of people,
 # and 0.83 to 0.93 in six simulated scans of the same person).
 MIN_VESSEL_CORRELATION = 0.6
-# ASSUME: a place is found if its surroundings correlate by at least 0.5 (choice).
-MIN_PLACE_CORRELATION = 0.5
+# ASSUME: a location is found if its surroundings correlate by at least 0.5 (choice).
+MIN_LOCATION_CORRELATION = 0.5
 
 # From lung to soft tissue.
 _LOWEST_HU = -1000
@@ -42,12 +42,12 @@ _SMOOTHING_VOX = 1.5
 _SURROUNDINGS_MM = 20.0
 """How far around a nodule or a point the images are compared."""
 _SEARCH_VOX = 4
-"""How far a place may be from where the deformation puts it."""
-_NUM_VESSEL_PLACES = 40
-_MIN_VESSEL_PLACES = 3
-_MAX_TRIED_PLACES = 1000
+"""How far a location may be from where the deformation puts it."""
+_NUM_VESSEL_LOCATIONS = 40
+_MIN_VESSEL_LOCATIONS = 3
+_MAX_TRIED_LOCATIONS = 1000
 _MIN_PATTERNED_SHARE = 0.5
-"""Lungs with vessels at fewer of the places can't identify anyone."""
+"""Lungs with vessels at fewer of the locations can't identify anyone."""
 _MIN_PATTERN_VOXELS = 500
 _MIN_PATTERN_HU = 20.0
 """The standard deviation of a patch that shows more than noise."""
@@ -66,10 +66,10 @@ class Match(NamedTuple):
 
 
 class Registration:
-    """The map from places in one scan to the same anatomy in another.
+    """The map from locations in one scan to the same anatomy in another.
 
     Args:
-        source: The scan whose places are asked for.
+        source: The scan whose locations are asked for.
         target: The scan in which they are looked for.
     """
 
@@ -86,12 +86,12 @@ class Registration:
         return rounded_point(np.array(self._transform.TransformPoint(point)))
 
     def locate(self, center_lps_mm: Point, radius_mm: float) -> Point | None:
-        """Return where a nodule's place is in the target; None if its surroundings aren't found.
+        """Return where a nodule's location is in the target; None if its surroundings aren't found.
 
         The nodule itself isn't compared, because it may have changed. If its surroundings have no
         pattern to look for, the deformation's estimate is returned.
         """
-        # If the scans may be of two people, the vessels around this place must match too. The
+        # If the scans may be of two people, the vessels around this location must match too. The
         # search below could succeed on the chest wall alone, which is alike in all people.
         if self.shows_other_lungs:
             vessel_correlation = self._vessel_correlation_at(center_lps_mm)
@@ -104,20 +104,20 @@ class Registration:
         if not _has_pattern(template):
             return self.estimate(center_lps_mm)
         shift_mm, correlation = self._search(template, grid)
-        if correlation < MIN_PLACE_CORRELATION:
+        if correlation < MIN_LOCATION_CORRELATION:
             return None
         return self.estimate(np.add(center_lps_mm, shift_mm))
 
     @cached_property
     def vessel_correlation(self) -> float | None:
-        """The median correlation of the vessels, over places in the lungs that both scans show.
+        """The median correlation of the vessels, over locations in the lungs that both scans show.
 
         It is None if the lungs show no pattern, or the scans share too little of them.
         """
         points = self._shared_lung_points()
         correlations = [self._vessel_correlation_at(point) for point in points]
         known = [correlation for correlation in correlations if correlation is not None]
-        if len(known) < max(_MIN_VESSEL_PLACES, _MIN_PATTERNED_SHARE * len(points)):
+        if len(known) < max(_MIN_VESSEL_LOCATIONS, _MIN_PATTERNED_SHARE * len(points)):
             return None
         return float(np.median(known))
 
@@ -136,9 +136,9 @@ class Registration:
     def _shared_lung_points(self) -> list[FloatArray]:
         """Return some points (x, y, z) in the source's inner lungs that the target shows too."""
         voxels = np.argwhere(sitk.GetArrayViewFromImage(self._inner_lungs))
-        tried_voxels = np.random.default_rng(0).permutation(voxels)[:_MAX_TRIED_PLACES]
+        tried_voxels = np.random.default_rng(0).permutation(voxels)[:_MAX_TRIED_LOCATIONS]
         points = map(self._lungs.geometry.index_to_lps, tried_voxels)
-        return list(itertools.islice(filter(self._is_shared, points), _NUM_VESSEL_PLACES))
+        return list(itertools.islice(filter(self._is_shared, points), _NUM_VESSEL_LOCATIONS))
 
     def _vessel_correlation_at(self, point_lps_mm: ArrayLike) -> float | None:
         """Return how well the vessels around a point match; None if the source shows none."""
@@ -151,7 +151,7 @@ class Registration:
         return correlation
 
     def _is_shared(self, point_lps_mm: FloatArray) -> bool:
-        """Return whether the target has data at the estimated place of a point of the source."""
+        """Return whether the target has data at the estimated location of a point of the source."""
         voxel = self._target.TransformPhysicalPointToIndex(self.estimate(point_lps_mm))
         is_inside = all(
             0 <= index < size for index, size in zip(voxel, self._target.GetSize(), strict=True)

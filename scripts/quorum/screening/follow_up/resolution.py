@@ -32,7 +32,7 @@ _COARSE_MM = 3.0
 
 @dataclass(frozen=True)
 class View:
-    """A nodule's place in one scan, and the image around it."""
+    """A nodule's location in one scan, and the image around it."""
 
     center_lps_mm: Point
     volume: Volume
@@ -40,7 +40,7 @@ class View:
 
     @property
     def lung_hu(self) -> float:
-        """The density of the lung around the place: a low percentile of the image.
+        """The density of the lung around the location: a low percentile of the image.
 
         It is at most `_MAX_LUNG_HU`, in case the image shows hardly any lung.
         """
@@ -49,7 +49,7 @@ class View:
         return min(float(low_hu), _MAX_LUNG_HU)
 
     def grid(self, shape: tuple[int, int, int], spacing_mm: float) -> Geometry:
-        """Return a grid of cubic voxels around the place."""
+        """Return a grid of cubic voxels around the location."""
         return cube_geometry(
             self.volume.geometry, self.center_lps_mm, shape=shape, spacing_mm=spacing_mm
         )

@@ -14,7 +14,7 @@ from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.size import Measurements
 from quorum.screening.points import Point
 
-# ASSUME: findings of two dates are one nodule if their places are less than half the longer axis
+# ASSUME: findings of two dates are one nodule if their locations are less than half the longer axis
 # apart, or less than 5 mm (choice).
 _MIN_MATCH_DISTANCE_MM = 5.0
 
@@ -25,14 +25,14 @@ class Observation:
 
     examination: Examination
     not_shown: NotShown | None = None
-    """Why its place isn't known in this scan. Then nothing else is."""
+    """Why its location isn't known in this scan. Then nothing else is."""
     view: View | None = field(default=None, repr=False)
     finding: RecordedFinding | None = None
     """None if this scan's reading doesn't list it."""
     measurements: Measurements | None = None
     """At this scan's own resolution; None if it couldn't be segmented."""
     change: Change | None = None
-    """Since the latest earlier scan that shows its place; None in the first scan."""
+    """Since the latest earlier scan that shows its location; None in the first scan."""
     change_since_first: Change | None = None
     """Since the first scan in which it was segmented, if that is an even earlier one."""
 
@@ -75,7 +75,7 @@ class PatientScans:
         self._registrations: dict[tuple[ScanRecord, ScanRecord], Registration] = {}
 
     def registration(self, source: ScanRecord, target: ScanRecord) -> Registration:
-        """Return the map from one scan's places to another's. It is computed only once."""
+        """Return the map from one scan's locations to another's. It is computed only once."""
         if (source, target) not in self._registrations:
             self._registrations[source, target] = Registration(source, target)
         return self._registrations[source, target]
@@ -97,11 +97,11 @@ class PatientScans:
             return "not registered"
         registration = self.registration(source, target)
         radius_mm = nodule.long_axis_mm / 2
-        place = registration.locate(nodule.center_lps_mm, radius_mm)
-        # If the place wasn't found, its estimate still tells whether the scan reaches that far.
-        if not target.shows(place or registration.estimate(nodule.center_lps_mm), radius_mm):
+        location = registration.locate(nodule.center_lps_mm, radius_mm)
+        # If the location wasn't found, its estimate still tells whether the scan reaches that far.
+        if not target.shows(location or registration.estimate(nodule.center_lps_mm), radius_mm):
             return "outside the scan"
-        return place or "not registered"
+        return location or "not registered"
 
 
 def follow_patient(
@@ -132,7 +132,7 @@ def in_known_order(records: Sequence[ScanRecord]) -> list[ScanRecord]:
 
 
 def follow_nodules(scans: PatientScans, segmenter: RegionSegmenter) -> list[FollowedNodule]:
-    """Return every nodule that any scan lists, measured in all scans that show its place.
+    """Return every nodule that any scan lists, measured in all scans that show its location.
 
     The scans are taken from the latest backwards. Each finding that belongs to no nodule yet starts
     a new one, and is looked for in all other scans. A finding that is met there joins that nodule.
@@ -153,8 +153,8 @@ def follow_nodules(scans: PatientScans, segmenter: RegionSegmenter) -> list[Foll
                 if target is source:
                     observations.append(_listed(source, finding, comparer))
                     continue
-                place = scans.locate(finding.measurements, source, target)
-                observation = _observe(target, place, unmatched[target], comparer)
+                location = scans.locate(finding.measurements, source, target)
+                observation = _observe(target, location, unmatched[target], comparer)
                 if observation.finding:
                     unmatched[target].remove(observation.finding)
                 observations.append(observation)
@@ -177,13 +177,13 @@ def _header_differences(first: Examination, second: Examination) -> list[str]:
     }
     return [
         f"their {label} differ"
-        for label, (one, other) in pairs.items()
-        if one and other and one != other
+        for label, (value, other) in pairs.items()
+        if value and other and value != other
     ]
 
 
-def _view(record: ScanRecord, place_lps_mm: Point, long_axis_mm: float) -> View:
-    return View(place_lps_mm, record.cube_around(place_lps_mm, long_axis_mm), record.lungs)
+def _view(record: ScanRecord, location_lps_mm: Point, long_axis_mm: float) -> View:
+    return View(location_lps_mm, record.cube_around(location_lps_mm, long_axis_mm), record.lungs)
 
 
 def _listed(record: ScanRecord, finding: RecordedFinding, comparer: NoduleComparer) -> Observation:
@@ -198,24 +198,24 @@ def _listed(record: ScanRecord, finding: RecordedFinding, comparer: NoduleCompar
 
 def _observe(
     record: ScanRecord,
-    place: Point | NotShown,
+    location: Point | NotShown,
     candidates: Sequence[RecordedFinding],
     comparer: NoduleComparer,
 ) -> Observation:
-    """Return what a scan shows at a place: one of its findings, or what is segmented there now.
+    """Return what a scan shows at a location: one of its findings, or what is segmented there now.
 
-    `place` is a point, or the reason why the scan doesn't show it. `candidates` are the scan's
+    `location` is a point, or the reason why the scan doesn't show it. `candidates` are the scan's
     findings that belong to no nodule yet.
     """
-    if isinstance(place, str):
-        return Observation(examination=record.examination, not_shown=place)
-    finding = _finding_at(place, candidates, comparer.long_axis_mm)
+    if isinstance(location, str):
+        return Observation(examination=record.examination, not_shown=location)
+    finding = _finding_at(location, candidates, comparer.long_axis_mm)
     if finding:
         long_axis_mm = max(comparer.long_axis_mm, finding.measurements.long_axis_mm)
-        view = _view(record, place, long_axis_mm)
+        view = _view(record, location, long_axis_mm)
         measurements: Measurements | None = finding.measurements
     else:
-        view = _view(record, place, comparer.long_axis_mm)
+        view = _view(record, location, comparer.long_axis_mm)
         nodule = comparer.segment(view)
         measurements = nodule.measurements if nodule else None
     return Observation(
@@ -224,12 +224,12 @@ def _observe(
 
 
 def _finding_at(
-    place_lps_mm: Point, findings: Sequence[RecordedFinding], long_axis_mm: float
+    location_lps_mm: Point, findings: Sequence[RecordedFinding], long_axis_mm: float
 ) -> RecordedFinding | None:
     """Return the nearest finding, if it is near enough to be the nodule of this long axis."""
 
     def distance_mm(finding: RecordedFinding) -> float:
-        return math.dist(finding.measurements.center_lps_mm, place_lps_mm)
+        return math.dist(finding.measurements.center_lps_mm, location_lps_mm)
 
     nearest = min(findings, key=distance_mm, default=None)
     if nearest is None:
@@ -257,7 +257,7 @@ def _with_changes(
 def _change_since_latest(
     earlier: Sequence[Observation], present: Observation, comparer: NoduleComparer
 ) -> Change | None:
-    """Return the change since the latest scan that shows the place; None for the first scan.
+    """Return the change since the latest scan that shows the location; None for the first scan.
 
     If no earlier scan shows it, the change says why the latest one doesn't.
     """

@@ -113,8 +113,10 @@ def _assess(nodule: Facts, history: Sequence[Interval]) -> _Assessment:
 
 def _cases_of_change(nodule: Facts, before: Facts, history: Sequence[Interval]) -> Iterator[_Case]:
     """Yield each way in which a nodule isn't stable. `before` has its size at the previous scan."""
-    whole = [_Increase(each.days or 0, each.diameter_change_mm) for each in history]
-    solid = [_Increase(each.days or 0, each.solid_diameter_change_mm) for each in history]
+    whole = [_Increase(interval.days or 0, interval.diameter_change_mm) for interval in history]
+    solid = [
+        _Increase(interval.days or 0, interval.solid_diameter_change_mm) for interval in history
+    ]
 
     if nodule.texture == "part-solid":
         yield from _cases_of_growth(nodule, solid)

@@ -13,7 +13,7 @@ UNSEGMENTED_CATEGORY = "4"
 INDETERMINATE_CATEGORY = "4B"
 
 
-def in_order_of_concern(
+def sort_by_severity(
     lesions: Sequence[Lesion], advice: Mapping[int, Mapping[str, Recommendation]]
 ) -> list[Lesion]:
     """Return the lesions sorted, given the guidelines' `advice` by their present ranks.
@@ -24,11 +24,11 @@ def in_order_of_concern(
     # Only detected lesions have a probability; a user's clicks and boxes have None.
     users_own = [lesion for lesion in lesions if lesion.probability is None]
     detected = [lesion for lesion in lesions if lesion.probability is not None]
-    detected.sort(key=lambda lesion: _concern(lesion, advice[lesion.rank]), reverse=True)
+    detected.sort(key=lambda lesion: _severity_key(lesion, advice[lesion.rank]), reverse=True)
     return users_own + detected
 
 
-def _concern(lesion: Lesion, advice: Mapping[str, Recommendation]) -> tuple[str, float, float]:
+def _severity_key(lesion: Lesion, advice: Mapping[str, Recommendation]) -> tuple[str, float, float]:
     """Return a lesion's sort key: highest possible Lung-RADS category, diameter, probability."""
     probability = lesion.probability or 0.0
     if lesion.segmentation is None:

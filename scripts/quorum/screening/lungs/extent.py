@@ -149,7 +149,7 @@ def _doubts(mask: BoolArray, middle: int) -> list[str]:
     if smaller_share < MIN_SIDE_SHARE:
         doubts.append(
             f"Little or no aerated lung was found on the {side}: it may be removed, collapsed, or "
-            "filled by fluid or tumour. What holds no air wasn’t searched."
+            "filled by fluid or tumour. Only aerated lung was searched."
         )
     elif smaller_share < MIN_BALANCED_SHARE:
         doubts.append(

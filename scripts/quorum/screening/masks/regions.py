@@ -47,7 +47,7 @@ class Region:
         return rounded_point(self.geometry.index_to_lps(self.point_zyx_vox))
 
 
-def users_regions(
+def requested_regions(
     scan: Scan,
     model: ChestMetadata,
     points: Sequence[Point],

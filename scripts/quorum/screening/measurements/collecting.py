@@ -61,7 +61,9 @@ class LesionCollector:
         is_from_user = region.probability is None  # only a network's candidate has one
         if is_from_user:
             self.segmented.append(SegmentedRegion(prediction, region.click_lps_mm, len(nodules)))
-            self.lesions += [self._lesion(region, each.center_lps_mm, each) for each in nodules]
+            self.lesions += [
+                self._lesion(region, nodule.center_lps_mm, nodule) for nodule in nodules
+            ]
         else:
             self._add_candidate(region, prediction, nodules)
 
@@ -76,7 +78,7 @@ class LesionCollector:
     def _add_candidate(
         self, region: Region, prediction: RegionPrediction, nodules: list[MeasuredNodule]
     ) -> None:
-        """Add a candidate's lesion. Without a whole nodule, it has only its place.
+        """Add a candidate's lesion. Without a whole nodule, it has only its location.
 
         A mass keeps its own, coarser mask, unless the nodule at its centre has about its volume.
         """

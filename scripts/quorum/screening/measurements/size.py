@@ -25,7 +25,7 @@ MAX_MULTIPLANAR_SLICES_MM = 2.0
 
 @dataclass(frozen=True)
 class Measurements:
-    """A nodule's place, size and density: columns of the table `scan_findings`."""
+    """A nodule's location, size and density: columns of the table `scan_findings`."""
 
     center_lps_mm: Point
     """Its centroid."""

@@ -35,7 +35,7 @@ class Models:
         return [network for network in networks if network]
 
     def for_clicks(self) -> "Models":
-        """Return only the networks that look at one place, and not those that search the lungs."""
+        """Return only the networks that look at one location, not those that search the lungs."""
         return Models(self.segmentation, self.rating)
 
     def check_data_kind(self, data_kind: str) -> None:
@@ -72,8 +72,8 @@ def load_models(folder: str | Path | None = None, threads: int = 0) -> Models:
     detection = load(DetectionMetadata, own_folder)
     masses = load(MassMetadata, own_folder)
 
-    own = [network for network in (segmentation, rating, detection, masses) if network]
-    if any(not label_of(network.metadata.data_kind).is_simulated for network in own):
+    loaded = [network for network in (segmentation, rating, detection, masses) if network]
+    if any(not label_of(network.metadata.data_kind).is_simulated for network in loaded):
         segmentation = segmentation or load(SegmentationMetadata, PRETRAINED)
         rating = rating or load(RatingMetadata, PRETRAINED)
         detection = detection or load(DetectionMetadata, PRETRAINED)

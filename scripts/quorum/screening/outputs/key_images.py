@@ -157,7 +157,7 @@ def _pixel_at(point_lps_mm: ArrayLike, grid: Geometry, plane: Plane) -> tuple[fl
 
 def _plane_grid(scan: Scan, center_lps_mm: ArrayLike, side_mm: float, plane: Plane) -> Geometry:
     """Return a panel's pixels as a grid that is one voxel thick."""
-    shape = [1 if each == plane else PANEL_PX for each in PLANES]
+    shape = [1 if axis == plane else PANEL_PX for axis in PLANES]
     return cube_geometry(scan.geometry, center_lps_mm, shape=shape, spacing_mm=side_mm / PANEL_PX)
 
 

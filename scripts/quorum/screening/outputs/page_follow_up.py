@@ -72,7 +72,7 @@ def _caption(record: ScanRecord, follow_up: FollowUp) -> str:
 
 
 def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
-    """Return a grid of points over the present lungs, each with its place in the previous scan."""
+    """Return a grid of points over the present lungs, and their locations in the previous scan."""
     *_, earlier, present = follow_up.scans.records
     registration = follow_up.scans.registration(present, earlier)
     grid = present.overview.geometry
@@ -83,7 +83,7 @@ def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
 
 
 def _nodule_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
-    """Return each nodule's place in the present scan and in the one before, if that shows it."""
+    """Return each nodule's location in the present scan and in the one before, if that shows it."""
     last_two = [nodule.observations[-2:] for nodule in follow_up.nodules.values()]
     return [
         (present.view.center_lps_mm, earlier.view.center_lps_mm)

@@ -65,7 +65,7 @@ def input_constants() -> dict[str, object]:
             "sizeUnknown": ct_volumes.SIZE_UNKNOWN,
             "sideUnknown": ct_volumes.SIDE_UNKNOWN,
             "formsDisagree": ct_volumes.FORMS_DISAGREE,
-            "turnedAround": anatomy.TURNED_AROUND,
+            "spineInFront": anatomy.SPINE_IN_FRONT,
         },
         "FORM_TOLERANCE_MM": ct_volumes.FORM_TOLERANCE_MM,
         "FINE_STEP_QUANTILE": regular_volume.FINE_STEP_QUANTILE,

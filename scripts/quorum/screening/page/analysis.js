@@ -11,7 +11,7 @@ import { cropVolume, roundPoint, subgrid } from "./geometry.js";
 import { segmentLungs, sideOf } from "./lungs.js";
 import { findMasses } from "./masses.js";
 import { measureDensity, measureSize } from "./measurements.js";
-import { inOrderOfConcern } from "./ordering.js";
+import { sortBySeverity } from "./ordering.js";
 import { predictRatings } from "./ratings.js";
 import { resampleMask } from "./resampling.js";
 import { NoduleSegmenter } from "./segmentation.js";
@@ -55,7 +55,7 @@ export class NoduleAnalysis {
       reportProgress,
     );
     const findings = detections.map((detection) => this.#describeDetection(detection));
-    return inOrderOfConcern(await Promise.all(findings));
+    return sortBySeverity(await Promise.all(findings));
   }
 
   /**

@@ -115,7 +115,7 @@ export const MAX_THIN_MM: number;
 export const FINEST_USEFUL_MM: number;
 /** Why left and right may be exchanged, a sentence each. */
 export const GEOMETRY_DOUBTS: Record<
-  "sizeUnknown" | "sideUnknown" | "formsDisagree" | "turnedAround",
+  "sizeUnknown" | "sideUnknown" | "formsDisagree" | "spineInFront",
   string
 >;
 export const FORM_TOLERANCE_MM: number;

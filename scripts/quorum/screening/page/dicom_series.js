@@ -88,7 +88,7 @@ export function referenceHeader({ attributes, frameIndex, positionLpsMm }) {
 function remarksOnCtSlices({ slices, isAxial, thicknessMm, spacingMm }) {
   const remarks = [];
   if (slices.some(({ intercept }) => Number.isNaN(intercept))) {
-    remarks.push("it has no RescaleIntercept, so its values were taken for HU");
+    remarks.push("it has no RescaleIntercept, so its values were treated as HU");
   }
   if (slices.some(({ attributes }) => attributes.text("LossyImageCompression") === "01")) {
     remarks.push("its compression was lossy, which can hide faint nodules");

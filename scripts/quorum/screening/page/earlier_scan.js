@@ -7,7 +7,7 @@ import { sum } from "./numbers.js";
 import { connectRuler } from "./ruler.js";
 import { Viewer } from "./viewer.js";
 
-/** @typedef {{present: Lps, earlier: Lps}} Landmark One place in both scans. */
+/** @typedef {{present: Lps, earlier: Lps}} Landmark One location in both scans. */
 
 /** A landmark's weight falls with this power of its distance, so that the nearest prevail. */
 const DISTANCE_POWER = 4;

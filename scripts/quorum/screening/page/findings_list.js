@@ -124,7 +124,7 @@ export function renderDetails(row) {
   };
 
   if (row.center_lps_mm) {
-    add("Place", `${row.center_lps_mm.map((mm) => formatNumber(mm, 1)).join(", ")} mm (LPS)`);
+    add("Location", `${row.center_lps_mm.map((mm) => formatNumber(mm, 1)).join(", ")} mm (LPS)`);
   }
   if (row.is_segmented) {
     const axes = `${formatNumber(row.long_axis_mm, 1)} × ${formatNumber(row.short_axis_mm, 1)}`;

@@ -119,7 +119,7 @@ function doubtsAboutLungs(lungs, midline) {
   if (smallerFraction < MIN_SIDE_FRACTION) {
     doubts.push(
       `Little or no aerated lung was found on the ${side}: it may be removed, collapsed, or ` +
-        "filled by fluid or tumour. What holds no air wasn’t searched.",
+        "filled by fluid or tumour. Only aerated lung was searched.",
     );
   } else if (smallerFraction < MIN_BALANCED_SIDE_FRACTION) {
     doubts.push(

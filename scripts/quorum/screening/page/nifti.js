@@ -123,7 +123,7 @@ export function readNifti(file) {
   const [numDimensions, ...dimensions] = header.values("dim", 1 + MAX_DIMENSIONS);
   const lengths = dimensions.map((length, axis) => (axis < numDimensions ? length : 1));
   const type = DATATYPES[header.value("datatype")];
-  if (!type) throw new Error("its values aren't HU, but those of a mask or a windowed picture");
+  if (!type) throw new Error("its values aren't HU, but those of a mask or a windowed image");
 
   const { affine, doubt } = chooseAffine(header);
   const mmPerUnit = MM_PER_UNIT[header.value("xyzt_units") & SPACE_UNIT_BITS] ?? 1;

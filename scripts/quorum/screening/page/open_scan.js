@@ -242,7 +242,7 @@ function checkChestVolume(volume, headerDoubt) {
   const chest = new RoughChest(volume);
   const doubts = [];
   if (headerDoubt) doubts.push(headerDoubt);
-  else if (chest.hasSpineInFront()) doubts.push(GEOMETRY_DOUBTS.turnedAround);
+  else if (chest.hasSpineInFront()) doubts.push(GEOMETRY_DOUBTS.spineInFront);
   if (chest.hasImpossibleShape()) doubts.push(SHAPE_IN_DOUBT);
   return doubts;
 }

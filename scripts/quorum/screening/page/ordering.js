@@ -8,7 +8,7 @@ import { lungRadsCategory } from "./guidelines.js";
  * diameter, then of their probability.
  * @param {Finding[]} findings
  */
-export function inOrderOfConcern(findings) {
+export function sortBySeverity(findings) {
   /** @param {Columns} columns */
   function categoryOf(columns) {
     if (!columns.is_segmented) return UNSEGMENTED_CATEGORY;

@@ -71,7 +71,7 @@ function checkVoxelSize(grid) {
   if (isVoxelPossible && widthMm <= MAX_WIDTH_MM && lengthMm <= MAX_LENGTH_MM) return;
   const sides = grid.spacingMm.toReversed().map((mm) => Number(mm.toPrecision(3)));
   throw new Error(
-    `its geometry can't be true: voxels of ${sides.join(" x ")} mm, perhaps in another unit`,
+    `its geometry is impossible: voxels of ${sides.join(" x ")} mm, perhaps in another unit`,
   );
 }
 

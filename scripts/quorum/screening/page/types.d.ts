@@ -48,7 +48,7 @@ export interface BoxMask extends Box {
   data: Uint8Array;
 }
 
-/** A place where the detector suspects a nodule. */
+/** A location where the detector suspects a nodule. */
 export interface Candidate {
   centerLpsMm: Lps;
   probability: number;

@@ -89,16 +89,16 @@ export function isIdentity(affine) {
  */
 export function checkVolumeFile({ shape, affine, type, slope }, isHu) {
   if (isHu && type.BYTES_PER_ELEMENT === 1 && slope === 1) {
-    throw new Error("its values aren't HU, but those of a mask or a windowed picture");
+    throw new Error("its values aren't HU, but those of a mask or a windowed image");
   }
   if (Math.min(...shape) < 2) throw new Error("it is a single slice");
   const [columnStep, rowStep, sliceStep] = affine;
   const signedVolumeMm3 = dot(cross(columnStep, rowStep), sliceStep);
   if (!affine.flat().every(Number.isFinite) || signedVolumeMm3 === 0) {
-    throw new Error("its geometry can't be true: its voxels have no size");
+    throw new Error("its geometry is impossible: its voxels have no size");
   }
   if (Math.abs(dot(normalized(columnStep), normalized(rowStep))) > ORTHONORMAL_TOLERANCE) {
-    throw new Error("its geometry can't be true: rows and columns are at an angle");
+    throw new Error("its geometry is impossible: rows and columns are at an angle");
   }
 }
 

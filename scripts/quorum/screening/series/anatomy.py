@@ -36,7 +36,7 @@ SPINE_RANGE = (0.33, 0.8)
 """Where the spine is behind the middle of the lungs, in halves of their depth."""
 
 SHAPE_IN_DOUBT = "Sizes are in doubt: no lungs have this shape, so the spacing may be wrong."
-TURNED_AROUND = (
+SPINE_IN_FRONT = (
     "The side is unknown: the spine seems to be in front, so the file's directions may be wrong."
 )
 

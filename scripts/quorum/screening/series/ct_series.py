@@ -61,7 +61,7 @@ def _remarks_on_slices(selection: SliceSelection) -> list[str]:
     """Return a phrase for each property of the slices that makes measurements less reliable."""
     remarks = []
     if any(math.isnan(header.intercept) for header in selection.slices):
-        remarks.append("it has no RescaleIntercept, so its values were taken for HU")
+        remarks.append("it has no RescaleIntercept, so its values were treated as HU")
     if any(header.is_lossy for header in selection.slices):
         remarks.append("its compression was lossy, which can hide faint nodules")
     if not selection.is_axial:

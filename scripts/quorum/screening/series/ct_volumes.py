@@ -81,10 +81,10 @@ def read_ct_header(path: Path) -> VolumeHeader:
         raise BadFile("no volume", "it is a single slice")
     steps_mm = header.affine[:, :3]
     if not np.isfinite(header.affine).all() or np.linalg.det(steps_mm) == 0:
-        raise BadFile("no spacing", "its geometry can't be true: its voxels have no size")
+        raise BadFile("no spacing", "its geometry is impossible: its voxels have no size")
     right, down, _ = (steps_mm / np.linalg.norm(steps_mm, axis=0)).T
     if abs(right @ down) > ORTHONORMAL_TOLERANCE:
-        raise BadFile("sheared", "its geometry can't be true: rows and columns are at an angle")
+        raise BadFile("sheared", "its geometry is impossible: rows and columns are at an angle")
     return header
 
 
@@ -205,4 +205,4 @@ def _is_sheared(steps: FloatArray) -> bool:
 
 
 def _no_hu() -> BadFile:
-    return BadFile("no HU", "its values aren't HU, but those of a mask or a windowed picture")
+    return BadFile("no HU", "its values aren't HU, but those of a mask or a windowed image")

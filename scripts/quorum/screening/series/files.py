@@ -33,7 +33,7 @@ def images_in(source: Path, name: str) -> list[SliceHeader]:
     with unreadable():
         # For a file in an archive, that is the archive.
         status = next(
-            each for each in itertools.chain([path], path.parents) if each.exists()
+            ancestor for ancestor in itertools.chain([path], path.parents) if ancestor.exists()
         ).stat()
     return _read_version(source.resolve(), name, status.st_size, status.st_ctime_ns)
 

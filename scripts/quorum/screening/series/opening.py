@@ -17,7 +17,7 @@ from quorum.images.local_files import DAMAGE_REASONS
 from quorum.images.regular_volume import RegularVolume, regular_volume
 from quorum.images.scans import Raster, Scan
 from quorum.images.volume_files import is_volume
-from quorum.screening.series.anatomy import SHAPE_IN_DOUBT, TURNED_AROUND, RoughChest
+from quorum.screening.series.anatomy import SHAPE_IN_DOUBT, SPINE_IN_FRONT, RoughChest
 from quorum.screening.series.choice import lacks_lungs
 from quorum.screening.series.ct_series import (
     read_dicom_stack,
@@ -115,7 +115,7 @@ def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
 
     chest = RoughChest(volume.hu, volume.geometry)
     # A patient's position may have been entered wrongly at the scanner.
-    side_doubt = TURNED_AROUND if chest.has_spine_in_front() else None
+    side_doubt = SPINE_IN_FRONT if chest.has_spine_in_front() else None
     shape_doubt = SHAPE_IN_DOUBT if chest.has_impossible_shape() else None
     first = selection.slices[0]
     rows = pd.DataFrame(map(vars, selection.slices)).assign(
@@ -153,7 +153,7 @@ def _open_volume(file: LocatedFile, name: str) -> Scan:
     _check_plausible(volume)
 
     chest = RoughChest(volume.hu, volume.geometry)
-    side_doubt = header.doubt or (TURNED_AROUND if chest.has_spine_in_front() else None)
+    side_doubt = header.doubt or (SPINE_IN_FRONT if chest.has_spine_in_front() else None)
     shape_doubt = SHAPE_IN_DOUBT if chest.has_impossible_shape() else None
     names = {"series_uid": name, "images_uid": path.name, "path": str(path)}
     return Scan(

@@ -37,7 +37,7 @@ def check_voxel_size(geometry: Geometry) -> None:
     is_voxel_possible = all(smallest_mm <= side <= largest_mm for side in geometry.spacing_mm)
     _, width_mm, length_mm = _sorted_extents_mm(geometry)
     if not is_voxel_possible or width_mm > MAX_WIDTH_MM or length_mm > MAX_LENGTH_MM:
-        detail = f"its geometry can't be true: voxels of {voxel} mm, perhaps in another unit"
+        detail = f"its geometry is impossible: voxels of {voxel} mm, perhaps in another unit"
         raise BadFile("impossible geometry", detail)
 
 

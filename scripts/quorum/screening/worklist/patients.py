@@ -94,7 +94,7 @@ class TimelineRow:
         """Whether this row can be trusted to describe the nodule.
 
         That is so if this scan lists the nodule, shows that it is gone, or was compared with an
-        earlier mask of it. Otherwise, what was segmented at its place may be a fragment, or a
+        earlier mask of it. Otherwise, what was segmented at its location may be a fragment, or a
         vessel.
         """
         is_compared = self.in_earlier == "segmented" and self.lung_rads is not None
@@ -116,7 +116,7 @@ class Nodule:
     @property
     def last_seen(self) -> TimelineRow | None:
         """The latest row that is conclusive; None if there is none."""
-        # Not always the last row: a later scan may not cover the nodule's place.
+        # Not always the last row: a later scan may not cover the nodule's location.
         seen = [row for row in self.timeline if row.is_conclusive]
         return seen[-1] if seen else None
 

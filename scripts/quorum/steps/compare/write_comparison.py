@@ -39,9 +39,9 @@ def write_comparison(
         for name in CASE_TABLES
     }
     source = ComparedFolder.read(cases)
-    given_ratings = read_ratings(ratings) if ratings else None
+    reader_ratings = read_ratings(ratings) if ratings else None
     case_columns = read_case_columns(subgroups) if subgroups else None
-    comparison = summarize(tables, source.models, given_ratings, case_columns, config)
+    comparison = summarize(tables, source.models, reader_ratings, case_columns, config)
     with atomic_folder(out_folder) as folder:
         for shard in shards:
             if (shard / "consensus").is_dir():

@@ -48,8 +48,8 @@ def list_scans(
         series: A text file with the UIDs of the series to read: in the folder, or else public.
         collection: A collection of the Imaging Data Commons.
         index: Another release's `idc_index.parquet`; by default that of the package idc-index-data.
-        scans_per_shard: Most scans in a new shard.
-        kept: Folder for what outlives a listing: the shards, and what the files' headers said.
+        scans_per_shard: Maximum number of scans in a new shard.
+        kept: Folder that persists between listings, with the shards and the cached headers.
         out_series: Table `listed_series` to write.
         out_unused: Table `unused_files` to write: the folder's files that belong to no series.
         out_assignment: JSON to write, with the shard of each scan and each timeline.

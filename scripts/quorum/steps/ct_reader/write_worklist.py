@@ -81,7 +81,7 @@ def write_worklist(
 
 
 class _KeyImages:
-    """The findings' pictures, in the folders of their shards."""
+    """The findings' key images, in the folders of their shards."""
 
     def __init__(self, listed: pd.DataFrame, shards: ShardAssignment, readings: Path) -> None:
         chosen = listed[["series_uid", "scan_id"]].dropna()
@@ -90,7 +90,7 @@ class _KeyImages:
         self._readings = readings
 
     def add_to_page(self, patient: Patient, pseudonym: str, page_folder: Path) -> list[str]:
-        """Link or copy the picture of each of a patient's nodules into the page's folder.
+        """Link or copy the key image of each of a patient's nodules into the page's folder.
 
         Returns their URLs, relative to the page.
         """

@@ -10,7 +10,7 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, table_of, write_table
-from quorum.data.samples.listing import places_by_series, read_listing
+from quorum.data.samples.listing import positions_by_series, read_listing
 from quorum.images.dicom.headers import header_table
 from quorum.images.dicom.series_checks import check_dicom
 from quorum.images.issues import CheckedSeries, excluded
@@ -47,13 +47,13 @@ def check_images(
     - Short steps: every slice keeps its position.
     - Slices tilted against their stack (a tilted gantry): each is shifted upright when it is read.
     - Localizers and other images that don't fit the volume are skipped (repaired).
-    - Several acquisitions of one place, such as phases: one is kept (repaired).
+    - Several acquisitions of one region, such as phases: one is kept (repaired).
     - Excluded: files that are missing, corrupt, truncated or from another series; not CT, a
-      projection, no rescale, no decoder; acquisitions that nothing tells apart; not axial or
+      projection, no rescale, no decoder; indistinguishable acquisitions; not axial or
       irregularly spaced; a volume whose stated position contradicts its geometry; all nodules
       uncovered.
 
-    Results for the nine series of LIDC-IDRI with such faults, by patient:
+    Results for the nine series of LIDC-IDRI with such issues, by patient:
 
         0514  one step of 38 mm at 2 mm; no nodule       uncovered between       accepted
         0672  three single slices missing at 0.625 mm    uncovered, near one     repaired
@@ -79,7 +79,7 @@ def check_images(
         out_headers: Table `headers` to write, for exports after the images are deleted.
         config: Limits on the geometry.
     """
-    nodules_by_series = places_by_series(read_listing(assignment))
+    nodules_by_series = positions_by_series(read_listing(assignment))
     image_files = read_table(files, "files")
     image_files = image_files[image_files["kind"] != "mask"]
     series_table = read_table(series, table_of(series)).set_index("series_uid")
@@ -127,7 +127,7 @@ def _check_series(
 
     Args:
         files: Its rows of the table `files`.
-        nodules: Where its nodules are; None if the data set has no places.
+        nodules: Where its nodules are; None if the data set has no positions.
         series: Its row of the table of series.
         z_mm: The positions of its annotated slices, ascending.
         root: The folder that the files' paths are relative to.

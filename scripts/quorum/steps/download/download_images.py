@@ -7,6 +7,7 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, table_of
+from quorum.data.download.public_series import remote_series
 from quorum.data.download.series import DownloadConfig
 from quorum.data.download.shard_download import ShardPaths, download_shard
 from quorum.data.download.transfers import RemoteSeries
@@ -47,7 +48,7 @@ def download_images(
         out_manifest: Table `manifest` to write, with each file's SHA-256.
         config: Where to download from.
         concurrent_shards: Number of shards that have their images on the disk at a time.
-        disk_budget_gb: Most disk space that all shards may take [GB]; by default all free space.
+        disk_budget_gb: Maximum disk space for all shards [GB]; by default all free space.
         is_kept: Whether the images stay on the disk. If so, a repeated job only verifies them.
 
     Raises:
@@ -79,8 +80,7 @@ def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
             "series that list_series found in the public index",
             "recreate both tables with the same release of the index",
         )
-    rows = index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid")
-    return [RemoteSeries(**row) for row in rows[list(RemoteSeries._fields)].to_dict("records")]
+    return remote_series(index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid"))
 
 
 def _only_shard(name: str, wanted: list[RemoteSeries]) -> pd.DataFrame:

@@ -38,10 +38,10 @@ def summarize_series(
         unchecked = _not_selected(unchecked_files, read_table(series, "series"))
         table = pd.concat([table, check_table(unchecked, "issues", files.name)])
 
-    doubled_uids = table.loc[table["series_uid"].duplicated(), "series_uid"]
-    if len(doubled_uids):
+    duplicate_uids = table.loc[table["series_uid"].duplicated(), "series_uid"]
+    if len(duplicate_uids):
         raise InputError(
-            f"the series {doubled_uids.iloc[0]} is in two shards",
+            f"the series {duplicate_uids.iloc[0]} is in two shards",
             "each series in one shard",
             "recreate the shards: remove plan_shards and check_images from the results",
         )

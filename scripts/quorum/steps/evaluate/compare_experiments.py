@@ -17,7 +17,7 @@ from quorum.results.evaluation.comparison import (
     read_runs,
     require_same_cohort,
     sample_values,
-    set_absent_apart,
+    separate_absent_structures,
 )
 from quorum.results.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
 from quorum.results.evaluation.summary import (
@@ -78,7 +78,7 @@ def compare_experiments(
     """
     plan = AnalysisPlan.read(analysis_plan)
     bootstrap = Bootstrap(config.bootstrap_resamples)
-    all_scores = set_absent_apart(read_runs(scores, "scores"))
+    all_scores = separate_absent_structures(read_runs(scores, "scores"))
     all_distributions = read_runs(distributions, "distributions")
     all_calibrations = read_runs(calibrations, "calibration")
     _refuse_test_set(all_scores)

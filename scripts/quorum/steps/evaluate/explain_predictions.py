@@ -21,7 +21,7 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import fold_name, samples_of
 from quorum.learning.tasks.classification.feature_files import add_features
 from quorum.learning.training.added_inputs import add_clinical, add_positions
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel, load_models
 from quorum.learning.training.store import StreamedStore, load_store
@@ -180,15 +180,15 @@ def _segmented_nodules(
             "pass the model and predictions of the same run",
         )
     central_click = predictions.central[0]
-    drawn_ids = _choose_nodules(predictions.sample_id, config)
+    chosen_ids = _choose_nodules(predictions.sample_id, config)
     targets = []
-    for sample_id in drawn_ids:
+    for sample_id in chosen_ids:
         box = predictions.read("inside_crop", sample_id, central_click).astype(int)
         start, stop = box.reshape(2, 3)  # each is (z, y, x)
         mask = predictions.masks(sample_id, central_click)[*map(slice, start, stop)]
         if mask.any():
             targets.append(_Target(sample_id, start, mask))
-    return targets, len(drawn_ids) - len(targets)
+    return targets, len(chosen_ids) - len(targets)
 
 
 def _positive_nodules(
@@ -306,7 +306,7 @@ class _Explainer:
         """Return a sample's crop from the voxel `start` (z, y, x) on: (1, channel, z, y, x)."""
         task = self._task
         store = load_store(self._samples, [index], arrays=task.arrays, columns=task.columns)
-        inputs: Tensor = task.make_batch(store, plain_draw([0], [start.tolist()])).inputs
+        inputs: Tensor = task.make_batch(store, fixed_spec([0], [start.tolist()])).inputs
         return inputs.to(self._device)
 
     def _test_maps(

@@ -20,7 +20,7 @@ from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
     read_runs,
     require_same_cohort,
-    set_absent_apart,
+    separate_absent_structures,
 )
 from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
@@ -46,9 +46,9 @@ def judge_fifth_reader(
     """Compare models with readers: the worst results, subgroups, and the fifth-reader test.
 
     The test asks whether the model is as good as these readers, by a frozen analysis plan. It is
-    that of `quorum compare`, for each structure: overlap, size and, unless the model was told the
-    place, lesions missed and invented. Means are over readers, seeds, then samples, with 95 %
-    bootstrap intervals over patients. Truncated nodules are left out.
+    that of `quorum compare`, for each structure: overlap, size and, unless the model was given the
+    location, missed and false-positive lesions. Means are over readers, seeds, then samples, with
+    95 % bootstrap intervals over patients. Truncated nodules are left out.
 
     Only the first access to the test set, by the network that the plan names, gets a verdict.
     Simulated or cut-out images, cross-validation, and too few seeds, patients or readers get
@@ -140,7 +140,7 @@ def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:
 
 def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFrame:
     """Read scores, and check that they belong to their part of the split and to the cohort."""
-    scores = set_absent_apart(read_runs(paths, "scores"))
+    scores = separate_absent_structures(read_runs(paths, "scores"))
     is_of_test_set = scores["part"] == TEST_PART
     expects_test_set = part == TEST_PART
     if (is_of_test_set != expects_test_set).any():

@@ -40,8 +40,8 @@ def measure_fit(
 ) -> None:
     """Measure how well a segmenter of whole images fits a few of its own training cases.
 
-    The fit is the Dice on the masks' own grids, after post-processing. It is no score, because the
-    model has learned from these cases. But a low fit shows that a structure wasn't learned.
+    The fit is the Dice on the masks' own grids, after post-processing. It isn't a score, because
+    the model has learned from these cases. But a low fit shows that a structure wasn't learned.
 
     Args:
         model: A run's `model.pt`.
@@ -105,7 +105,7 @@ def measure_fit(
 
 
 def _choose_cases(samples: SampleSet, training: Sequence[int]) -> list[int]:
-    """Return a few cases that show every structure. Sparse masks count only where others lack."""
+    """Return a few cases that show every structure, preferring full masks to sparse ones."""
     has_structure = samples.columns["structure_vox"] > 0
     labelled = sorted((k for k in training if has_structure[k].any()), key=samples.stable_id)
     full = [index for index in labelled if not samples.is_sparse[index]]

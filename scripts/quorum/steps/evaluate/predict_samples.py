@@ -106,9 +106,9 @@ def predict_samples(
     attributes = _file_attributes(trained, segmenter, samples.data_kind, part, frozen)
     LOG.info("%s: threshold %s, postprocess %s", part, segmenter.threshold, segmenter.postprocess)
     is_whole = isinstance(segmenter, WholeImageSegmenter)
-    # A probabilistic network also draws several masks of each nodule, but not on the test set.
-    num_draws = 0 if frozen or is_whole else num_sampled_masks(first_model)
-    sampler = MaskSampler(first_model, samples, seed=0) if num_draws else None
+    # A probabilistic network also samples several masks of each nodule, but not on the test set.
+    num_masks = 0 if frozen or is_whole else num_sampled_masks(first_model)
+    sampler = MaskSampler(first_model, samples, seed=0) if num_masks else None
     with (
         atomic_file(out_predictions) as temporary,
         PredictionsWriter.for_samples(
@@ -117,7 +117,7 @@ def predict_samples(
             samples,
             indices,
             offsets_mm=config.click_offsets_mm,
-            num_samples=num_draws,
+            num_samples=num_masks,
         ) as writer,
     ):
         # The file has a row per sample, and a column per click or, in whole images, per structure.
@@ -152,7 +152,7 @@ def _put_nodule(
     predicted = list(segmenter.segment(index))
     for column, (click, box, probability, _) in enumerate(predicted):
         writer.put(row, column, click=click, box=box, probability=probability)
-    # Masks are drawn for the first click only.
+    # Masks are sampled for the first click only.
     if sampler:
         writer.put_samples(row, predicted[0].box, sampler.sample(index, predicted[0].box))
     return [mask.dice_between_runs for mask in predicted]

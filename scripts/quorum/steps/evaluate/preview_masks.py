@@ -25,29 +25,29 @@ def preview_masks(
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     threads: int = 1,
 ) -> None:
-    """Show a model's masks on a few of the folder's images that nobody has drawn.
+    """Show a model's masks on a few of the folder's unlabelled images.
 
-    A model that has learned from all drawn cases has no score, so these pictures are the first
+    A model that has learned from all labelled cases has no score, so these pictures are the first
     sign of how good it is.
 
     Args:
         models: The `model.pt` of each run of one experiment.
-        out_preview: The folder to write, as `quorum predict` does. It is empty if no undrawn image
-            can be used.
+        out_preview: The folder to write, as `quorum predict` does. It is empty if no unlabelled
+            image can be used.
         source: The configuration's block `source`.
         threads: Number of threads.
     """
-    undrawn = source.undrawn_cases() if isinstance(source, FolderSource) else []
-    LOG.info("%d images have no mask", len(undrawn))
-    if undrawn:
+    unlabelled = source.unlabelled_cases() if isinstance(source, FolderSource) else []
+    LOG.info("%d images have no mask", len(unlabelled))
+    if unlabelled:
         outputs = Outputs(dicom="none", probabilities=False, heat_maps=False)
         try:
             loaded = load_for_many_images(models, outputs, threads)
-            cases = spread_out(undrawn, _NUM_IMAGES)
+            cases = spread_out(unlabelled, _NUM_IMAGES)
             loaded.predict(cases, source.require_root(), out_preview, _NUM_IMAGES)
         except InputError as error:
             # The model itself is fine, so the run goes on.
-            LOG.warning("warning: no masks of undrawn images are shown: %s", error.what)
+            LOG.warning("warning: no masks of unlabelled images are shown: %s", error.what)
         else:
             return
     with atomic_folder(out_preview):

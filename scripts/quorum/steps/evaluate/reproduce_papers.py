@@ -47,8 +47,8 @@ def reproduce_papers(
         Reproduction(path.stem, Paper.read(path), measured.get(path.stem)) for path in papers
     ]
 
-    figure_rows = [row for each in reproductions for row in each.figure_rows()]
-    caveat_rows = [row for each in reproductions for row in each.caveat_rows()]
+    figure_rows = [row for reproduction in reproductions for row in reproduction.figure_rows()]
+    caveat_rows = [row for reproduction in reproductions for row in reproduction.caveat_rows()]
     page = render_page(reproductions, [read_published_file(path) for path in published])
     write_table(figure_rows, out_results, "paper_figures")
     write_table(caveat_rows, out_caveats, "paper_caveats")

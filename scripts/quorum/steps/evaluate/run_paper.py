@@ -26,7 +26,7 @@ def run_paper(
     study_results: Path | None = None,
     out_measurements: Path,
 ) -> None:
-    """Measure a paper's results anew by its protocol, which never sees the published figures.
+    """Measure a paper's results again by its protocol, which never sees the published figures.
 
     Args:
         protocol: The block `protocol` of a file in config/papers.

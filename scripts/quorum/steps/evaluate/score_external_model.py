@@ -18,7 +18,7 @@ from quorum.data.splits.seen_patients import find_seen
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.entries import Entry, score_masks
-from quorum.results.export.screening_models import refuse_unfit
+from quorum.results.export.screening_models import require_suitable
 from quorum.results.prediction.predict import NoduleSegmenter
 
 
@@ -84,7 +84,7 @@ def _require_fit(model: TrainedModel, samples: SampleSet) -> None:
     if samples.is_whole:
         fix = "use a data set of nodules, or empty external_models"
         raise InputError("the samples are whole images", "cubes around nodules", fix)
-    refuse_unfit(model)
+    require_suitable(model)
     model.check_data_kind(samples.data_kind)
     if not np.allclose(model.run.spacing_zyx_mm, samples.spacing_zyx_mm):
         raise InputError(
@@ -104,7 +104,7 @@ def _count_seen(
     """
     seen_ids: set[str] = set()
     for model, path in zip(models, paths, strict=True):
-        digests = model.patients or [patient_digest(each) for each in _patients_of_study(path)]
+        digests = model.patients or list(map(patient_digest, _patients_of_study(path)))
         seen = find_seen(patient_ids, digests)
         if seen.doubt:
             LOG.warning("warning: %s may have seen the test patients: %s", path, seen.doubt)

@@ -30,7 +30,7 @@ from quorum.results.evaluation.analysis_plan import (
     read_frozen_plan,
     read_test_set_accesses,
 )
-from quorum.results.prediction.explanations.learned_images import learned_tables
+from quorum.results.prediction.explanations.weight_images import weight_image_tables
 from quorum.results.prediction.judge import UsesJudges
 from quorum.results.prediction.loading import load_predictor_for
 from quorum.results.prediction.prediction_files import ENSEMBLE, read_fold_masks
@@ -102,7 +102,7 @@ def score_other_tasks(
             tables["left_out"] = pd.concat([run.left_out for run in runs])
         if is_test:
             tables["test_set_accesses"] = read_test_set_accesses(access_log)
-        for name, table in (tables | learned_tables(trained[0])).items():
+        for name, table in (tables | weight_image_tables(trained[0])).items():
             write_table(table, folder / f"{name}.csv", name)
 
     num_scored = scores["sample_id"].nunique()

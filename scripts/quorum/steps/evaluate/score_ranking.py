@@ -93,19 +93,21 @@ def _segmented_cases(scores: pd.DataFrame, predictions: Predictions) -> pd.DataF
 
 
 def _classified_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
-    """Return each case with whether the runs' mean probabilities give a wrong answer."""
+    """Return each case with whether the runs' mean probabilities misclassify it."""
     is_exclusive = scores["class"].nunique() > 1 and scores["label"].iloc[0] != MULTI_LABEL
     cases = []
     for names, rows in scores.groupby(_CASE, sort=False):
-        calls_by_run = rows.pivot(index=["fold", "seed"], columns="class", values="is_called")
-        if len(calls_by_run) < max(num_runs, 2):
+        predicted_by_run = rows.pivot(index=["fold", "seed"], columns="class", values="is_called")
+        if len(predicted_by_run) < max(num_runs, 2):
             raise _no_ensemble()
         means = rows.groupby("class")[["probability", "threshold", "is_true"]].mean()
         probability, threshold, truth = means.to_numpy(float).T
-        calls = probability >= (probability.max() if is_exclusive else threshold)
+        predicted = probability >= (probability.max() if is_exclusive else threshold)
         case = dict(zip(_CASE, names, strict=True))
-        case["risk"] = float((calls != truth).any())
-        case["expected_quality"] = share_of_runs_agreeing(calls_by_run.to_numpy(bool), calls)
+        case["risk"] = float((predicted != truth).any())
+        case["expected_quality"] = share_of_runs_agreeing(
+            predicted_by_run.to_numpy(bool), predicted
+        )
         cases.append(case)
     return pd.DataFrame(cases).assign(size=np.nan, risk_name="error rate")
 
@@ -135,7 +137,7 @@ def _rated_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
 
 
 def _searched_cases(detections: pd.DataFrame, models: Sequence[Path]) -> pd.DataFrame:
-    """Return each whole scan with 1 minus the F1 of the runs' joint marks."""
+    """Return each whole scan with 1 minus the F1 of the runs' joint detections."""
     # Only detectors' thresholds need PyTorch.
     from quorum.learning.tasks.detection.calibration import DetectionCalibration
     from quorum.learning.training.model_files import load_model

@@ -11,7 +11,7 @@ import pandas as pd
 from quorum.agreement.consensus import reader_indices
 from quorum.agreement.settings import MIN_LESION_MM
 from quorum.config.types import Consensus
-from quorum.core.arrays import Array, FloatArray
+from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
@@ -75,7 +75,7 @@ def score_segmentations(
         shards: HDF5 files of make_samples.
         splits: Table `splits`.
         agreement: Table `agreement`, for the surface Dice at the distance between readers.
-        analysis_plan: Has a lesion's least size. On the test set, the frozen plan's counts.
+        analysis_plan: Has a lesion's minimum size. On the test set, the frozen plan's counts.
         frozen_plan: The file of freeze_plan. Predictions of the test set need it.
         access_log: The folder that logs each access to the test set. They need it too.
         out_scores: Table `scores` to write.
@@ -108,8 +108,8 @@ def score_segmentations(
     if not indices:
         raise InputError(
             f"all masks of {run.part} are sparse, and a Dice on them would say little",
-            "fully drawn cases to score on",
-            "draw some of its cases fully",
+            "fully labelled cases to score on",
+            "label some of its cases fully",
         )
 
     if samples.lacks_native_masks:
@@ -171,15 +171,15 @@ class _Scorer:
     min_lesion_mm: float
 
     def score_sample(self, index: int) -> Iterator[_StructureResult]:
-        """Yield, for each structure that was drawn, the scores of its masks and probabilities."""
+        """Yield, for each labelled structure, the scores of its masks and probabilities."""
         run = self.run
         samples = self.samples
         sample_id = str(samples.sample_id[index])
         probabilities = run.probability(sample_id) if "probability" in run.arrays else None
         sampled_masks = run.read("samples", sample_id) > 0 if "samples" in run.arrays else None
-        latent = self._optional_array("latent", index)
+        latent = samples.array("latent", index) if "latent" in samples.arrays else None
         native = samples.native_masks(index)
-        drawn = native.masks
+        labelled = native.masks
         spacing_mm = native.geometry.spacing_mm
         predicted = run.label_map(sample_id) if "label_map" in run.arrays else None
 
@@ -188,10 +188,10 @@ class _Scorer:
             if not drawn_by:
                 continue
             # A large image is only scored around the structure's masks, one at a time.
-            box = tuple(slice(0, side) for side in drawn.shape)
+            box = tuple(slice(0, side) for side in labelled.shape)
             if predicted and probabilities is None:
-                box = joint_box([drawn.box(number, margin=1), predicted.box(number, margin=1)])
-            readers = drawn.readers(number, box)
+                box = joint_box([labelled.box(number, margin=1), predicted.box(number, margin=1)])
+            readers = labelled.readers(number, box)
             coverage = native.coverage[box]
             staple = (
                 self._staple(index, number, native, box) if self.consensus == "staple" else None
@@ -222,7 +222,7 @@ class _Scorer:
                 references,
                 coverage=coverage,
                 spacing_mm=spacing_mm,
-                size_vox=drawn.shape,
+                size_vox=labelled.shape,
                 readers_distance_mm=self.readers_distance_mm,
             )
             distribution, bins = score_distribution(
@@ -256,9 +256,6 @@ class _Scorer:
         if "staple" in self.samples.arrays:
             return self.samples.array("staple", index)[box]
         return native.staple_table[:, structure][native.masks.values[box]]
-
-    def _optional_array(self, name: str, index: int) -> Array | None:
-        return self.samples.array(name, index) if name in self.samples.arrays else None
 
     def _describe(self, index: int) -> Row:
         """Return the columns that say which sample a row is about."""
@@ -313,8 +310,8 @@ def _baseline_dice(
 
     Nodules get none: their baselines are experiments.
     """
-    is_fully_drawn = (samples.num_readers > 0) & ~samples.is_sparse
-    is_training = np.isin(samples.patient_id, list(patients)) & is_fully_drawn
+    is_fully_labelled = (samples.num_readers > 0) & ~samples.is_sparse
+    is_training = np.isin(samples.patient_id, list(patients)) & is_fully_labelled
     training = sorted(np.flatnonzero(is_training).tolist(), key=samples.stable_id)
     if not (samples.is_whole and training):
         return pd.Series(dtype=float)

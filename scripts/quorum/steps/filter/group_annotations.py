@@ -93,13 +93,13 @@ def group_annotations(
 
 def _log_nodules(num_annotations: int, nodules: pd.DataFrame, decisions: pd.DataFrame) -> None:
     """Log how many annotations were merged or dropped, and the nodules by their annotations."""
-    # Pieces that were merged into one annotation have their ids joined by `+`.
+    # Fragments that were merged into one annotation have their ids joined by `+`.
     num_merged = sum(name.count("+") for ids in nodules["annotation_ids"] for name in ids)
     num_duplicates = int((decisions["decision"] == "drawn_twice").sum())
     log_counts(
         "annotations grouped",
         came_in=num_annotations,
-        dropped={"drawn twice by one reader": num_duplicates, "merged with a piece": num_merged},
+        dropped={"drawn twice by one reader": num_duplicates, "merged with a fragment": num_merged},
         went_out=int(nodules["num_annotations"].sum()),
     )
     nodule_counts = nodules["num_annotations"].value_counts().sort_index()

@@ -28,7 +28,7 @@ def list_series(*, index: Path | None = None, out_series: Path, out_slices: Path
     """List LIDC-IDRI's annotated CT series, and the z of every slice.
 
     Reads pylidc's database (scans, and z of their slices) and the index of the Imaging Data Commons
-    (size, licence, manufacturer, place in the bucket), and joins them by SeriesInstanceUID.
+    (size, licence, manufacturer, location in the bucket), and joins them by SeriesInstanceUID.
 
     Source: Hancock & Magnan 2016, doi 10.1117/1.JMI.3.4.044504 (pylidc); Fedorov et al. 2023,
     doi 10.1148/rg.230180 (Imaging Data Commons).

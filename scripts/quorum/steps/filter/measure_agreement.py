@@ -11,8 +11,8 @@ from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, write_table
 from quorum.results.evaluation.reader_overlap import (
-    DrawnNodule,
-    drawn_nodules,
+    AnnotatedNodule,
+    annotated_nodules,
     overlap_rows,
 )
 
@@ -47,18 +47,18 @@ def measure_agreement(
         out_agreement: Table `agreement` to write.
         threads: Number of processes. The table doesn't depend on it.
     """
-    drawn = drawn_nodules(
+    annotated = annotated_nodules(
         read_table(nodules, "nodules"),
         read_table(series, "series"),
         read_table(slices, "slices"),
         read_table(contours, "contours"),
     )
-    agreement = pd.DataFrame(_compare_all(drawn, threads), columns=column_names("agreement"))
+    agreement = pd.DataFrame(_compare_all(annotated, threads), columns=column_names("agreement"))
     agreement = agreement.round(dict.fromkeys(COMMON_MEASURES, _DECIMALS))
     log_counts(
         "nodules compared",
-        came_in=len(drawn),
-        dropped={"only one reader": sum(len(nodule.readers) < 2 for nodule in drawn)},
+        came_in=len(annotated),
+        dropped={"only one reader": sum(len(nodule.readers) < 2 for nodule in annotated)},
         went_out=agreement["sample_id"].nunique(),
     )
     for kind, rows in agreement.groupby("kind"):
@@ -66,7 +66,7 @@ def measure_agreement(
     write_table(agreement, out_agreement, "agreement")
 
 
-def _compare_all(nodules: list[DrawnNodule], num_processes: int) -> list[Row]:
+def _compare_all(nodules: list[AnnotatedNodule], num_processes: int) -> list[Row]:
     """Return the rows of the table `agreement` for all nodules, in their order."""
     if num_processes == 1:
         return [row for nodule in progress(nodules, "nodules") for row in overlap_rows(nodule)]

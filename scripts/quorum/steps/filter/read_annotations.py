@@ -9,7 +9,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.lidc.annotations import describe_annotations
 from quorum.data.datasets.lidc.pylidc_database import read_contours, read_marks
 
-_ODDITIES = {
+_ANOMALIES = {
     "has_rating_out_of_range": "a rating out of range",
     "has_skipped_slices": "slices without a contour between others",
     "has_empty_contour": "a contour that encloses no voxel",
@@ -58,7 +58,7 @@ def read_annotations(
             "pass both flags, or neither",
         )
     log_counts("annotations", came_in=len(annotations), went_out=len(annotations))
-    for column, meaning in _ODDITIES.items():
+    for column, meaning in _ANOMALIES.items():
         LOG.info("annotations: %d kept with %s", annotations[column].sum(), meaning)
     write_table(contours, out_contours, "contours")
     write_table(annotations, out_annotations, "annotations")

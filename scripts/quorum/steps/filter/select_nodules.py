@@ -29,8 +29,8 @@ def select_nodules(
     Groups of more than four annotations are dropped first, with the reason. The other criteria
     follow: number of annotations, mean diameter, slice thickness, list of patients, held out in
     another study (the patients of its fold 0), available files (for cut-out volumes, those that
-    contain the nodule's centre), and finally a seeded random draw of patients, in which a larger
-    draw includes a smaller one.
+    contain the nodule's centre), and finally a seeded random subset of patients, in which a larger
+    subset includes a smaller one.
 
     Source: Armato et al. 2011, doi 10.1118/1.3528204: four readers per scan.
 

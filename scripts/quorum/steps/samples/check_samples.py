@@ -20,7 +20,7 @@ from quorum.data.samples.checks import Check, MaskSizes
 from quorum.data.samples.description import DataSetDescription, read_description
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import fold_name, never_trained_parts
-from quorum.folders.copies import Fingerprint
+from quorum.folders.duplicates import PerceptualHash
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
@@ -94,9 +94,9 @@ def check_samples(
     split_table = None if splits is None else read_table(splits, "splits")
     if split_table is not None:
         results += _check_split(split_table, listed_table)
-        if shard_checks.fingerprints:
+        if shard_checks.image_hashes:
             parts = sample_table.merge(split_table, on="patient_id").set_index("sample_id")["part"]
-            results.append(checks.check_copies(shard_checks.fingerprints, parts.to_dict()))
+            results.append(checks.check_duplicates(shard_checks.image_hashes, parts.to_dict()))
     described = read_description(description)
     results += map(checks.role_warning, described.role_warnings)
     if described.shortcuts:
@@ -124,7 +124,7 @@ class _ShardChecks:
 
     checks: list[Check] = field(default_factory=list)
     volume_rows: list[Row] = field(default_factory=list)
-    fingerprints: dict[str, Fingerprint] = field(default_factory=dict)
+    image_hashes: dict[str, PerceptualHash] = field(default_factory=dict)
 
 
 def _check_shard(shard: SampleSet, scope: str, shard_checks: _ShardChecks) -> None:
@@ -139,8 +139,12 @@ def _check_shard(shard: SampleSet, scope: str, shard_checks: _ShardChecks) -> No
         if are_nodules:
             sizes.append(checks.measure_masks(shard, index))
 
-    shard_checks.fingerprints.update(
-        {one.sample_id: one.fingerprint for one in contents if one.fingerprint}
+    shard_checks.image_hashes.update(
+        {
+            content.sample_id: content.perceptual_hash
+            for content in contents
+            if content.perceptual_hash
+        }
     )
     shard_checks.checks.extend(checks.check_content(shard, scope, contents))
     if are_nodules:

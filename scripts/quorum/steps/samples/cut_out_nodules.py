@@ -11,7 +11,7 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.images.contours import pieces_of
+from quorum.images.contours import split_annotation_id
 from quorum.images.geometry import tight_box
 from quorum.images.image_files import write_volume
 
@@ -83,5 +83,7 @@ def _write_nodule(cubes: SampleSet, index: int, folder: Path) -> Row:
         "file": name,
         "sample_id": cubes.sample_id[index],
         "patient_id": cubes.patient_id[index],
-        "annotation_ids": " ".join(piece for each in annotation_ids for piece in pieces_of(each)),
+        "annotation_ids": " ".join(
+            part for merged_id in annotation_ids for part in split_annotation_id(merged_id)
+        ),
     }

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from quorum.agreement.consensus import reader_indices
 from quorum.agreement.measures import STORED_MEASURES
-from quorum.agreement.structure import DrawnStructure
+from quorum.agreement.structure import StructureMasks
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.files import atomic_file
@@ -19,12 +19,12 @@ from quorum.data.samples.agreement import reader_agreement
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.description import read_description
 from quorum.data.samples.grid import (
-    PLACES,
+    FOREGROUND_LOCATIONS,
+    foreground_locations,
     intensity_window,
-    marked_places,
+    reorient,
     structure_window,
     to_grid,
-    turn,
 )
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.pseudonyms import dropped_row
@@ -59,8 +59,8 @@ def make_samples(
 ) -> None:
     """Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
 
-    With `shape_vox`, the data set cuts samples out around their places, such as nodules. Otherwise
-    whole images are turned alike, with thick slices in their own plane. They are resampled to the
+    With `shape_vox`, the data set cuts samples out around positions, such as nodules. Otherwise
+    whole images are reoriented, with thick slices in their own plane. They are resampled to the
     common voxel size, and so is each reader's mask of each structure, as in nnU-Net (Isensee 2021,
     doi 10.1038/s41592-020-01008-z). The original masks are kept too, for scoring. Memory holds one
     image.
@@ -102,7 +102,7 @@ def make_samples(
     are_whole_images = config.shape_vox is None
     if are_whole_images:
         structures = structures or (UNNAMED_STRUCTURE,)
-        fields = (PLACES, *fields)
+        fields = (FOREGROUND_LOCATIONS, *fields)
 
     with atomic_file(out_shard) as temporary:
         with ShardWriter(
@@ -156,7 +156,7 @@ def _fill_shard(
 ) -> _ShardTables:
     """Read samples and add them to a shard; return the rows of its samples, drops and agreement.
 
-    If the shard has no fixed size, each sample is turned, and resampled to the shard's spacing.
+    If the shard has no fixed size, each sample is reoriented and resampled to the shard's spacing.
     """
     tables = _ShardTables()
     # Samples of the same series follow each other, so that a data set reads it only once.
@@ -168,7 +168,7 @@ def _fill_shard(
             continue
         if writer.shape_vox is None:
             orientation = find_orientation(native.grid, writer.legend.planes, writer.spacing_mm)
-            native = turn(native, orientation, writer.fields.values())
+            native = reorient(native, orientation, writer.fields.values())
         is_in_pixels = _is_photograph(native) or writer.legend.has_spacing is False
         if is_in_pixels:
             writer.set_length_unit(PIXEL)
@@ -181,9 +181,9 @@ def _fill_shard(
             stored = to_grid(native, writer.spacing_mm, writer.fields.values())
             if sparse_masks := stored.sparse_masks:
                 with_dots = sparse_masks.with_far_background(stored.spacing_mm)
-                stored = replace(stored, ignored=with_dots.is_undrawn)
-            places = marked_places(stored.masks)
-            stored = replace(stored, labels={PLACES.name: places, **stored.labels})
+                stored = replace(stored, ignored=with_dots.is_unlabelled)
+            locations = foreground_locations(stored.masks)
+            stored = replace(stored, labels={FOREGROUND_LOCATIONS.name: locations, **stored.labels})
         masks, grid = writer.add(stored, in_files)
         tables.samples.append(_sample_row(stored, entry))
         tables.agreement.extend(_agreement_rows(native, masks, grid, writer))
@@ -208,7 +208,6 @@ def _is_photograph(sample: Sample) -> bool:
 
 
 def _sample_row(sample: Sample, listed: ListedSample) -> Row:
-    """Return a sample's row of the table `samples`."""
     return {
         "sample_id": sample.sample_id,
         "patient_id": sample.patient_id,
@@ -262,8 +261,8 @@ def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterato
             writer.legend.reader_name(reader): sample.masks.mask(number, reader)
             for reader in reader_indices(sample.readers_of(number))
         }
-        drawn = DrawnStructure(masks, {}, geometry, coverage=coverage)
-        for (first, second), (pair,) in drawn.pairs.items():
+        compared = StructureMasks(masks, {}, geometry, coverage=coverage)
+        for (first, second), (pair,) in compared.pairs.items():
             yield {
                 **key,
                 "structure": structure,

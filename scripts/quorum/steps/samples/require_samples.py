@@ -19,7 +19,7 @@ def require_samples(
     dropped: list[Path],
     out_dropped: Path,
 ) -> None:
-    """Stop the run if every case was excluded, or your own files lose much on their round trip.
+    """Stop the run if every case was excluded, or resampling loses too much of your own data.
 
     Args:
         description: The JSON file of list_samples.

@@ -43,13 +43,13 @@ def extract_features(
         threads: Number of threads.
 
     Raises:
-        InputError: If the experiment is no linear probe, or the weights aren't DINOv2's.
+        InputError: If the experiment isn't a linear probe, or the weights aren't DINOv2's.
     """
     torch.set_num_threads(threads)
     planned = with_start_file(Experiment.read(experiment), start)
     if not (planned.settings.is_linear_probe and planned.settings.start_from.weights):
         raise InputError(
-            f"{planned.name} is no linear probe on pretrained features",
+            f"{planned.name} isn't a linear probe on pretrained features",
             "the network dinov2_probe, with DINOv2's weights",
             "correct network or start_from.weights",
         )

@@ -30,7 +30,7 @@ def list_runs(*, records: list[Path], out_runs: Path, out_plans: Path | None = N
         out_plans: Table `plans` to write: what the planner chose for each experiment, and why.
 
     Raises:
-        InputError: If a file is no record.
+        InputError: If a file isn't a record.
     """
     loaded = [load_record(path) for path in records]
     rows = [_run_row(record) for record in loaded]
@@ -53,7 +53,6 @@ def _plan_rows(experiments: Iterable[Experiment]) -> Iterator[Row]:
 
 
 def _run_row(record: RunRecord) -> Row:
-    """Return a run's row of the table `runs`."""
     run = record.run
     training = record.training
     return {

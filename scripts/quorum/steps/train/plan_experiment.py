@@ -1,5 +1,6 @@
 """The step of the rule plan_experiment."""
 
+import functools
 import json
 import math
 from pathlib import Path
@@ -20,9 +21,7 @@ from quorum.learning.training.experiments import complete_experiment
 # ASSUME: a crop that only loses a thin border needs no warning (choice).
 _MIN_SHARE_SEEN = 0.9
 
-
-def _parse_experiment(content: object) -> Experiment:
-    return Experiment.parse(content, origin="the experiment")
+_parse_experiment = functools.partial(Experiment.parse, origin="the experiment")
 
 
 @step

@@ -19,13 +19,13 @@ from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 from quorum.data.splits.stratification import (
     count_strata,
     extend_split,
-    join_copies,
+    join_duplicates,
     patient_sites,
     published_parts,
 )
 from quorum.learning.training.records import load_record
 
-_NEW_SPLIT = "remove the folder split_patients from the results to draw a new split"
+_NEW_SPLIT = "remove the folder split_patients from the results to make a new split"
 
 
 @step
@@ -45,7 +45,7 @@ def split_patients(
     set or published folds, they are kept. The other patients are assigned so that the parts are
     balanced by their numbers of patients, samples, and samples per class or stratum (for nodules:
     thirds of the diameter, and median malignancy below, at and above 3). With no more patients than
-    folds, there is no test set. Patients with copies of one image in your own files stay together.
+    folds, there is no test set. Patients with duplicate images in your own files stay together.
     Patients with only sparse masks can't score a model, so they are never held out.
 
     Patients keep the parts that earlier runs gave them, and only new patients join the test set.
@@ -81,9 +81,9 @@ def split_patients(
     ancestors = Assignments.read(earlier_assignments).lineage if earlier_assignments else []
     learned = {digest for path in earlier_records for digest in load_record(path).patients}
     seen = _seen_patients(listed, learned, ancestors)
-    handed_parts = _handed_parts(listed, config)
+    imported_parts = _imported_parts(listed, config)
     earlier_parts = (
-        _inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed) | handed_parts
+        _inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed) | imported_parts
     )
 
     counts = count_strata(sample_table)
@@ -94,7 +94,7 @@ def split_patients(
         _require_full_masks(listed, part_of, config.num_folds)
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
     _warn_of_moves(part_of, recorded.parts_of(listed), "earlier runs")
-    _warn_of_moves(part_of, handed_parts, "split_patients.from_file")
+    _warn_of_moves(part_of, imported_parts, "split_patients.from_file")
     _report_earlier_test_set(part_of, listed, ancestors)
 
     splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
@@ -110,20 +110,20 @@ def split_patients(
     write_table(splits.sort_values("patient_id"), out_splits, "splits")
 
 
-def _handed_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[str, set[str]]:
+def _imported_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[str, set[str]]:
     """Return the patients' parts in the file `config.from_file`, if there is one."""
     if config.from_file is None:
         return {}
     path = expand_path(config.from_file, "split_patients.from_file")
-    handed = Assignments.read(path)
+    imported = Assignments.read(path)
     record_inputs(from_file=path)
-    if handed.config.num_folds != config.num_folds:
+    if imported.config.num_folds != config.num_folds:
         raise InputError(
-            f"{path} has {handed.config.num_folds} folds",
+            f"{path} has {imported.config.num_folds} folds",
             f"{config.num_folds}, as in this study",
-            f"set split_patients.num_folds to {handed.config.num_folds}",
+            f"set split_patients.num_folds to {imported.config.num_folds}",
         )
-    parts = handed.parts_of(listed)
+    parts = imported.parts_of(listed)
     if not parts:
         raise InputError(
             f"{path} has none of this study's patients",
@@ -143,8 +143,10 @@ def _seen_patients(
     listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
 ) -> set[str]:
     """Return the patients whose `patient_digest`, now or in an earlier study, is in `learned`."""
-    namesakes = {one.patient_id for one in listed if patient_digest(one.patient_id) in learned}
-    seen = namesakes | _learned_before(listed, learned, ancestors)
+    seen_by_id = {
+        sample.patient_id for sample in listed if patient_digest(sample.patient_id) in learned
+    }
+    seen = seen_by_id | _learned_before(listed, learned, ancestors)
     if seen:
         LOG.warning(
             "warning: the earlier model has learned from %d of these patients, such as %s, so they "
@@ -256,12 +258,14 @@ def _divide(
     part_of = published_parts(sample_table, config.num_folds)
     unassigned = count_strata(sample_table).drop(index=list(part_of))
     if len(unassigned):
-        first_of = join_copies(original_ids.tolist(), [sample.copy_group for sample in listed])
+        first_of = join_duplicates(
+            original_ids.tolist(), [sample.duplicate_group for sample in listed]
+        )
         joined = unassigned.groupby(first_of).sum()
         if num_joined := len(unassigned) - len(joined):
             LOG.warning(
-                "warning: patients who have a copy of another patient's image, and so are put into "
-                "the same fold: %d",
+                "warning: patients who have a duplicate of another patient's image, and so are put "
+                "into the same fold: %d",
                 num_joined,
             )
         groups: dict[str, list[str]] = {}
@@ -273,7 +277,9 @@ def _divide(
             for first, members in groups.items()
             if not seen.isdisjoint(members) or sparse.issuperset(members)
         ]
-        _refuse_unlocking([one for first in trained for one in groups[first]], earlier_parts)
+        _refuse_unlocking(
+            [patient for first in trained for patient in groups[first]], earlier_parts
+        )
         joined = joined.drop(index=trained)
         earlier_part_of = {
             first: part
@@ -281,7 +287,7 @@ def _divide(
             if (part := _shared_part(groups[first], earlier_parts))
         }
         if part_of:
-            # If any part is published, no test set is drawn: the other patients all go to folds.
+            # If any part is published, no test set is added: the other patients all go to folds.
             config = config.replace(test_fraction=0.0)
         # If sparse masks leave too few patients for the folds, `_require_full_masks` says so.
         needs_folds = needs_folds and not sparse
@@ -293,7 +299,7 @@ def _divide(
 
 def _refuse_unlocking(trained: Sequence[str], earlier_parts: Mapping[str, set[str]]) -> None:
     """Raise an `InputError` if patients who can't be held out are in the locked test set."""
-    if locked := [one for one in trained if TEST_PART in earlier_parts.get(one, ())]:
+    if locked := [patient for patient in trained if TEST_PART in earlier_parts.get(patient, ())]:
         raise InputError(
             f"the earlier model has learned from {len(locked)} patients of the locked test set, "
             f"such as {min(locked)}",
@@ -305,10 +311,10 @@ def _refuse_unlocking(trained: Sequence[str], earlier_parts: Mapping[str, set[st
 def _sparse_patients(
     listed: Sequence[ListedSample], earlier_parts: Mapping[str, set[str]]
 ) -> set[str]:
-    """Return the patients with sparse masks and no fully drawn case, unless they are locked."""
+    """Return the patients with sparse masks and no fully labelled case, unless they are locked."""
     locked = {patient_id for patient_id, parts in earlier_parts.items() if TEST_PART in parts}
-    fully_drawn = {sample.patient_id for sample in listed if sample.is_fully_drawn}
-    return {sample.patient_id for sample in listed if sample.is_sparse} - fully_drawn - locked
+    fully_labelled = {sample.patient_id for sample in listed if sample.is_fully_labelled}
+    return {sample.patient_id for sample in listed if sample.is_sparse} - fully_labelled - locked
 
 
 def _require_full_masks(
@@ -317,12 +323,12 @@ def _require_full_masks(
     """Raise an `InputError` if sparse masks leave a fold without a case to score on."""
     if not any(sample.is_sparse for sample in listed):
         return
-    parts = {part_of[sample.patient_id] for sample in listed if sample.is_fully_drawn}
+    parts = {part_of[sample.patient_id] for sample in listed if sample.is_fully_labelled}
     if not parts.issuperset(map(fold_name, range(num_folds))):
         raise InputError(
-            "some folds have no fully drawn case, and a Dice on sparse masks would say little",
-            f"a fully drawn patient in each of the {num_folds} folds",
-            "draw more cases fully, or train on all without a score: --config 'run_folds=[]'",
+            "some folds have no fully labelled case, and a Dice on sparse masks would say little",
+            f"a fully labelled patient in each of the {num_folds} folds",
+            "label more cases fully, or train on all without a score: --config 'run_folds=[]'",
         )
 
 
@@ -332,8 +338,8 @@ def _shared_part(linked: Sequence[str], earlier_parts: Mapping[str, set[str]]) -
     parts = {part for patient_id in known for part in earlier_parts[patient_id]}
     if TEST_PART in parts and len(parts) > 1:
         raise InputError(
-            f"a new copy or name links the locked test set to {min(parts - {TEST_PART})}, in the "
-            f"cases of {', '.join(known)}",
+            f"a new duplicate or name links the locked test set to {min(parts - {TEST_PART})}, "
+            f"in the cases of {', '.join(known)}",
             "test patients who were never trained on",
             f"remove those of their cases that were in the test set, correct the names, or "
             f"{_NEW_SPLIT}",
@@ -375,8 +381,8 @@ def _warn_of_moves(
     if not moves:
         return
     LOG.warning(
-        "warning: changed settings, names, copies or removed cases move %d patients to another "
-        "part of the split, such as %s from %s to %s; %d leave the test set. "
+        "warning: changed settings, names, duplicates or removed cases move %d patients to "
+        "another part of the split, such as %s from %s to %s; %d leave the test set. "
         "Scores can't be compared with those of %s",
         len({patient_id for patient_id, _, _ in moves}),
         *moves[0],

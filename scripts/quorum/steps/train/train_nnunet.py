@@ -30,8 +30,8 @@ from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all
 from quorum.learning.baselines.nnunet_data import write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
+    ImageWithGeometry,
     NativeInputs,
-    PlacedImage,
     SampleInputs,
     resample_probability,
 )
@@ -206,10 +206,10 @@ class _Targets:
     prediction: PredictionConfig
     crop_vox: tuple[int, int, int] | None
 
-    def images(self) -> Iterator[PlacedImage]:
+    def images(self) -> Iterator[ImageWithGeometry]:
         """Yield the image around every crop, sample by sample.
 
-        nnU-Net's patches may be as large as a cube, and it would fill a bare crop up with zeros.
+        nnU-Net's patches may be as large as a cube, and it would pad a bare crop with zeros.
         """
         samples = self.inputs.samples
         for index in progress(self.indices, "samples to predict"):
@@ -319,7 +319,7 @@ def _choose_samples(samples: SampleSet, splits: pd.DataFrame, parts: RunParts) -
     """Return the samples with a mask to train, validate and score on, and log their numbers."""
 
     def segmented_samples(role: str, names: list[str]) -> list[int]:
-        # nnU-Net would take a structure that wasn't drawn for absent.
+        # nnU-Net would treat an unlabelled structure as absent.
         is_usable = np.asarray(
             samples.drawn_by.any(axis=1) if role == "score" else samples.drawn_by.all(axis=1)
         )

@@ -15,4 +15,4 @@ class SearchSkipsConfig(Settings):
     generations: PositiveInt = 6
     """Number of generations."""
     num_scored_nodules: PositiveInt = 32
-    """Largest number of validation nodules that score each architecture. They are drawn once."""
+    """Largest number of validation nodules that score each architecture. They are sampled once."""

@@ -132,13 +132,13 @@ def test_the_search_refuses_another_network(tmp_path):
         run_search(cohort, cohort.write_experiment("tiny"), tmp_path)
 
 
-def test_nodules_for_scoring_are_drawn_by_seed_without_replacement():
+def test_nodules_for_scoring_are_sampled_by_seed_without_replacement():
     assert choose_nodules([5, 6, 7], count=9, seed=0) == [5, 6, 7]
     nodules = list(range(50))
-    drawn = choose_nodules(nodules, count=8, seed=0)
-    assert len(set(drawn)) == 8
-    assert drawn == choose_nodules(nodules, count=8, seed=0)
-    assert drawn != choose_nodules(nodules, count=8, seed=1)
+    sampled = choose_nodules(nodules, count=8, seed=0)
+    assert len(set(sampled)) == 8
+    assert sampled == choose_nodules(nodules, count=8, seed=0)
+    assert sampled != choose_nodules(nodules, count=8, seed=1)
 
 
 @pytest.mark.parametrize("name", ["bixnas", "bixnas_searched"])

@@ -1,4 +1,4 @@
-"""Train with differential privacy: what a model gives away of any single patient is bounded.
+"""Train with differential privacy: what a model leaks about any single patient is bounded.
 
 A batch has one sample per patient. Each gradient is clipped, and noise is added to their sum. The
 noise and who is in a batch are secret, so two runs differ.

@@ -27,7 +27,7 @@ def find_wrong_starts(starts: Mapping[str, WeightVector]) -> dict[str, InputErro
 
     If there is no majority, nobody can tell who is right, and every site gets an error.
     """
-    possible = {name: one for name, one in starts.items() if is_bounded(one) and one.any()}
+    possible = {name: start for name, start in starts.items() if is_bounded(start) and start.any()}
 
     def has_majority(weights: WeightVector) -> bool:
         num_alike = sum(_are_alike(weights, other) for other in possible.values())

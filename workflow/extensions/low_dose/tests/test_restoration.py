@@ -115,7 +115,7 @@ def test_a_trained_network_rates_nodules_of_another_study(tmp_path):
         (None, None, "there is no interval"),
         (0.6, 0.9, "at least half"),
         (0.1, 0.4, "less than half"),
-        (0.1, 0.9, "whether it is half can’t be told"),
+        (0.1, 0.9, "the interval includes one half"),
     ],
 )
 @pytest.mark.slow

@@ -61,11 +61,11 @@ def assert_network_starts_from_encoder(name, encoder, path, images) -> None:
         started.features(torch.cat([images, -images], 1)),
     )
     for layer in range(2):
-        given = encoder.features[layer].conv.weight
-        loaded = started.features[layer].conv.weight[:, : given.shape[1]]
+        pretrained = encoder.features[layer].conv.weight
+        loaded = started.features[layer].conv.weight[:, : pretrained.shape[1]]
         # A 2D kernel is spread over z, so that its slices add up to it.
-        is_2d = given.ndim < loaded.ndim
-        torch.testing.assert_close(loaded.sum(2) if is_2d else loaded, given)
+        is_2d = pretrained.ndim < loaded.ndim
+        torch.testing.assert_close(loaded.sum(2) if is_2d else loaded, pretrained)
 
 
 @pytest.mark.parametrize("network", ENCODERS.values(), ids=ENCODERS)

@@ -47,19 +47,19 @@ def test_energies_and_conditionals_are_those_of_the_enumerated_machine(dense):
     states = [state.double() for state in all_states([NUM_PIXELS, *dense])]
     logits = -machine.energy(states)
     probabilities = logits.softmax(0)
-    given = [state[5:6] for state in states]  # any one combination
-    is_as_given = [(state == row).all(1) for state, row in zip(states, given, strict=True)]
+    fixed_states = [state[5:6] for state in states]  # any one combination
+    is_as_given = [(state == row).all(1) for state, row in zip(states, fixed_states, strict=True)]
 
     for layer, state in enumerate(states):
         # By definition: the layer's mean over the combinations whose other layers are as given.
         others_match = torch.stack(is_as_given[:layer] + is_as_given[layer + 1 :]).all(0)
         weights = probabilities[others_match]
         expected = weights @ state[others_match] / weights.sum()
-        torch.testing.assert_close(machine.conditional(given, layer)[0], expected)
+        torch.testing.assert_close(machine.conditional(fixed_states, layer)[0], expected)
     # Only a machine with one hidden layer has a free energy in closed form.
     if len(dense) == 1:
         expected = -logits[is_as_given[0]].logsumexp(0)
-        torch.testing.assert_close(machine.free_energy(given[0], 0)[0], expected)
+        torch.testing.assert_close(machine.free_energy(fixed_states[0], 0)[0], expected)
 
 
 def test_each_pair_of_layers_of_a_deep_belief_network_is_a_restricted_machine():

@@ -40,7 +40,7 @@ def test_a_step_follows_the_numerical_gradient_of_the_quadratic_cost():
 def test_runs_are_summarised_by_their_best_mean_and_worst_accuracy():
     """Two runs of three epochs; the numbers are how many of 100 digits were right."""
     measurements = summarize_runs(np.array([[90, 96, 94], [70, 80, 86]]), num_digits=100)
-    assert {name: each.value for name, each in measurements.items()} == pytest.approx(
+    assert {name: measurement.value for name, measurement in measurements.items()} == pytest.approx(
         {
             "best_run.best_epoch": 0.96,
             "mean_run.best_epoch": 0.91,

@@ -44,7 +44,7 @@ class CollectionSource(CaseSource):
     readers: Annotated[tuple[str, ...], AfterValidator(unique)] = Field(default=(), max_length=63)
     """The names of all readers, which the index doesn't have. More than eight need it.
 
-    Without it, readers are numbered anew in each shard.
+    Without it, readers are numbered separately in each shard.
     """
 
     @property
@@ -99,9 +99,9 @@ class CollectionSource(CaseSource):
         modalities = (entry.modality,) if isinstance(entry.modality, str) else entry.modality
         return (CT_IMAGE,) if "CT" in modalities else ()
 
-    def _check_readers(self, found: tuple[str, ...]) -> None:
-        unnamed = [name for name in found if name not in self.readers]
-        if unnamed and (self.readers or len(found) > MAX_READERS):
+    def _check_readers(self, mask_readers: tuple[str, ...]) -> None:
+        unnamed = [name for name in mask_readers if name not in self.readers]
+        if unnamed and (self.readers or len(mask_readers) > MAX_READERS):
             raise InputError(
                 f"the masks are of readers whom source.readers lacks: {', '.join(unnamed)}",
                 f"all readers' names there, or none and at most {MAX_READERS} readers",

@@ -63,11 +63,11 @@ class CubesAndLungsConfig(LidcScansConfig):
         reference = read_reference(tables["luna16"])
         scans = []
         for scan in self.list_scans():
-            spots = [
+            ignore_regions = [
                 *self.known.get(scan.patient_id, ()),
                 *self.ignore_regions.get(scan.patient_id, ()),
             ]
-            scans.append(with_marks(scan, reference, spots))
+            scans.append(with_marks(scan, reference, ignore_regions))
         folder = expand_path(self.cubes, "source.cubes") if self.cubes else tables[DOWNLOADED_FILES]
         return scans + list_cubes(folder, reference, tables["nodules"])
 

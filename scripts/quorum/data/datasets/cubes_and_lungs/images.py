@@ -19,7 +19,7 @@ from quorum.data.datasets.lidc_scans.scans import LungScan, read_lung_scan
 from quorum.data.datasets.luna16.tables import UNKNOWN_DIAMETER_MM, Luna16Reference, balls_of
 from quorum.data.datasets.node21.cubes import open_cube
 from quorum.data.download.node21 import series_of
-from quorum.data.samples.grid import PLACES
+from quorum.data.samples.grid import FOREGROUND_LOCATIONS
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.images.geometry import near_boxes
 from quorum.images.limits import BadFile
@@ -27,9 +27,9 @@ from quorum.images.scans import ScanIndex, read_cube
 from quorum.images.volume_files import read_volume_header
 
 # ASSUME: false positives arise where tissue meets air, at vessels, bronchi and the pleura. Crops of
-# whole lungs are drawn around 1000 such voxels (choice).
+# whole lungs are sampled around 1000 such voxels (choice).
 _EDGE_HU = (-600, -200)
-_NUM_PLACES = 1000
+_NUM_LOCATIONS = 1000
 # ASSUME: large lesions aren't round. With this margin, their rims aren't learned as normal lung.
 _LARGE_MM = 15.0
 _LARGE_MARGIN_VOX = 8
@@ -53,14 +53,14 @@ class MarkedImage(ScanRecipe):
 
 
 def with_marks(
-    scan: ListedSample, reference: Luna16Reference, spots: Sequence[Ball]
+    scan: ListedSample, reference: Luna16Reference, ignore_regions: Sequence[Ball]
 ) -> ListedSample:
-    """Return a scan with LUNA16's marks in its recipe or, if it isn't in LUNA16, with the spots."""
+    """Return a scan with LUNA16's marks in its recipe or, outside LUNA16, the regions to ignore."""
     path = scan.recipe_as(ScanRecipe).path
     if scan.sample_id in reference.series_uids:
         recipe = MarkedImage(path, _all_marks(scan.sample_id, reference).tolist())
         return replace(scan, recipe=recipe, strata="scored scan")
-    recipe = MarkedImage(path, [list(spot) for spot in spots], is_complete=False)
+    recipe = MarkedImage(path, [list(region) for region in ignore_regions], is_complete=False)
     return replace(scan, recipe=recipe, strata="other scan")
 
 
@@ -111,7 +111,9 @@ def read_marked(listed: ListedSample, images: ScanIndex, spacing_mm: float) -> S
         **sample.labels,
         IS_CUBE.name: bool(recipe.nodule),
         ONLY_TRAINED.name: not recipe.is_complete,
-        PLACES.name: scan.nodules.nodules if recipe.nodule else _places_at_edges(scan),
+        FOREGROUND_LOCATIONS.name: scan.nodules.nodules
+        if recipe.nodule
+        else _locations_at_edges(scan),
     }
     return replace(sample, labels=labels)
 
@@ -157,13 +159,13 @@ def _read_cube(path: Path, nodule: list[float], texture: float | None) -> LungSc
     cube = open_cube(path)
     grid = cube.geometry.canonical()
     image_hu, coverage = read_cube(cube, grid)
-    boxes = NoduleBoxes.unread(balls_on_grid([nodule], grid).nodules, texture or np.nan)
+    boxes = NoduleBoxes.without_readers(balls_on_grid([nodule], grid).nodules, texture or np.nan)
     return LungScan(image_hu, coverage > 0, coverage > 0, grid, boxes, repairs=None)
 
 
-def _places_at_edges(scan: LungScan) -> FloatArray:
+def _locations_at_edges(scan: LungScan) -> FloatArray:
     """Return boxes (n, 6) of single voxels in the lungs where tissue meets air."""
     low_hu, high_hu = _EDGE_HU
     voxels = np.argwhere(scan.lungs & (scan.image_hu > low_hu) & (scan.image_hu < high_hu))
-    chosen = np.random.default_rng(0).choice(voxels, _NUM_PLACES)
+    chosen = np.random.default_rng(0).choice(voxels, _NUM_LOCATIONS)
     return np.hstack([chosen, chosen + 1]).astype(float)

@@ -109,14 +109,14 @@ class FolderSource(FolderSettings, CaseSource):
         samples = list_folder(self._description)
         return self._splits_file.assign(samples) if self._splits_file else samples
 
-    def undrawn_cases(self) -> list[Case]:
+    def unlabelled_cases(self) -> list[Case]:
         """Return the folder's images that have no mask. Their voxels aren't read."""
         from quorum.folders.file_table import FolderQuery
-        from quorum.folders.grouping import undrawn_cases
+        from quorum.folders.grouping import unlabelled_cases
         from quorum.folders.listing import list_files
 
         query = FolderQuery(self.require_root(), read_settings(self.require_root(), self))
-        return undrawn_cases(list_files(query), query)
+        return unlabelled_cases(list_files(query), query)
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's images and masks."""

@@ -36,8 +36,8 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
             f"at most {MAX_NAMED_READERS} to train on",
             "select some readers in the masks' pattern, as in {reader,ann|bob}",
         )
-    copies = () if description.settings.joins_copies is False else description.copies
-    group_of = {name: number for number, names in enumerate(copies) for name in names}
+    duplicates = () if description.settings.joins_copies is False else description.duplicates
+    group_of = {name: number for number, names in enumerate(duplicates) for name in names}
     rarest_first = sorted(
         description.legend.findings,
         key=lambda name: sum(case.labels[name] == 1 for case in description.cases),
@@ -46,7 +46,7 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         replace(
             to_listed(case),
             strata=next((name for name in rarest_first if case.labels[name] == 1), None),
-            copy_group=group_of.get(case.name),
+            duplicate_group=group_of.get(case.name),
             is_private=description.is_private,
             is_sparse=case.name in description.sparse_cases,
         )
@@ -109,8 +109,8 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         return sum(1 << case.legend.readers.index(name) for name in names)
 
     for file in masks.unusable:
-        LOG.warning("warning: a mask of %s counts as not drawn: %s", case.name, file.reason)
-    present = {reader for drawn in masks.drawn.values() for reader in drawn}
+        LOG.warning("warning: a mask of %s counts as unlabelled: %s", case.name, file.reason)
+    present = {reader for by_reader in masks.by_structure.values() for reader in by_reader}
     sample = _image_sample(case, image)
     channels = zip(case.legend.channels, image.values, sample.image, strict=True)
     is_segmented = label_map.values > 0
@@ -119,7 +119,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         masks=label_map,
         num_readers=len(present),
         reader_bits=bits_of(present),
-        drawn_by=tuple(map(bits_of, masks.drawn.values())),
+        drawn_by=tuple(map(bits_of, masks.by_structure.values())),
         ignored=masks.ignored,
         is_sparse=masks.is_sparse,
         lost_channels=tuple(
@@ -133,11 +133,11 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
 
 def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
     """Return a case's masks as one map, with the readers' bits in the legend's order."""
-    num_structures = max(len(masks.drawn), 1)
+    num_structures = max(len(masks.by_structure), 1)
     dtype = reader_dtype(len(legend.readers))
     builder = LabelMapBuilder(masks.geometry.shape, num_structures, dtype)
-    for structure, drawn in enumerate(masks.drawn.values()):
-        for reader, mask in drawn.items():
+    for structure, by_reader in enumerate(masks.by_structure.values()):
+        for reader, mask in by_reader.items():
             builder.add(mask, structure, legend.readers.index(reader))
     return builder.build()
 

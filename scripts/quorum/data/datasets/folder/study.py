@@ -24,7 +24,7 @@ from quorum.folders.names import plain_name, published_part
 from quorum.folders.outlines import file_of
 from quorum.folders.settings import FolderSettings, UnclearRolesError, read_settings
 from quorum.folders.spreadsheets import find_spreadsheets
-from quorum.images.suffixes import PHOTOGRAPH_SUFFIXES
+from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.images.volume_files import detached_data_files
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
@@ -72,12 +72,10 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     if "classes" in settings["experiments"]:
         has_few_patients = "run_folds" in settings
         settings["cross_validates_probes"] = (
-            not has_few_patients or _remembered(_count_patients, query, frozenset()) >= MIN_PATIENTS
+            not has_few_patients or _cached(_count_patients, query, frozenset()) >= MIN_PATIENTS
         )
         # For volumes, there is no pretrained network to fine-tune.
-        are_2d = any(
-            row.path.lower().endswith(PHOTOGRAPH_SUFFIXES) for row in table.with_role("image")
-        )
+        are_2d = any(row.path.lower().endswith(RASTER_SUFFIXES) for row in table.with_role("image"))
         settings["train_model"] = {"fine_tuning_budget": _FINE_TUNING_BUDGET if are_2d else None}
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
@@ -137,20 +135,18 @@ def _has_too_few_to_score(
     ignored = settings.ignore or read_declaration(query.root).ignored
     if ignored or settings.empty_slices == "not_drawn":
         num_needed = 1 if is_split_given else _MIN_PATIENTS_TO_HOLD_OUT
-        return _remembered(_count_patients_without_sparse, query, known) < num_needed
+        return _cached(_count_patients_without_sparse, query, known) < num_needed
     if is_split_given:
         return False
     if table.has_dicom:
-        return _remembered(_count_patients, query, known) < _MIN_PATIENTS_TO_HOLD_OUT
+        return _cached(_count_patients, query, known) < _MIN_PATIENTS_TO_HOLD_OUT
     return _count_patients(query, known) < _MIN_PATIENTS_TO_HOLD_OUT
 
 
-def _remembered(
-    compute: Callable[..., _Result], query: FolderQuery, *sets: frozenset[str]
-) -> _Result:
+def _cached(compute: Callable[..., _Result], query: FolderQuery, *sets: frozenset[str]) -> _Result:
     """Return `compute(query, *sets)`, which is kept until a file or a setting changes.
 
-    It is needed whenever Snakemake starts, but takes all of DICOM's headers, or all masks.
+    It is needed whenever Snakemake starts, but has to read all DICOM headers, or all masks.
     """
     state = compute.__name__ + content_digest([query.root]) + query.settings.model_dump_json()
     cache = _COUNTS_FOLDER / sha256_text(json.dumps([state, *map(sorted, sets)]))
@@ -163,8 +159,8 @@ def _remembered(
 def _count_patients_without_sparse(query: FolderQuery, known: frozenset[str]) -> int:
     """Return `_count_patients`, but without those who have only sparse masks."""
     description = describe_folder(query.root, query.settings)
-    drawn = [case for case in description.cases if case.masks]
-    cases = drawn or [case for case in description.cases if case.category]
+    segmented = [case for case in description.cases if case.masks]
+    cases = segmented or [case for case in description.cases if case.category]
     training = [case for case in cases if case.published_part != "test"] or cases
     patients = (case.patient for case in training if case.name not in description.sparse_cases)
     return _count_new(patients, known, is_private=description.is_private)
@@ -190,10 +186,10 @@ def _count_new(patients: Iterable[str], known: frozenset[str], *, is_private: bo
 def _choose_experiments(query: FolderQuery, table: FileTable) -> list[str]:
     """Return `unet` if the folder has masks, and `classes` if it has classes or findings."""
     if not find_spreadsheets(query.root):
-        # This spares reading DICOM's headers: with a folder per class, they have no masks.
+        # This avoids reading DICOM headers: with a folder per class, they have no masks.
         return _experiments_for(table)
     if table.has_dicom:
-        return _remembered(_list_experiments, query)
+        return _cached(_list_experiments, query)
     return _list_experiments(query)
 
 

@@ -86,8 +86,8 @@ class FundusSource(CaseSource):
         return Legend(readers=_READERS)
 
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
-        """Return a photograph (red, green, blue, evenly lit green) with both readers' vessels."""
-        from quorum.data.datasets.fundus.lighting import add_evenly_lit_green
+        """Return a photograph (red, green, blue, corrected green) with both readers' vessels."""
+        from quorum.data.datasets.fundus.lighting import add_corrected_green
 
         sample = super().read_sample(listed, context)
-        return replace(sample, image=add_evenly_lit_green(sample.image))
+        return replace(sample, image=add_corrected_green(sample.image))

@@ -1,4 +1,4 @@
-"""Even out the light in photographs of the retina, by local contrast normalisation."""
+"""Correct the illumination of photographs of the retina, by local contrast normalisation."""
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,13 +16,13 @@ _MIDDLE_GREY = 128
 _GREY_LEVELS_PER_DEVIATION = 40
 
 
-def add_evenly_lit_green(photograph: Array) -> Array:
-    """Return a photograph (3, 1, y, x) with a fourth channel: its green, evenly lit."""
-    return np.concatenate([photograph, even_light(photograph[_GREEN])])
+def add_corrected_green(photograph: Array) -> Array:
+    """Return a photograph (3, 1, y, x) with a fourth channel: green with corrected illumination."""
+    return np.concatenate([photograph, correct_illumination(photograph[_GREEN])])
 
 
-def even_light(channel: Array) -> NDArray[np.uint8]:
-    """Return a channel (1, 1, y, x) with even lighting, as grey levels around 128.
+def correct_illumination(channel: Array) -> NDArray[np.uint8]:
+    """Return a channel (1, 1, y, x) with uniform illumination, as grey levels around 128.
 
     The local mean is subtracted, and the rest is divided by the local standard deviation.
     """

@@ -77,7 +77,7 @@ def cut_nodule(
 
 
 def _reader_status(nodule: Nodule) -> Array:
-    """Return what each reader made of a nodule, as a code: uint8 (8,).
+    """Return how each reader marked a nodule, as a code: uint8 (8,).
 
     The codes are 0 for no reader, 1 for marked, 2 for not marked, and 3 for marked as under 3 mm or
     as a non-nodule. Annotations without reading sessions, such as pylidc's, give only 0 and 1.

@@ -70,7 +70,6 @@ def _parse_patient(cells: Sequence[_Cell]) -> tuple[str, str, str, str | None, i
 
 
 def _decode(cell: _Cell, meanings: Mapping[int, str]) -> str:
-    """Return what a cell's numeric code stands for."""
     code = int(float(cell))
     if code not in meanings:
         raise ValueError(f"it contains the unknown code {cell!r}")

@@ -88,7 +88,7 @@ def _describe_extent(groups: DataFrameGroupBy) -> pd.DataFrame:
 
 
 def _describe_ratings(groups: DataFrameGroupBy) -> pd.DataFrame:
-    """Return each rating's values by reader, their median and their spread."""
+    """Return each rating's values by reader, and their median."""
     columns = {}
     for rating in RATINGS:
         by_nodule = groups[rating]

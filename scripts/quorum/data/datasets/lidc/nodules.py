@@ -11,9 +11,9 @@ import pandas as pd
 from quorum.chest.rating_scales import MIDDLE, RATINGS
 from quorum.core.arrays import FloatArray
 from quorum.core.tables import read_table
-from quorum.data.samples.sample import Covariate, ListedSample, Place
+from quorum.data.samples.sample import Covariate, ListedSample, Position
 from quorum.images.contours import Contour, contours_by_annotation
-from quorum.images.scans import NodulePlace, Raster
+from quorum.images.scans import NoduleLocation, Raster
 
 _NODULE_COVARIATES = ["diameter_mm", *(f"{rating}_median" for rating in RATINGS)]
 _SERIES_COVARIATES = ["manufacturer", "slice_thickness_mm"]
@@ -23,7 +23,7 @@ _PlainContour: TypeAlias = tuple[float, bool, list[int], list[int]]
 
 
 @dataclass(frozen=True)
-class Nodule(NodulePlace):
+class Nodule(NoduleLocation):
     """All that is needed to cut out or simulate a nodule: the recipe of its `ListedSample`.
 
     Most attributes are the columns of these names in the table `nodules`.
@@ -31,7 +31,7 @@ class Nodule(NodulePlace):
     Attributes:
         ratings: The values of each rating, in the order of `annotation_ids`; nan if missing.
         median_ratings: The median of each rating; nan if nobody gave it.
-        reader_status: What each reader made of the nodule; empty without reading sessions.
+        reader_status: How each reader marked the nodule; empty without reading sessions.
         plain_contours: See `contours`.
     """
 
@@ -82,9 +82,9 @@ class Nodule(NodulePlace):
         return raster.center_lps_mm(self.center_row_px, self.center_column_px, self.center_z_mm)
 
     @property
-    def place(self) -> Place:
+    def position(self) -> Position:
         """Where it is in its series."""
-        return Place(
+        return Position(
             center_z_mm=self.center_z_mm,
             min_z_mm=self.min_z_mm,
             max_z_mm=self.max_z_mm,
@@ -128,7 +128,7 @@ def list_nodules(
                 recipe=nodule,
                 strata=strata[index],
                 series_uids=(nodule.series_uid,),
-                place=nodule.place,
+                position=nodule.position,
                 covariates=covariates[index],
             )
         )

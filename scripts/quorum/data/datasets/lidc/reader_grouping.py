@@ -4,7 +4,7 @@
    each other, in mm.
 2. Marks of different readers that are connected by links, directly or indirectly, form a cluster. A
    cluster in which no reader has two marks is a nodule.
-3. In other clusters, pieces by the same reader are merged first: two marks of a reader are pieces
+3. In other clusters, each reader's fragments are merged first: two marks of a reader are fragments
    of one nodule if, among the other readers who overlap either, more than half have a single mark
    that covers both (contains at least half of the voxels of each). If two marks of a reader share
    voxels, that reader drew one nodule twice, and the larger one is kept.
@@ -26,8 +26,8 @@ from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.errors import InputError
 from quorum.data.datasets.lidc.marks import Links, Mark, find_links, mark_voxels, measure_overlap
 
-# ASSUME: a mark covers a piece if it contains at least half of the piece's voxels, and a majority
-# of the other readers decides what is a piece (our choice; the report counts the affected nodules)
+# ASSUME: a mark covers a fragment if it contains at least half of its voxels, and a majority of the
+# other readers decides what is a fragment (our choice; the report counts the affected nodules)
 _MIN_COVERED_SHARE = 0.5
 # ASSUME: a refused link is open if its IoU is at least 0.8 of that of the link by which one of its
 # two marks was assigned (our choice: both options are then about equally good)
@@ -36,7 +36,7 @@ _OPEN_IOU_RATIO = 0.8
 Action: TypeAlias = Literal["together", "apart"]
 DecisionKind: TypeAlias = Literal["joined_pieces", "drawn_twice", "refused_link", "override"]
 _Unit: TypeAlias = tuple[int, ...]
-"""One reader's pieces of one nodule, as indices of marks. Most units have a single piece."""
+"""One reader's fragments of one nodule, as indices of marks. Most units have a single fragment."""
 
 
 class Override(NamedTuple):
@@ -69,7 +69,7 @@ class SeriesGroups:
     """The nodules of one series.
 
     Attributes:
-        nodules: Each nodule's annotation ids, in the order of sessions; pieces are joined by `+`.
+        nodules: Each nodule's annotation ids, ordered by session; fragments are joined by `+`.
         is_unresolved: Whether each nodule has an open link.
         decisions: All decisions on the way.
     """
@@ -190,10 +190,10 @@ class _Cluster:
     def resolve(self) -> SeriesGroups:
         """Separate the cluster into nodules.
 
-        A reader's duplicates are dropped and their pieces joined first.
+        A reader's duplicates are dropped and their fragments joined first.
         """
         indices = list(range(len(self._ids)))
-        units = self._join_pieces(self._drop_duplicates(indices))
+        units = self._join_fragments(self._drop_duplicates(indices))
         groups, doubtful_units = self._join_readers(units)
         return SeriesGroups(
             nodules=[self._annotation_ids(group) for group in groups],
@@ -215,25 +215,25 @@ class _Cluster:
                 self._record("drawn_twice", (larger, smaller), iou, gap_mm=0.0)
         return [k for k in indices if k not in dropped]
 
-    def _join_pieces(self, indices: list[int]) -> list[_Unit]:
-        """Return the marks as units: one reader's pieces of a nodule together, others alone."""
+    def _join_fragments(self, indices: list[int]) -> list[_Unit]:
+        """Return the marks as units: one reader's fragments of a nodule together, others alone."""
         joined_pairs = []
         for i, j in self._same_reader_pairs(indices):
             action = self._override_of((i,), (j,))
-            if action == "together" or (action is None and self._are_pieces(i, j, indices)):
+            if action == "together" or (action is None and self._are_fragments(i, j, indices)):
                 joined_pairs.append((i, j))
                 gap_mm = self._links.get((i, j), np.nan)  # nan if they aren't linked
                 self._record("joined_pieces", (i, j), 0.0, gap_mm)
         return sorted(_connected_components(indices, joined_pairs))
 
-    def _are_pieces(self, i: int, j: int, indices: list[int]) -> bool:
+    def _are_fragments(self, i: int, j: int, indices: list[int]) -> bool:
         """Return whether most other readers who overlap i or j cover both with a single mark."""
         readers_overlapping = set()
         readers_covering_both = set()
         for other in indices:
             if self._sessions[other] == self._sessions[i]:
                 continue
-            covered_shares = [self._overlaps[piece, other].share_of_first for piece in (i, j)]
+            covered_shares = [self._overlaps[fragment, other].share_of_first for fragment in (i, j)]
             if max(covered_shares) > 0:
                 readers_overlapping.add(self._sessions[other])
             if min(covered_shares) >= _MIN_COVERED_SHARE:
@@ -302,12 +302,12 @@ class _Cluster:
         return sorted(links, key=_UnitLink.rank)
 
     def _gap_mm(self, first: _Unit, second: _Unit) -> float:
-        """Return the smallest gap between the pieces of two units; inf if none is linked."""
+        """Return the smallest gap between the fragments of two units; inf if none is linked."""
         pairs = [(min(i, j), max(i, j)) for i, j in product(first, second)]
         return min(self._links.get(pair, np.inf) for pair in pairs)
 
     def _unit_voxels(self, unit: _Unit) -> IntArray:
-        """Return the `mark_voxels` of all pieces of a unit together."""
+        """Return the `mark_voxels` of all fragments of a unit together."""
         return np.unique(np.concatenate([self._voxels[k] for k in unit]))
 
     def _override_of(self, first: _Unit, second: _Unit) -> Action | None:
@@ -332,7 +332,7 @@ class _Cluster:
         return self._sessions[unit[0]]
 
     def _annotation_ids(self, group: list[_Unit]) -> list[str]:
-        """Return a nodule's annotation ids in the order of sessions, with pieces joined by `+`."""
+        """Return a nodule's annotation ids, ordered by session, with fragments joined by `+`."""
         units = sorted(group, key=self._session_of)
         return ["+".join(self._ids[k] for k in unit) for unit in units]
 
@@ -354,7 +354,7 @@ class _Cluster:
         return InputError(
             f"the override of {ids} would give a nodule two annotations of a reader or "
             "contradicts another override",
-            "`together` with all pieces of a reader, or `apart`",
+            "`together` with all fragments of a reader, or `apart`",
             "correct config/overrides.csv",
         )
 

@@ -17,14 +17,14 @@ from quorum.core.tables import read_table
 from quorum.data.datasets.lidc.marks import AnnotationTables, marks_by_series, z_by_series
 from quorum.data.datasets.lidc.nodule_table import Grouping
 from quorum.data.datasets.lidc.reader_grouping import Action, Override, group_readers
-from quorum.images.contours import pieces_of
+from quorum.images.contours import split_annotation_id
 
 # ASSUME: a point belongs to a nodule if it is in the bounding box of its contours, extended by
 # 3 mm, the size below which LIDC's readers only set a point (Armato 2011, doi 10.1118/1.3528204)
 _POINT_REACH_MM = 3.0
-# ASSUME: a merged annotation has the ratings of its largest piece, the sum of the volumes and the
-# largest diameter (our choice; pieces were rated separately)
-_HOW_PIECES_COMBINE = {
+# ASSUME: a merged annotation has the ratings of its largest fragment, the sum of the volumes and
+# the largest diameter (our choice; fragments were rated separately)
+_AGGREGATIONS = {
     "num_contours": "sum",
     "volume_mm3": "sum",
     "diameter_mm": "max",
@@ -38,12 +38,12 @@ _HOW_PIECES_COMBINE = {
 
 
 class ReaderStatus(IntEnum):
-    """What a reader made of a nodule."""
+    """How a reader marked a nodule."""
 
     MARKED = 1
     NOT_MARKED = 2
     OTHER_MARK = 3
-    """Marked the place as a nodule under 3 mm, or as a non-nodule."""
+    """Marked the location as a nodule under 3 mm, or as a non-nodule."""
 
 
 def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Override]:
@@ -79,7 +79,7 @@ def group_by_reader(
 
     Returns:
         The grouping, and the table `grouping_decisions`. The grouping has one annotation per reader
-        and nodule: pieces are merged, and duplicates dropped.
+        and nodule: fragments are merged, and duplicates dropped.
 
     Raises:
         InputError: If the annotations have no sessions, or an override can't be followed.
@@ -113,18 +113,18 @@ def group_by_reader(
 
 
 def join_annotations(annotations: pd.DataFrame, annotation_ids: Sequence[str]) -> pd.DataFrame:
-    """Return a row of the table `annotations` for each id; an id `a+b` combines two pieces."""
+    """Return a row of the table `annotations` for each id; an id `a+b` combines two fragments."""
     by_id = annotations.set_index("annotation_id", drop=False)
-    first_pieces = [pieces_of(annotation_id)[0] for annotation_id in annotation_ids]
-    joined = by_id.loc[first_pieces].reset_index(drop=True)
+    first_fragments = [split_annotation_id(annotation_id)[0] for annotation_id in annotation_ids]
+    joined = by_id.loc[first_fragments].reset_index(drop=True)
     for row, annotation_id in enumerate(annotation_ids):
-        piece_ids = pieces_of(annotation_id)
-        if len(piece_ids) == 1:
+        fragment_ids = split_annotation_id(annotation_id)
+        if len(fragment_ids) == 1:
             continue
-        pieces = by_id.loc[piece_ids].sort_values("volume_mm3", ascending=False)
-        largest_piece = pieces.iloc[0].to_dict()
-        combined = {column: pieces[column].agg(how) for column, how in _HOW_PIECES_COMBINE.items()}
-        joined.loc[row] = largest_piece | combined | {"annotation_id": annotation_id}
+        fragments = by_id.loc[fragment_ids].sort_values("volume_mm3", ascending=False)
+        largest_fragment = fragments.iloc[0].to_dict()
+        combined = {column: fragments[column].agg(how) for column, how in _AGGREGATIONS.items()}
+        joined.loc[row] = largest_fragment | combined | {"annotation_id": annotation_id}
     return joined
 
 

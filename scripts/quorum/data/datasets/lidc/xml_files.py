@@ -34,7 +34,7 @@ def read_members(path: Path) -> dict[str, bytes]:
     the archive.
 
     Raises:
-        InputError: If the archive is damaged or too large, or a member is no plain file inside it.
+        InputError: If the archive is damaged or too large, or a member isn't a plain file in it.
     """
     expected = "a folder, zip or tar of XML files, such as the collection's LIDC-XML-only.zip"
     fix = "correct read_annotations.xml, or download the file again if it is truncated"
@@ -86,7 +86,6 @@ def _leads_outside(path: PurePosixPath) -> bool:
 
 
 def _refusal(path: Path, name: str, fault: str) -> InputError:
-    """Return the error for the archive at `path`, whose member `name` has a fault."""
     expected = "plain files below the archive's own folder"
     return InputError(f"{path} contains {name!r}, {fault}", expected, "download it again")
 

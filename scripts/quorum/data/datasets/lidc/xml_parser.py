@@ -57,7 +57,7 @@ class XmlMark(NamedTuple):
         is_nodule: Whether it is an `unblindedReadNodule`.
         position: Its number among the session's marks of that element, from 1.
         mark_id: The name that the reader gave it.
-        ratings: By name; a text if it is no integer. Empty if the reader gave none.
+        ratings: By name; a text if it isn't an integer. Empty if the reader gave none.
         rois: Its contours or points.
     """
 

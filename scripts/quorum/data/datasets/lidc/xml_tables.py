@@ -16,7 +16,7 @@ from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.datasets.lidc.ratings import is_out_of_range
 from quorum.data.datasets.lidc.xml_parser import Message, Roi, Session, UnreadableRoi, XmlMark
 
-# The XML's z matches a slice exactly in all 77,000 places, except for one stray session, which is
+# The XML's z matches a slice exactly in all 77,000 cases, except for one misfiled session, which is
 # off by 0.1 mm and more.
 _MAX_Z_DEVIATION_MM = 0.05
 _MAX_QUOTED_CHARACTERS = 40
@@ -126,19 +126,19 @@ class _SessionCollector:
     slice_z_mm: list[float]
 
     def collect(self, all_messages: Sequence[Message]) -> None:
-        """Add the session's row to the tables and, unless the session is stray, its marks.
+        """Add the session's row to the tables and, unless the session is misfiled, its marks.
 
-        A session is stray if none of its marks lies on a slice: it belongs to another series. Its
-        remark then names the session with the same marks among `all_messages`, if any.
+        A session is misfiled if none of its marks lies on a slice: it belongs to another series.
+        Its remark then names the session with the same marks among `all_messages`, if any.
         """
         marks = self.session.marks
         z_mm = [roi.z_mm for mark in marks for roi in mark.readable_rois]
-        is_stray = bool(z_mm) and not any(self._is_on_slice(z) for z in z_mm)
-        if is_stray:
+        is_misfiled = bool(z_mm) and not any(self._is_on_slice(z) for z in z_mm)
+        if is_misfiled:
             kinds = []
             reason = "on_no_slice"
             detail = f"none of its {len(marks)} marks lies on a slice"
-            detail += self._describe_twin(all_messages)
+            detail += self._describe_duplicate(all_messages)
             self._remark("session", "", reason, detail)
         else:
             kinds = [self._add_mark(mark) for mark in self._distinct_marks()]
@@ -153,13 +153,13 @@ class _SessionCollector:
                 "num_small_nodules": kinds.count("small_nodule"),
                 "num_non_nodules": kinds.count("non_nodule"),
                 "is_blank": not marks,
-                "is_used": not is_stray,
+                "is_used": not is_misfiled,
                 "reason": reason or None,
                 "detail": detail or None,
             }
         )
 
-    def _describe_twin(self, all_messages: Sequence[Message]) -> str:
+    def _describe_duplicate(self, all_messages: Sequence[Message]) -> str:
         """Return a phrase that names another file's session with the same marks, if any."""
         for other in all_messages:
             for session in other.sessions:
@@ -232,7 +232,7 @@ class _SessionCollector:
             )
 
     def _usable_ratings(self, mark: XmlMark, kind: _MarkKind) -> dict[str, int | None]:
-        """Return a mark's ratings, with None for one that is no integer; remark on all faults.
+        """Return a mark's ratings, with None for one that isn't an integer; remark on all faults.
 
         A mark that is only a point keeps no ratings. Ratings outside their scale are kept.
         """
@@ -271,8 +271,8 @@ class _SessionCollector:
                 self._remark("contour", mark.mark_id, "contour_of_one_point", detail)
             else:
                 usable.append(roi)
-                if oddity := _oddity_of(roi):
-                    self._remark("contour", mark.mark_id, oddity, detail, is_used=True)
+                if anomaly := _anomaly_of(roi):
+                    self._remark("contour", mark.mark_id, anomaly, detail, is_used=True)
         return usable
 
     def _is_on_slice(self, z_mm: float) -> bool:
@@ -313,7 +313,7 @@ def _kind_of(mark: XmlMark) -> _MarkKind:
     return "annotation" if has_contour else "small_nodule"
 
 
-def _oddity_of(contour: Roi) -> str | None:
+def _anomaly_of(contour: Roi) -> str | None:
     """Return the reason in `xml_remarks` for a contour that is usable but odd; else None."""
     if len(contour.rows) == 2:
         return "contour_of_two_points"
@@ -323,7 +323,6 @@ def _oddity_of(contour: Roi) -> str | None:
 
 
 def _file_row(decision: FileDecision) -> Row:
-    """Return a row of the table `xml_files`."""
     message = decision.message
     return {
         "file": message.name,

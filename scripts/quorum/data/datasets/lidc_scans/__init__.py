@@ -84,14 +84,14 @@ class LidcScansConfig(SourceConfig):
 
         if self.downloaded_collection:
             scans = list_index(tables[INDEX_TABLE])
-            self._check_patients_of_spots(scans)
+            self._check_named_patients(scans)
             return scans
         scans = self._list_scans_in_root()
-        found_uids = {scan.sample_id for scan in scans}
+        present_uids = {scan.sample_id for scan in scans}
         absent = [
             ListedSample(uid, patient_id, ScanRecipe(Path(uid)), dropped=_NOT_IN_ROOT)
             for uid, patient_id in sorted(self._listed_patients().items())
-            if uid not in found_uids
+            if uid not in present_uids
         ]
         return scans + absent
 
@@ -107,7 +107,7 @@ class LidcScansConfig(SourceConfig):
             ListedSample(uid, patient_id, ScanRecipe(Path(uid)), series_uids=(uid,))
             for uid, patient_id in sorted(self._listed_patients().items())
         ]
-        self._check_patients_of_spots(scans)
+        self._check_named_patients(scans)
         return scans
 
     def list_shard(self) -> list[ListedSample]:
@@ -147,10 +147,10 @@ class LidcScansConfig(SourceConfig):
 
         patterns = (self.lungs,) if isinstance(self.lungs, str) else self.lungs
         scans = list_scans(self.require_root(), patterns, self._listed_patients())
-        self._check_patients_of_spots(scans)
+        self._check_named_patients(scans)
         return scans
 
-    def _check_patients_of_spots(self, scans: list[ListedSample]) -> None:
+    def _check_named_patients(self, scans: list[ListedSample]) -> None:
         """Raise an InputError if `known` or `ignore_regions` name an unknown patient."""
         scanned = {scan.patient_id for scan in scans}
         patient_ids = sorted(scanned.union(self._listed_patients().values()))

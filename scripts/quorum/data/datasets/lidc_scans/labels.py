@@ -52,7 +52,7 @@ def lidc_nodules(series_uid: str, raster: Raster, grid: Geometry) -> NoduleBoxes
     all_contours = _pylidc_contours()
     contours = all_contours[all_contours["series_uid"] == series_uid]
     if contours.empty:
-        return NoduleBoxes.unread([])
+        return NoduleBoxes.without_readers([])
     # An annotation is one reader's contours of one nodule.
     annotations = dict(sorted(contours_by_annotation(contours).items()))
     scan = pylidc_scans().loc[series_uid]
@@ -86,7 +86,7 @@ def listed_nodules(scan_path: Path, grid: Geometry) -> NoduleBoxes:
     """
     table_path = scan_path.with_name("nodules.csv")
     if not table_path.is_file():
-        return NoduleBoxes.unread([])
+        return NoduleBoxes.without_readers([])
     table = read_foreign_csv(table_path, ["file", *_BALL_COLUMNS])
     if missing := sorted(
         name for name in set(table["file"]) if not scan_path.with_name(name).exists()
@@ -107,7 +107,7 @@ def balls_on_grid(balls: Iterable[Sequence[float]], grid: Geometry) -> NoduleBox
         # The first voxel's centre has the index 0, but lies at 0.5 in the coordinates of boxes.
         center_vox = grid.lps_to_index(center_lps_mm) + 0.5
         boxes.append(ball_box(center_vox, diameter_mm / grid.spacing_mm[0] / 2))
-    return NoduleBoxes.unread(boxes)
+    return NoduleBoxes.without_readers(boxes)
 
 
 def _reader_ball(

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
 from quorum.data.datasets import DETECTION_FIELDS
-from quorum.data.datasets.luna16.recipe import Luna16Recipe
 from quorum.data.samples.fields import SampleField
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.source import DATASETS, SourceConfig
@@ -42,7 +41,7 @@ class Luna16Config(SourceConfig):
 
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
         """Return a scan's lungs with their nodules."""
-        from quorum.data.datasets.luna16.scans import read_scan
+        from quorum.data.datasets.luna16.scans import Luna16Recipe, read_scan
 
         return read_scan(listed.recipe_as(Luna16Recipe)).as_sample(listed)
 

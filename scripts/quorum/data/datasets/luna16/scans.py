@@ -1,5 +1,6 @@
 """List LUNA16's scans with their findings, and read their lungs."""
 
+from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
@@ -10,10 +11,24 @@ from quorum.core.errors import Dropped, InputError
 from quorum.data.datasets._nodule_boxes import SPACING_MM
 from quorum.data.datasets.lidc_scans.labels import balls_on_grid
 from quorum.data.datasets.lidc_scans.scans import LungScan
-from quorum.data.datasets.luna16.recipe import Luna16Recipe
 from quorum.data.datasets.luna16.tables import balls_of, read_reference
 from quorum.data.samples.sample import ListedSample
 from quorum.screening.series.opening import open_series
+
+
+@dataclass(frozen=True)
+class Luna16Recipe:
+    """A scan's .mhd file, and its findings, each as x, y, z (LPS) and diameter [mm].
+
+    Attributes:
+        path: The file.
+        nodules: Those of the reference.
+        doubtful: The nodules of 3 mm or more that fewer than three readers marked.
+    """
+
+    path: Path
+    nodules: list[list[float]]
+    doubtful: list[list[float]]
 
 
 def list_scans(root: Path) -> list[ListedSample]:

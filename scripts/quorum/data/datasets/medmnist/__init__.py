@@ -1,4 +1,4 @@
-"""MedMNIST: 18 sets of small pictures and volumes with classes, and a fixed split."""
+"""MedMNIST: 18 sets of small 2D images and volumes with classes, and a fixed split."""
 
 from __future__ import annotations
 

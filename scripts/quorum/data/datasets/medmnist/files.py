@@ -15,7 +15,7 @@ class LabelledImages(NamedTuple):
     """One part of a set.
 
     Attributes:
-        images: (images, channels, z, y, x), from 0 to 255. A picture has one slice.
+        images: (images, channels, z, y, x), from 0 to 255. A 2D image has one slice.
         labels: (images, 1), the number of each one's class. In a multi-label set (images, classes),
             0 or 1.
     """

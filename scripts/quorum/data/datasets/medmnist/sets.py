@@ -26,7 +26,7 @@ class MedMnistSet:
         title: Its name in the paper.
         md5: The checksum of its file.
         classes: The meaning of each label, from 0.
-        dimensions: 2 for pictures, 3 for volumes.
+        dimensions: 2 for 2D images, 3 for volumes.
         num_channels: 1 for grey, 3 for RGB.
         is_multi_label: Whether an image has a label for each class, instead of one class.
     """

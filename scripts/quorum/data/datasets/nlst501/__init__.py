@@ -3,7 +3,7 @@
 A read is one DICOM SEG file. It has a segment for each lesion that the reader found most
 suspicious, and an automatic one for the lungs. Which segments show the same nodule isn't stated.
 
-This module follows the published description, and has never met the real files.
+This module follows the published description, and hasn't been tested on the real files.
 """
 
 from collections.abc import Mapping

@@ -2,7 +2,7 @@
 
 import functools
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -15,7 +15,6 @@ from quorum.data.datasets.nlst501.grouping import (
     group_segments,
     native_masks,
 )
-from quorum.data.datasets.nlst501.recipe import NUM_READS, NoduleRecipe
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.cubes import cube_grid, cut_cube
 from quorum.data.samples.sample import ListedSample, Sample, nodule_id
@@ -24,8 +23,25 @@ from quorum.images.label_map import LabelMap
 from quorum.images.local_files import read_index
 from quorum.images.scans import Scan, ScanIndex
 
+NUM_READS = 4
+
 # How the description of each read begins. Other groups have segmented the same scans.
 _READ_PREFIX = "SEG,"
+
+
+@dataclass(frozen=True)
+class NoduleRecipe:
+    """Where a nodule's masks are.
+
+    Attributes:
+        series_uid: The CT series.
+        seg_paths: Each read's SEG file, relative to the root.
+        segment_numbers: The nodule's segment in each of these files.
+    """
+
+    series_uid: str
+    seg_paths: tuple[str, ...]
+    segment_numbers: tuple[int, ...]
 
 
 def list_nodules(root: Path) -> list[ListedSample]:
@@ -94,8 +110,8 @@ def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sampl
 def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> list[ListedSample]:
     """Return a sample for each nodule that the reads (`seg_paths`) of one scan segmented.
 
-    The `sample_id` of `scan` is its series' UID. Raises `Dropped` if the scan is unusable, hasn't
-    four reads, or has no nodule.
+    The `sample_id` of `scan` is its series' UID. Raises `Dropped` if the scan is unusable,
+    doesn't have four reads, or has no nodule.
     """
     series_uid = scan.sample_id
     if len(seg_paths) != NUM_READS:
@@ -107,7 +123,7 @@ def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> li
         replace(
             scan,
             sample_id=nodule_id(series_uid, number),
-            recipe=NoduleRecipe(series_uid, seg_paths, tuple(each.number for each in group)),
+            recipe=NoduleRecipe(series_uid, seg_paths, tuple(segment.number for segment in group)),
             dropped=_reason_to_drop(group),
         )
         for number, group in enumerate(groups, start=1)

@@ -127,8 +127,8 @@ def place_series(
         cube = cubes[paths[uid][0]]
         z_mm = np.unique(slice_z_mm[uid]).tolist()
         grid = SeriesGrid([0, 0], cube.direction.tolist(), float(pixel_mm[uid]), z_mm)
-        drawn = _balls(nodules[nodules["series_uid"] == uid], contours_of, grid.raster)
-        origin_mm = find_origin(published[uid], drawn, cube.origin_lps_mm[:2])
+        annotated = _balls(nodules[nodules["series_uid"] == uid], contours_of, grid.raster)
+        origin_mm = find_origin(published[uid], annotated, cube.origin_lps_mm[:2])
         return PlacedSeries(replace(grid, origin_mm=origin_mm.tolist()), cubes)
 
     outcomes: dict[str, PlacedSeries | DropReason] = {}

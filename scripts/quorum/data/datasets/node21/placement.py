@@ -40,7 +40,7 @@ def mean_centroid(readers: Sequence[Sequence[Contour]]) -> FloatArray:
     """Return the mean of the readers' centroids: column [px], row [px] and z [mm]."""
     centroids = []
     for contours in readers:
-        _, rows, columns = contour_box(contours, np.unique([each.z_mm for each in contours]))
+        _, rows, columns = contour_box(contours, np.unique([contour.z_mm for contour in contours]))
         masks = slice_masks(contours, rows, columns)
         slice_index, row, column = np.nonzero(np.stack(list(masks.values())))
         if len(row):
@@ -50,15 +50,15 @@ def mean_centroid(readers: Sequence[Sequence[Contour]]) -> FloatArray:
 
 
 def find_origin(
-    published: Sequence[Ball], drawn: Sequence[Ball], grid_point_mm: FloatArray
+    published: Sequence[Ball], annotated: Sequence[Ball], grid_point_mm: FloatArray
 ) -> FloatArray:
     """Return x and y (LPS) [mm] of a series' first pixel.
 
-    Every pair of a published and a drawn nodule that look alike votes for a point of the grid.
+    Every pair of a published and an annotated nodule that look alike votes for a point of the grid.
 
     Args:
         published: LUNA16's nodules in the series, in LPS.
-        drawn: The readers' nodules, in LPS as if the first pixel were at x = y = 0.
+        annotated: The readers' nodules, in LPS as if the first pixel were at x = y = 0.
         grid_point_mm: x and y (LPS) of any voxel of one of the series' cubes.
 
     Raises:
@@ -67,7 +67,7 @@ def find_origin(
     estimates_mm = [
         (theirs.x_mm - ours.x_mm, theirs.y_mm - ours.y_mm)
         for theirs in published
-        for ours in drawn
+        for ours in annotated
         if _look_alike(theirs, ours)
     ]
     offsets_mm = np.reshape(estimates_mm, (-1, 2)) - grid_point_mm

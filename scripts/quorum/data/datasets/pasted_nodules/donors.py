@@ -25,7 +25,7 @@ class Donor(NamedTuple):
 def choose_donors(
     config: PastingSettings, recipe: CopyRecipe, rng: np.random.Generator
 ) -> list[Donor]:
-    """Draw the nodules for one copy at random, none of them twice.
+    """Sample the nodules for one copy, without replacement.
 
     A copy with `generated` nodules gets half of its nodules from the real ones that the generator
     learned from (the pool `few`). A pool that is too small gives all that it has.
@@ -40,8 +40,8 @@ def choose_donors(
     donors = []
     for pool in pools:
         eligible = _eligible_donors(config, pool, recipe.scan_index)
-        drawn = rng.permutation(len(eligible))[: config.num_nodules // len(pools)]
-        donors += [eligible[index] for index in drawn]
+        chosen = rng.permutation(len(eligible))[: config.num_nodules // len(pools)]
+        donors += [eligible[index] for index in chosen]
     return donors
 
 

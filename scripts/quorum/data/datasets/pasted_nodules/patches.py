@@ -74,12 +74,12 @@ def paste_patches(
 ) -> NoduleBoxes:
     """Paste nodules into `image_hu`, in place, and return the boxes of those that found room.
 
-    The largest are pasted first, each at a random free place in the lungs.
+    The largest are pasted first, each at a random free position in the lungs.
 
     Args:
         image_hu: The scan, (z, y, x).
         patches: The nodules.
-        rng: Chooses their places.
+        rng: Chooses their positions.
         aerated_lungs: The air-filled part of the lungs: (z, y, x).
         is_free: Where nodules may go: (z, y, x).
     """
@@ -97,7 +97,7 @@ def paste_patches(
         start = [side.start for side in box]
         boxes.append(equivalent_ball_box(patch.soft_mask * aerated_lungs[box], start))
         textures.append(patch.texture)
-    return NoduleBoxes.unread(boxes, textures)
+    return NoduleBoxes.without_readers(boxes, textures)
 
 
 def _find_room(

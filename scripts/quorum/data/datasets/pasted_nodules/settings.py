@@ -45,7 +45,7 @@ class PastingSettings(LidcScansConfig):
     num_nodules: NonNegativeInt = 20
     """Number of nodules to paste into a copy."""
     generated: str | None = None
-    """Folder of generated nodules, to see what they are worth; empty for none.
+    """Folder of generated nodules, to measure their benefit; empty for none.
 
     It has `images`, `masks`, and volumes.csv with the columns file, texture, and patient_id, which
     names every patient that the generator learned from. There are then copies of three kinds: with
@@ -53,7 +53,7 @@ class PastingSettings(LidcScansConfig):
     ones, in equal numbers. Only the first kind is scored.
     """
     seed: NonNegativeInt = 0
-    """Seed of the choice of nodules and of their places."""
+    """Seed of the choice of nodules and of their positions."""
 
     def require_cut_outs_table(self) -> Path:
         """Return the path of the table that lists the nodules to paste.

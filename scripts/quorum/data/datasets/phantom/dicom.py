@@ -73,9 +73,11 @@ def write_slices(
     for number, (z_mm, plane_hu) in enumerate(zip(slab.z_mm, planes_hu, strict=True), start=1):
         instance_uid = phantom_uid("slice", images_uid, number)
         header.file_meta.MediaStorageSOPInstanceUID = UID(instance_uid)
-        own_elements = _encode_elements(_slice_elements(instance_uid, number, slab, z_mm, plane_hu))
+        slice_elements = _encode_elements(
+            _slice_elements(instance_uid, number, slab, z_mm, plane_hu)
+        )
         path = folder / f"{number:04d}.dcm"
-        _write_file(path, header.file_meta, shared_elements | own_elements)
+        _write_file(path, header.file_meta, shared_elements | slice_elements)
         relative_path = f"{folder.name}/{path.name}"
         files.append(SliceFile(images_uid, relative_path, instance_uid, path.stat().st_size))
     return files

@@ -242,7 +242,7 @@ def _smooth_vote(masks: BoolArray, pixel_mm: float) -> FloatArray:
 
 
 def _largest_component(mask: BoolArray) -> BoolArray:
-    """Return the largest connected part of a mask (z, y, x). Corners connect too."""
+    """Return the largest 26-connected component of a mask (z, y, x)."""
     labels, num_components = ndimage.label(mask, np.ones((3, 3, 3)))
     if num_components <= 1:
         return mask

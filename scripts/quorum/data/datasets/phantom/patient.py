@@ -119,7 +119,7 @@ def scan_patient(
     previous_noise = None
     for start in range(0, len(slab.z_mm), _SLICES_PER_CHUNK):
         chunk = replace(slab, z_mm=slab.z_mm[start : start + _SLICES_PER_CHUNK])
-        # These are drawn for every chunk, so that later ones get the same random numbers.
+        # These are sampled for every chunk, so that later ones get the same random numbers.
         texture = scanner.lung_texture(chunk, rng)
         noise = scanner.noise_slices(
             len(chunk.z_mm),
@@ -149,7 +149,11 @@ def _nodules_near(
     if cube_mm is None:
         return nodules
     reach_mm = cube_mm[0] / 2 + _HEIGHT_MARGIN_MM
-    return [one for one in nodules if z_mm[0] - reach_mm <= one.center_z_mm <= z_mm[-1] + reach_mm]
+    return [
+        nodule
+        for nodule in nodules
+        if z_mm[0] - reach_mm <= nodule.center_z_mm <= z_mm[-1] + reach_mm
+    ]
 
 
 def _needed_window(

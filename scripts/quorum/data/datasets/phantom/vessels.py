@@ -35,7 +35,7 @@ _FEEDER_RADIUS_RANGE_MM = (1.2, 4.0)
 _SUB_PLANE_MM = 1.25
 
 Tubes: TypeAlias = FloatArray
-"""Straight pieces of vessels [mm], (tubes, 8): start x y z, end x y z, radius at start and end."""
+"""Straight vessel segments [mm], (tubes, 8): start x y z, end x y z, radius at start and end."""
 _START = slice(0, 3)
 _END = slice(3, 6)
 _RADII = slice(6, 8)

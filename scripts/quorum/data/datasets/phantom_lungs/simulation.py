@@ -118,7 +118,7 @@ def _crop(chest: Chest, slab: Slab) -> tuple[slice, slice, slice]:
 
 
 def _random_nodule(chest: Chest, slab: Slab, rng: np.random.Generator) -> _RandomNodule:
-    """Return a nodule of random size, shape and texture, at a free place in the lungs."""
+    """Return a nodule of random size, shape and texture, at a free position in the lungs."""
     diameter_mm = _MIN_DIAMETER_MM + rng.lognormal(_LOG_DIAMETER_MEAN, _LOG_DIAMETER_SIGMA)
     radius_mm = min(diameter_mm, _MAX_DIAMETER_MM) / 2
     center_mm = _free_position(chest, radius_mm, rng)

@@ -21,7 +21,7 @@ def read_tumours(mask_paths: Iterable[Path], shape: tuple[int, ...]) -> ReaderBi
     """Return the union of an image's masks as the mask of a single reader: (1, 1, y, x).
 
     Raises:
-        Dropped: If a mask is unusable, or hasn't the image's `shape`.
+        Dropped: If a mask is unusable, or doesn't have the image's `shape`.
     """
     tumours = np.zeros(shape, np.uint8)
     for path in mask_paths:

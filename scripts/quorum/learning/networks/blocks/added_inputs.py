@@ -1,4 +1,4 @@
-"""Give any network more to see: clinical data, or the features of a pretrained encoder.
+"""Add inputs to any network: clinical data, or the features of a pretrained encoder.
 
 Each is a child module of the network, with hooks around the network's `forward`. A wrapping module
 would change the names of the weights, and hide what else the network can do.
@@ -151,11 +151,11 @@ class _ClinicalBranch(nn.Sequential):
     def _drop_at_random(self, columns: Tensor) -> Tensor:
         """Return columns (batch, sum(widths)) with all channels of some inputs set to 0.
 
-        Each sample draws for itself. The has-image flag is such an input, so the image can be left
+        Samples are independent. The has-image flag is such an input, so the image can be left
         out too.
         """
-        draws = torch.rand(len(columns), len(self._widths), device=columns.device)
-        is_kept = draws >= _SHARE_DROPPED
+        uniform = torch.rand(len(columns), len(self._widths), device=columns.device)
+        is_kept = uniform >= _SHARE_DROPPED
         widths = torch.tensor(self._widths).to(columns.device)
         return columns * is_kept.repeat_interleave(widths, dim=1)
 

@@ -13,8 +13,8 @@ _MLP_WIDTH = 4 * _WIDTH
 _PRETRAINED_PATCHES = 37  # along each side
 _NORM_EPSILON = 1e-6
 _INITIAL_STD = 0.02
-# ASSUME: the outputs of these blocks are used: earlier ones know more of edges, later ones of what
-# a thing is (Oquab 2024, arXiv 2304.07193, uses four).
+# ASSUME: the outputs of these blocks are used: earlier ones encode edges, and later ones
+# semantics (Oquab 2024, arXiv 2304.07193, uses four).
 _OUTPUT_BLOCKS = (5, 8, 11)
 # ASSUME: the last block learns at this share of the rate of new layers, and each earlier block at a
 # share of the next one's (layer-wise decay; Clark 2020, arXiv 2003.10555).

@@ -1,6 +1,5 @@
-"""Heads of classifiers: an average with a class activation map, or dense layers."""
+"""A classifier's head: global average pooling, with a class activation map."""
 
-from itertools import pairwise
 from typing import Generic, TypeVar
 
 from torch import Tensor, nn
@@ -8,8 +7,7 @@ from torch.nn import functional
 
 from quorum.core.depth_axis import add_depth
 from quorum.learning.networks.blocks.added_inputs import prepare_inputs
-from quorum.learning.networks.blocks.convolution import Layers, make_activation
-from quorum.learning.networks.blocks.settings import DenseHeadConfig
+from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.networks.blocks.tensors import spatial_mean
 
 _Features = TypeVar("_Features", bound=nn.Module)
@@ -43,15 +41,3 @@ class AveragingClassifier(nn.Module, Generic[_Features]):
         image = prepare_inputs(self, inputs, self.dimensions)
         coarse_maps = self.head(self.features(image))
         return add_depth(functional.interpolate(coarse_maps, image.shape[2:], mode="nearest"))
-
-
-def dense_head(config: DenseHeadConfig, width: int, num_outputs: int) -> list[nn.Module]:
-    """Return layers from `width` maps of any size to logits (batch, num_outputs)."""
-    sizes = [width * config.grid**config.dimensions, *config.dense]
-    head: list[nn.Module] = [Layers(config.dimensions).AdaptiveAvgPool(config.grid), nn.Flatten()]
-    for num_in, num_out in pairwise(sizes):
-        head.append(nn.Linear(num_in, num_out))
-        head.append(make_activation(config.activation))
-        head.append(nn.Dropout(config.dropout))
-    head.append(nn.Linear(sizes[-1], num_outputs))
-    return head

@@ -35,21 +35,6 @@ class Dinov2Config(NetworkConfig):
     """How many of its 12 blocks keep their pretrained weights, counted from the first."""
 
 
-class DenseHeadConfig(NetworkConfig):
-    """A classifier that ends in dense layers."""
-
-    kind = "classifier"
-
-    grid: PositiveInt = 1
-    """Positions along each axis to which the last features are averaged."""
-    dense: tuple[PositiveInt, ...] = (512, 512)
-    """Units of each hidden dense layer."""
-    activation: Activation = "relu"
-    """The activation function."""
-    dropout: Dropout = 0.5
-    """Probability of dropout after each hidden dense layer."""
-
-
 def multiply_strides(strides: Sequence[Stride]) -> Shape:
     """Return the product of strides along each axis (z, y, x); a number is for all three."""
     per_axis = [(stride,) * 3 if isinstance(stride, int) else stride for stride in strides]

@@ -1,4 +1,4 @@
-"""The settings of networks that begin with a stack of like blocks, and so can share weights."""
+"""The settings of networks that begin with a stack of similar blocks, and can share weights."""
 
 from math import prod
 from typing import TYPE_CHECKING

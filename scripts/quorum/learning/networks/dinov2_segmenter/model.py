@@ -1,10 +1,10 @@
 """The layers of `dinov2_segmenter`."""
 
 from torch import Tensor, nn
-from torch.nn import functional
 
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
+from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.networks.dinov2_segmenter import Dinov2SegmenterConfig
 
 _PATCH_CHANNELS = 64
@@ -36,17 +36,13 @@ class Dinov2Segmenter(nn.Module):
         """Return logits (batch, output, y, x) for images (batch, channel, y, x)."""
         patches = self.narrow(self.features(image))
         height, width = patches.shape[2:]
-        coarse = self.coarse(_resize(patches, 2 * height, 2 * width))
-        detail = self.detail(_resize(image, 8 * height, 8 * width))
-        fine = self.fine(_resize(coarse, 4 * height, 4 * width) + detail)
+        coarse = self.coarse(resize_to(patches, (2 * height, 2 * width)))
+        detail = self.detail(resize_to(image, (8 * height, 8 * width)))
+        fine = self.fine(resize_to(coarse, (4 * height, 4 * width)) + detail)
         logits = _LOGIT_GAIN * self.head(fine) + _LOGIT_OFFSET
-        return _resize(logits, *image.shape[2:])
+        return resize_to(logits, image.shape[2:])
 
 
 def create(config: Dinov2SegmenterConfig, num_inputs: int, num_outputs: int) -> Dinov2Segmenter:
     """Return the network."""
     return Dinov2Segmenter(config, num_inputs, num_outputs)
-
-
-def _resize(maps: Tensor, height: int, width: int) -> Tensor:
-    return functional.interpolate(maps, (height, width), mode="bilinear")

@@ -1,4 +1,4 @@
-"""A detector that judges each place by its near surroundings."""
+"""A detector that scores each position from a small receptive field."""
 
 from pydantic import PositiveInt
 from typing_extensions import override

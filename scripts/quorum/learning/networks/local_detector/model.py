@@ -20,9 +20,9 @@ _LOG_OFFSET = 1.125
 # begins 3 voxels beyond its surface (choice).
 _MIN_CORE_VOX = 2.0
 _MARGIN_VOX = 3.0
-# ASSUME: a batch learns from its hardest places of the background, 16 per crop (choice).
+# ASSUME: a batch learns from its hardest negatives, 16 per crop (choice).
 _NEGATIVES_PER_CROP = 16
-# ASSUME: a false positive, and the place of a peak, weigh half as much as a missed nodule (choice).
+# ASSUME: a false positive and a peak's position weigh half as much as a missed nodule (choice).
 _NEGATIVE_WEIGHT = 0.5
 _LOCATION_WEIGHT = 0.5
 
@@ -117,12 +117,12 @@ def _local_mean(maps: Tensor) -> Tensor:
 
 
 def _peak_loss(logits: Tensor, distances_vox: Tensor, radius_vox: float) -> Tensor:
-    """Return the cross-entropies of a nodule's score and of its place, given the cells near it."""
+    """Return the cross-entropies of a nodule's score and position, given the cells near it."""
     core_vox = max(radius_vox / 2, _MIN_CORE_VOX)
     score = logits[distances_vox <= core_vox].max()
     gaussian = torch.softmax(-2 * (distances_vox / core_vox) ** 2, dim=0)
-    misplacement = functional.kl_div(logits.log_softmax(dim=0), gaussian, reduction="sum")
-    return functional.softplus(-score) + _LOCATION_WEIGHT * misplacement
+    location_loss = functional.kl_div(logits.log_softmax(dim=0), gaussian, reduction="sum")
+    return functional.softplus(-score) + _LOCATION_WEIGHT * location_loss
 
 
 def _background_loss(logits: Tensor, is_background: Tensor) -> Tensor:

@@ -62,7 +62,7 @@ class ProbabilisticUNet(nn.Module):
         return supervised_loss(logits, target, voxel_weights) + penalty
 
     def sample(self, inputs: Tensor, generator: torch.Generator) -> Tensor:
-        """Return logits drawn from the prior: (num_samples, num_outputs, z, y, x).
+        """Return logits sampled from the prior: (num_samples, num_outputs, z, y, x).
 
         Args:
             inputs: One crop: (1, channel, z, y, x).

@@ -33,7 +33,7 @@ _IGNORED = -1
 
 
 class AnchorPredictions(NamedTuple):
-    """What the network says of each of its n anchors.
+    """The network's outputs for each of its n anchors.
 
     Attributes:
         logits: That the anchor holds a nodule: (batch, n).

@@ -16,7 +16,7 @@ _CUBIC_STEP_VOX = 0.014
 # ASSUME: up to 256 peaks with at least this logit are classified (choice).
 _MIN_PEAK_LOGIT = -3.0
 _MAX_PEAKS = 256
-# What the second stage is taken to say of all other cells.
+# The second stage's logit for all other cells.
 _REJECTED_LOGIT = -10.0
 # The classifier's logits are averaged over these mirror images of a patch.
 _FLIPS = ((-1, -2), (-1, -3), (-2, -3))
@@ -42,12 +42,12 @@ class TwoStageDetector(nn.Module):
         """Return logits (batch, 1, z / 2, y / 2, x / 2) for images (batch, channel, z, y, x).
 
         They are the mean of both stages' logits. A peak's neighbours share its second logit, so the
-        peak keeps its shape, from which its place between the cells is estimated.
+        peak keeps its shape, from which its position between the cells is estimated.
         """
         first: Tensor = self.features(image)
         # In ONNX, taking a row would copy the whole scan.
         images = image.split(1) if len(image) > 1 else [image]
-        second = [self._second_logits(one, first[row, 0]) for row, one in enumerate(images)]
+        second = [self._second_logits(scan, first[row, 0]) for row, scan in enumerate(images)]
         return (first + torch.stack(second)[:, None]) / 2
 
     def detection_loss(self, inputs: Tensor, boxes: Tensor, voxel_weights: Tensor) -> Tensor:
@@ -74,7 +74,7 @@ class TwoStageDetector(nn.Module):
 
 
 class PatchClassifier(nn.Module):
-    """Says whether a nodule is centred in a patch."""
+    """Predicts whether a nodule is centred in a patch."""
 
     def __init__(self, num_inputs: int) -> None:
         super().__init__()

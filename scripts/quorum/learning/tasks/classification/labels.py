@@ -99,13 +99,13 @@ def read_findings(samples: SampleSet, label: str | Sequence[str]) -> Labels | No
     if column is None or column.ndim != 1:
         return None
     findings = [split_findings(_class_name(value)) for value in column]
-    combined = {name for own in findings if len(own) > 1 for name in own}
+    combined = {name for names in findings if len(names) > 1 for name in names}
     if not combined:
         return None
-    alone = {name for own in findings for name in own if not NO_FINDING.fullmatch(name)}
+    alone = {name for names in findings for name in names if not NO_FINDING.fullmatch(name)}
     classes = sorted(combined | alone, key=class_order)
-    target = np.array([[name in own for name in classes] for own in findings], np.float32)
-    target[[not own for own in findings]] = np.nan
+    target = np.array([[name in names for name in classes] for names in findings], np.float32)
+    target[[not names for names in findings]] = np.nan
     return Labels(classes, target)
 
 

@@ -14,7 +14,7 @@ from quorum.core.arrays import Array, FloatArray, IntArray
 _ADDED_SHARE_OF_SPREAD = 0.1
 _MIN_SPREAD = 1e-6
 _MAX_ITERATIONS = 1000
-# That of a class that no sample has: it is never predicted.
+# The logit of a class that no sample has: it is never predicted.
 _UNSEEN_CLASS_LOGIT = -10.0
 # Calibration never reverses the order of the predictions.
 _SLOPE_LIMITS = (0.05, 20.0)
@@ -41,7 +41,7 @@ class Standardisation(NamedTuple):
 
     @classmethod
     def fit(cls, features: FloatArray) -> Self:
-        """Return that of training features (n, features)."""
+        """Return the standardisation of training features (n, features)."""
         spread = features.std(0)
         return cls(features.mean(0), spread + _ADDED_SHARE_OF_SPREAD * spread.mean() + _MIN_SPREAD)
 
@@ -115,9 +115,9 @@ def _fit_platt_scaling(
     Source: Platt 1999, Probabilistic outputs for support vector machines. Its soft targets keep a
     few separable samples from giving certainty.
     """
-    doubt = 1 / (np.bincount(labels)[labels, None] + 2)
+    smoothing = 1 / (np.bincount(labels)[labels, None] + 2)
     is_true = labels[:, None] == np.arange(num_classes)
-    target = np.where(is_true, 1 - doubt, doubt / (num_classes - 1))
+    target = np.where(is_true, 1 - smoothing, smoothing / (num_classes - 1))
 
     def cross_entropy(parameters: FloatArray) -> float:
         scaled = parameters[0] * logits + parameters[1:]

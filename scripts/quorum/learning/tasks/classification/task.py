@@ -19,7 +19,7 @@ from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
 from quorum.inference import diagnostic_measures
-from quorum.inference.classes import call_classes
+from quorum.inference.classes import predict_classes
 from quorum.learning.tasks.classification import (
     MULTI_LABEL,
     ClassificationConfig,
@@ -34,7 +34,7 @@ from quorum.learning.tasks.classification.calibration import (
 )
 from quorum.learning.tasks.classification.feature_files import FEATURES
 from quorum.learning.tasks.classification.labels import read_findings, read_labels
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -112,10 +112,10 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return the number of classes, or 1 for two classes."""
         return len(self.run.classes) or 1
 
-    def make_batch(self, store: Store, draw: Draw) -> ClassificationBatch:
-        """Return the crops of a draw, with their labels."""
-        inputs = crop_batch(store, draw, self.settings.train_crop_vox, self.settings).inputs
-        target = store.columns["target"][draw.sample].to(inputs.device)
+    def make_batch(self, store: Store, spec: BatchSpec) -> ClassificationBatch:
+        """Return the crops of a batch, with their labels."""
+        inputs = crop_batch(store, spec, self.settings.train_crop_vox, self.settings).inputs
+        target = store.columns["target"][spec.sample].to(inputs.device)
         return ClassificationBatch(self.downsample(inputs), target)
 
     def downsample(self, crops: Tensor) -> Tensor:
@@ -261,12 +261,14 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Return one row of the table `classifier_scores` per sample and output."""
         logits = self.predict_logits(predict, store)
         probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
-        is_called = call_classes(probabilities, np.array(calibration.thresholds), self.is_exclusive)
+        is_predicted = predict_classes(
+            probabilities, np.array(calibration.thresholds), self.is_exclusive
+        )
 
         target = store.columns["target"].numpy()
         classes = self.run.classes
         table = diagnostic_measures.score_table(
-            store.sample_id, classes, target, probabilities, is_called
+            store.sample_id, classes, target, probabilities, is_predicted
         )
         outputs = table["class"].map(classes.index).to_numpy()
         table["threshold"] = np.take(calibration.thresholds, outputs)
@@ -281,9 +283,9 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
 
     def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
         """Return the output of each sample's most probable predicted class, by sample id."""
-        called = scores[scores["is_called"]].sort_values("probability", kind="stable")
+        predicted = scores[scores["is_called"]].sort_values("probability", kind="stable")
         # A sample's later, more probable rows overwrite its earlier ones in the dictionary.
-        pairs = zip(called["sample_id"], called["class"], strict=True)
+        pairs = zip(predicted["sample_id"], predicted["class"], strict=True)
         return {sample_id: self.run.classes.index(name) for sample_id, name in pairs}
 
     def summarize(

@@ -143,9 +143,11 @@ def froc(
         return table.assign(low=np.nan, high=np.nan)
 
     generator = np.random.default_rng(seed)
-    draws = generator.multinomial(num_patients, np.full(num_patients, 1 / num_patients), resamples)
-    # `draws` (resamples, patients) says how often each patient counts, and with them their scans.
-    resampled = np.sort(sensitivities(matches, draws[:, patient_of_scan]), axis=0)
+    patient_weights = generator.multinomial(
+        num_patients, np.full(num_patients, 1 / num_patients), resamples
+    )
+    # A scan counts as often as its patient. The weights are (resamples, patients).
+    resampled = np.sort(sensitivities(matches, patient_weights[:, patient_of_scan]), axis=0)
     # Each rate's sensitivities are sorted, so a percentile is a row; none is interpolated.
     low, high = (resampled[int(percentile / 100 * resamples)] for percentile in INTERVAL)
     return table.assign(low=low, high=high)

@@ -1,4 +1,4 @@
-"""Train a detector's second stage to tell nodules from the first stage's false positives.
+"""Train a detector's second stage to separate nodules from the first stage's false positives.
 
 Source: false positive reduction, Setio 2017, doi 10.1016/j.media.2017.06.015.
 """
@@ -39,7 +39,7 @@ from quorum.learning.tasks.detection.task import (
     nodule_weights,
     which_are_cubes,
 )
-from quorum.learning.training.batches import BatchKey, Draw, Stream, plain_draw
+from quorum.learning.training.batches import BatchKey, BatchSpec, Stream, fixed_spec
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import MemoryStore, Store
@@ -59,13 +59,13 @@ _MARK_MARGIN_VOX = 4
 _FACE_MARGIN_VOX = 7
 # ASSUME: in a scan without complete marks, a more probable peak may well be a nodule.
 _MAX_UNREAD_PROBABILITY = 0.5
-# ASSUME: a false positive is drawn in proportion to the cube root of its probability (choice).
+# ASSUME: a false positive is sampled in proportion to the cube root of its probability (choice).
 _NEGATIVE_WEIGHT_POWER = 1 / 3
 _NODULE_SHARE = 3 / 8
 # ASSUME: a peak misses a nodule's centre by an eighth of the diameter, and at least by this much.
 _MIN_JITTER_VOX = 0.75
 _JITTER_PER_DIAMETER = 0.125
-# ASSUME: patches are turned freely around z, and tilted, stretched and zoomed by this much.
+# ASSUME: patches are rotated freely around z, and tilted, stretched and zoomed by this much.
 _TILT_SIGMA_RAD = 0.3
 _MAX_STRETCH = 0.12
 _ZOOM_RANGE = (0.9, 1.25)
@@ -87,9 +87,9 @@ class Example(NamedTuple):
     crop: Tensor
     """The inputs around it: float16 (channel, z, y, x), on the CPU."""
     center_vox: FloatArray
-    """Its place in the crop."""
+    """Its position in the crop."""
     weight: float
-    """How often it is drawn, relative to others of its class."""
+    """How often it is sampled, relative to others of its class."""
     diameter_vox: float = 0.0
     """0 for a false positive."""
     is_subsolid: bool = False
@@ -142,13 +142,13 @@ class SecondStageTask(DetectionTask):
 
     _examples: Examples | None = None
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+    def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
         """Return no crop of the store."""
-        return plain_draw([], [])
+        return fixed_spec([], [])
 
-    def read_batch(self, store: Store, draw: Draw) -> tuple[Store, Draw]:
+    def read_batch(self, store: Store, spec: BatchSpec) -> tuple[Store, BatchSpec]:
         """Read nothing."""
-        return MemoryStore([], {}, {}, store.shape_vox), draw
+        return MemoryStore([], {}, {}, store.shape_vox), spec
 
     def training_step(self, trainer: "Trainer", batches: Iterable[DetectionBatch]) -> Metrics:
         """Update the classifier once. The first call searches all training samples."""
@@ -185,7 +185,9 @@ class SecondStageTask(DetectionTask):
             image = self.searched_image(scan)
             nodules += self._nodules(scan, image)
             negatives += self._false_positives(first_stage, scan, image)
-            negatives = heapq.nlargest(_MAX_NEGATIVES, negatives, key=lambda each: each.weight)
+            negatives = heapq.nlargest(
+                _MAX_NEGATIVES, negatives, key=lambda example: example.weight
+            )
         if not nodules or not negatives:
             raise InputError(
                 f"the second stage has {len(nodules)} nodules and {len(negatives)} false positives",
@@ -249,7 +251,7 @@ def create(run: RunSpec, config: DetectionConfig) -> AnyTask:
 
 
 def _crop_around(image: SearchedImage, center_vox: FloatArray) -> tuple[Tensor, FloatArray]:
-    """Return an `Example`'s crop, and the centre's place in it. The image's faces are repeated."""
+    """Return an `Example`'s crop, and the centre's position in it. Edge voxels are repeated."""
     start_vox = np.ceil(center_vox).astype(int) - _CROP_VOX // 2
     z, y, x = (
         torch.arange(start, start + _CROP_VOX, device=image.inputs.device).clamp(0, side - 1)
@@ -274,10 +276,10 @@ def _random_zoom(example: Example, rng: np.random.Generator) -> float:
 def _random_points(examples: list[Example], zooms: FloatArray, rng: np.random.Generator) -> Tensor:
     """Return the points (example, point, 3) of a patch in each crop, in a random pose."""
     count = len(examples)
-    turns_rad = rng.uniform(0, 2 * np.pi, (count, 1))
+    rotations_rad = rng.uniform(0, 2 * np.pi, (count, 1))
     tilts_rad = rng.normal(0, _TILT_SIGMA_RAD, (count, 2))
     # SciPy's x is the first axis, which is z here.
-    matrices = Rotation.from_euler("xyz", np.hstack([turns_rad, tilts_rad])).as_matrix()
+    matrices = Rotation.from_euler("xyz", np.hstack([rotations_rad, tilts_rad])).as_matrix()
     matrices *= rng.choice([-1, 1], (count, 1, 3))
     matrices *= rng.uniform(1 - _MAX_STRETCH, 1 + _MAX_STRETCH, (count, 1, 3))
     matrices /= zooms[:, None, None]
@@ -293,9 +295,9 @@ def _vary_intensity(patches: Tensor, settings: TrainingConfig, rng: np.random.Ge
     """Return patches with another contrast to air, a shift, and noise of up to `noise_std`."""
     limits = settings.intensity
     low_hu, high_hu = settings.intensity_window
-    draws = rng.uniform(-1, 1, (3, len(patches), 1, 1, 1, 1))
-    scale, shift, loudness = torch.from_numpy(draws).float()
+    uniform = rng.uniform(-1, 1, (3, len(patches), 1, 1, 1, 1))
+    scale, shift, noise_level = torch.from_numpy(uniform).float()
     noise = torch.from_numpy(rng.standard_normal(patches.shape[1:], np.float32))
-    added_hu = limits.max_shift * shift + limits.noise_std * loudness * noise
+    added_hu = limits.max_shift * shift + limits.noise_std * noise_level * noise
     changes: Tensor = (patches + 1) * limits.max_scale * scale + added_hu * 2 / (high_hu - low_hu)
     return patches + changes

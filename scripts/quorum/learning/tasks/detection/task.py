@@ -31,7 +31,7 @@ from quorum.learning.tasks.detection.froc import froc, match_candidates
 from quorum.learning.tasks.detection.targets import boxes_in_crops, heat_maps
 from quorum.learning.tasks.detection.variations import LabelledCrop, vary_acquisition, vary_density
 from quorum.learning.training.augmentation import denormalize, normalize
-from quorum.learning.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
+from quorum.learning.training.batches import BatchKey, BatchSpec, Stream, fixed_spec, random_spec
 from quorum.learning.training.crops import Crops, crop_batch, read_crops
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -132,17 +132,17 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             samples.cache_bytes = _CACHE_BYTES
         return indices
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
-        """Return a random draw of two kinds of crops, one after the other.
+    def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
+        """Return a random batch spec of two kinds of crops, one after the other.
 
         The first `batch_size` are near nodules, or anywhere in the lungs. The next `screened_crops`
         are anywhere in the lungs, to be searched for false positives.
         """
         generator = key.rng(Stream.NODULES)
-        draw = random_draw(store, self._choose_samples(store, key), self.settings, key)
+        spec = random_spec(store, self._choose_samples(store, key), self.settings, key)
         is_cube = which_are_cubes(store)
         crop = np.array(self.settings.train_crop_vox)
-        for row, sample in enumerate(draw.sample.tolist()):
+        for row, sample in enumerate(spec.sample.tolist()):
             if is_cube[sample]:
                 low, high = store.columns["coverage_box"][sample].numpy().reshape(2, 3)
                 start = generator.integers(low, np.maximum(low, high - crop), endpoint=True)
@@ -155,17 +155,17 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
                 start = np.rint(center - crop / 2).astype(int)
             # A crop may reach as far from a scan's centre as the largest scan does.
             lowest = -((store.shape_vox - store.columns["size_vox"][sample].numpy()) // 2)
-            draw.start[row] = torch.from_numpy(start.clip(lowest, lowest + store.shape_vox - crop))
-        return draw
+            spec.start[row] = torch.from_numpy(start.clip(lowest, lowest + store.shape_vox - crop))
+        return spec
 
-    def make_batch(self, store: Store, draw: Draw) -> DetectionBatch:
-        """Return the crops of a draw, with their nodules' boxes."""
+    def make_batch(self, store: Store, spec: BatchSpec) -> DetectionBatch:
+        """Return the crops of a batch, with their nodules' boxes."""
         crop_vox = self.settings.train_crop_vox
-        crops = crop_batch(store, draw, crop_vox, self.settings)
-        scan_boxes = counted_boxes(store, draw.sample)
-        boxes = boxes_in_crops(scan_boxes, draw.start, draw.is_flipped, crop_vox)
+        crops = crop_batch(store, spec, crop_vox, self.settings)
+        scan_boxes = counted_boxes(store, spec.sample)
+        boxes = boxes_in_crops(scan_boxes, spec.start, spec.is_flipped, crop_vox)
         if self.config.varies_crops:
-            return self._vary(crops, boxes, np.random.default_rng(draw.noise_seed))
+            return self._vary(crops, boxes, np.random.default_rng(spec.noise_seed))
         return DetectionBatch(crops.inputs, crops.is_valid[:, None], boxes)
 
     def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
@@ -255,8 +255,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         """Return the box around the lungs of a store's only sample."""
         low, high = scan.columns["coverage_box"][0].numpy().reshape(2, 3)
         size_vox = (high - low).tolist()
-        loaded, draw = read_crops(scan, plain_draw([0], low), size_vox)
-        whole = crop_batch(loaded, draw, size_vox, self.settings)
+        loaded, spec = read_crops(scan, fixed_spec([0], low), size_vox)
+        whole = crop_batch(loaded, spec, size_vox, self.settings)
         # For scans, the label map holds the lungs.
         lungs = whole.labels.values[0].cpu().numpy() > 0
         z, y, x = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(self.run.spacing_zyx_mm)))
@@ -273,7 +273,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         is_cube = which_are_cubes(store)
         if not is_cube.any():
             return self.sampler(store, num_crops, key)
-        rng = key.rng(Stream.PLACES)
+        rng = key.rng(Stream.LOCATIONS)
         num_cubes = math.ceil(_CUBE_CROP_SHARE * self.settings.batch_size)
         weights = is_cube * nodule_weights(store, self.run.spacing_zyx_mm[0])[:, 0]
         cubes = rng.choice(len(store), num_cubes, p=weights / weights.sum())
@@ -378,7 +378,7 @@ def counted_boxes(store: Store, samples: int | Tensor) -> Tensor:
 
 
 def nodule_weights(store: Store, slice_spacing_mm: float) -> FloatArray:
-    """Return how often to draw each nodule, (sample, box): large and subsolid ones more often."""
+    """Return each nodule's sampling weight, (sample, box): higher for large and subsolid ones."""
     boxes = store.columns["nodules"].nan_to_num().numpy()
     diameters_mm = (boxes[..., 3] - boxes[..., 0]) * slice_spacing_mm
     size_weights: FloatArray = diameters_mm.clip(*_WEIGHTED_DIAMETERS_MM)

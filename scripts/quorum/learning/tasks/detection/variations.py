@@ -81,13 +81,13 @@ def vary_acquisition(crop: LabelledCrop, rng: np.random.Generator) -> LabelledCr
 
 
 def warp(crop: LabelledCrop, matrix: FloatArray) -> LabelledCrop:
-    """Return a crop that is mapped linearly about its middle, with its nodules at their new places.
+    """Return a crop that is mapped linearly about its middle, with its nodules moved along.
 
     What would come from beyond the crop is its mirror image, and isn't valid.
 
     Args:
         crop: The crop.
-        matrix: (3, 3), along z, y and x. It leads from a new place to the old one.
+        matrix: (3, 3), along z, y and x. It maps a new position to the old one.
     """
     half_sides = np.array(crop.image_hu.shape) / 2
     coordinates = warping.voxel_coordinates(crop.image_hu.shape)

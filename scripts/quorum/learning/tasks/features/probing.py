@@ -26,7 +26,7 @@ from quorum.data.splits.split import among_first, patient_order
 from quorum.learning.networks import SelfSupervised
 from quorum.learning.tasks.classification.linear_models import LinearModel, Standardisation
 from quorum.learning.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED, LabelBudget
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -49,7 +49,7 @@ class Probe(Calibration):
     features: str
     """`learned`, `untrained` or `pixels`."""
     probe: int
-    """Its place in `task.num_labels`, from 0."""
+    """Its index in `task.num_labels`, from 0."""
     draw: int
     """Which draw of the labelled patients it got, from 0."""
     num_labels: int
@@ -142,9 +142,9 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
             self.columns = (*self.columns, "patient_order")
         return indices
 
-    def make_batch(self, store: Store, draw: Draw) -> Tensor:
-        """Return the crops of a draw: float32 (batch, channels, z, y, x)."""
-        return crop_batch(store, draw, self.settings.train_crop_vox, self.settings).inputs
+    def make_batch(self, store: Store, spec: BatchSpec) -> Tensor:
+        """Return the crops of a batch: float32 (batch, channels, z, y, x)."""
+        return crop_batch(store, spec, self.settings.train_crop_vox, self.settings).inputs
 
     def loss(self, trainer: "Trainer", batch: Tensor) -> Tensor:
         """Return the network's self-supervised loss of crops (batch, channel, z, y, x)."""
@@ -354,9 +354,9 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         # Another stream of random numbers than that of the patients.
         generator = np.random.default_rng([bootstrap.seed, 1])
         # Each column is a resample, and lists the runs that it averages.
-        drawn_runs = generator.integers(len(values), size=values.shape)
-        drawn_runs[:, 0] = range(len(values))  # the data have each run once
-        means: FloatArray = np.take_along_axis(values, drawn_runs, axis=0).mean(0)
+        resampled_runs = generator.integers(len(values), size=values.shape)
+        resampled_runs[:, 0] = range(len(values))  # the data have each run once
+        means: FloatArray = np.take_along_axis(values, resampled_runs, axis=0).mean(0)
         return means
 
 

@@ -13,7 +13,7 @@ from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store
 from quorum.learning.training.task import AnyTask
 
-# ASSUME: a penalty of 10 keeps a hundred labels from being learned by heart (choice).
+# ASSUME: a penalty of 10 keeps a hundred labels from being overfitted (choice).
 _PENALTY = 10
 
 
@@ -61,12 +61,12 @@ class FeaturesTask(ProbingTask):
         return fit_logistic(features, labels, max(self.num_outputs(), 2), _PENALTY)
 
     def score_probe(self, outputs: FloatArray, store: Store) -> dict[str, Array]:
-        """Return whether each prediction is the right class."""
-        return {"is_right": _class_numbers(outputs) == self.labels(store)}
+        """Return whether each prediction is correct."""
+        return {"is_correct": _class_numbers(outputs) == self.labels(store)}
 
     def measure(self, scores: pd.DataFrame, weights: IntArray) -> FloatArray:
         """Return the accuracy (1 + resamples,) for weights (1 + resamples, samples)."""
-        accuracy: FloatArray = weights @ scores["is_right"] / weights.sum(1)
+        accuracy: FloatArray = weights @ scores["is_correct"] / weights.sum(1)
         return accuracy
 
 

@@ -1,4 +1,4 @@
-"""Synthesize masses in a crop of real lungs, so that they can't be told from tissue.
+"""Synthesize masses in a crop of real lungs, so that they look like real tissue.
 
 A network readily learns the artefacts of synthesis. So density, texture and edge vary widely,
 and noise, blur and sharpening come after the synthesis, for the whole crop alike.

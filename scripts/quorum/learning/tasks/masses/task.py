@@ -23,7 +23,7 @@ from quorum.learning.tasks.masses.synthesis import (
     make_background,
     synthesize_crop,
 )
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import MemoryStore, Store
@@ -106,18 +106,18 @@ class MassTask(Task[MassBatch, Calibration]):
         """Return one channel per window."""
         return NUM_WINDOWS
 
-    def read_batch(self, store: Store, draw: Draw) -> tuple[Store, Draw]:
-        """Return a store of new synthetic crops, and the draw that refers to it."""
-        rng = np.random.default_rng(draw.noise_seed)
-        rows = draw.sample.tolist()
+    def read_batch(self, store: Store, spec: BatchSpec) -> tuple[Store, BatchSpec]:
+        """Return a store of new synthetic crops, and the spec that refers to it."""
+        rng = np.random.default_rng(spec.noise_seed)
+        rows = spec.sample.tolist()
         examples = [self._synthesize(store, row, rng) for row in rows]
-        for index, is_flipped in enumerate(draw.is_flipped):
+        for index, is_flipped in enumerate(spec.is_flipped):
             axes = is_flipped.nonzero().flatten().tolist()
             examples[index] = SyntheticCrop(*(array.flip(axes) for array in examples[index]))
         crops = MemoryStore([store.sample_id[row] for row in rows], _stack(examples), columns={})
-        return crops, replace(draw, sample=torch.arange(len(rows)))
+        return crops, replace(spec, sample=torch.arange(len(rows)))
 
-    def make_batch(self, store: Store, draw: Draw) -> MassBatch:
+    def make_batch(self, store: Store, spec: BatchSpec) -> MassBatch:
         """Return the crops that `read_batch` has synthesized."""
         inputs = in_windows(store.arrays["image_hu"], self.settings.intensity_window)
         return MassBatch(inputs, store.arrays["mass_share"], store.arrays["is_known"])

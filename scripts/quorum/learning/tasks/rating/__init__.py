@@ -1,4 +1,4 @@
-"""Rating: predict what radiologists would say of a nodule."""
+"""Rating: predict the radiologists' ratings of a nodule."""
 
 from pydantic import PositiveInt
 

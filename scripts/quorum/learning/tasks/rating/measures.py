@@ -33,7 +33,7 @@ _PREDICTORS = {
     "diameter": "diameter_mm",
     "volume": "volume_mm3",
 }
-# What each single reader said and drew, with the column that lists it.
+# Each reader's own rating and measurements, with their columns.
 _READER_PREDICTORS = {
     "reader": "reader_values",
     "diameter": "reader_diameters_mm",
@@ -244,7 +244,7 @@ def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_
 
     `weights` is (1 + resamples, rows of `scores`), from `Bootstrap.weights`.
 
-    Each reader is left out in turn, and all of them share one draw of patients. If each had its
+    Each reader is left out in turn, and all of them share the same resamples. If each had its
     own, their chance errors would cancel out in the mean, and the intervals would be too narrow.
     """
     num_readers = scores["reader_values"].map(len).min()

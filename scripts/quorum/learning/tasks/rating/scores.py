@@ -23,7 +23,7 @@ _ANGLES_RAD = np.deg2rad(np.arange(0, 180, 5))
 
 @dataclasses.dataclass(frozen=True)
 class RatedNodules:
-    """What the readers said of n nodules, and what they drew."""
+    """The readers' ratings of n nodules, and the sizes of their masks."""
 
     sample_id: Array
     num_readers: IntArray
@@ -34,7 +34,7 @@ class RatedNodules:
     reader_volumes_mm3: FloatArray
     """(n, readers)."""
     reader_diameters_mm: FloatArray
-    """(n, readers), from `drawn_diameters`."""
+    """(n, readers), from `reader_diameters`."""
 
     @classmethod
     def from_columns(
@@ -52,7 +52,7 @@ class RatedNodules:
             diameter_mm=columns["diameter_mm"],
             consensus_volume_mm3=columns["consensus_native_mm3"],
             reader_volumes_mm3=columns["volume_native_mm3"],
-            reader_diameters_mm=drawn_diameters(readers, spacing_mm),
+            reader_diameters_mm=reader_diameters(readers, spacing_mm),
         )
 
     def subset(self, is_kept: BoolArray) -> Self:
@@ -72,7 +72,7 @@ def rating_scores(
     """Return one row per nodule and rating, without the columns that name the run.
 
     Args:
-        nodules: What the readers said.
+        nodules: The readers' ratings.
         shares: The predicted share of readers above each level in `ordinal.STEPS`: (n, steps).
         mask_source: Whose mask the model saw, `readers` or `model`.
         mask_volume_mm3: The volume of that mask: (n,).
@@ -110,7 +110,7 @@ def rating_scores(
     return pd.concat(tables, ignore_index=True)
 
 
-def drawn_diameters(readers: Iterable[ReaderBits], spacing_mm: float) -> FloatArray:
+def reader_diameters(readers: Iterable[ReaderBits], spacing_mm: float) -> FloatArray:
     """Return the largest diameter within a slice that each reader drew [mm]; 0 without a mask.
 
     Args:

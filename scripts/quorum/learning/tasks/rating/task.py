@@ -15,7 +15,7 @@ from quorum.learning.tasks.rating.ordinal import ordinal_loss, shares_over
 from quorum.learning.tasks.rating.scores import RATING_COLUMNS, RatedNodules, rating_scores
 from quorum.learning.tasks.segmentation.nodules import flip_sets
 from quorum.learning.tasks.segmentation.targets import majority_mask, reader_mask
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -44,7 +44,7 @@ class RatingBatch(NamedTuple):
 class RatingTask(Task[RatingBatch, RatingCalibration]):
     """One output for each step of each scale; see `quorum.learning.tasks.rating.ordinal`.
 
-    The mask is an additional channel. In training it is a random reader's, drawn at each visit. For
+    The mask is an additional channel. In training it is a random reader's, new at each visit. For
     scoring it is the majority's, and also that of the experiment in `task.masks_from`, if any. A
     network whose input is only the coverage gets no mask.
     """
@@ -68,11 +68,11 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
         """Return the number of `STEPS`: one per level that a rating can exceed."""
         return len(STEPS)
 
-    def make_batch(self, store: Store, draw: Draw) -> RatingBatch:
-        """Return the crops of a draw, each with the mask of the reader who was drawn."""
-        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
-        mask = reader_mask(crops.labels.readers[:, 0], draw.reader)
-        shares = shares_over(store.columns["ratings"][draw.sample]).to(crops.inputs.device)
+    def make_batch(self, store: Store, spec: BatchSpec) -> RatingBatch:
+        """Return the crops of a batch, each with the mask of its sampled reader."""
+        crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
+        mask = reader_mask(crops.labels.readers[:, 0], spec.reader)
+        shares = shares_over(store.columns["ratings"][spec.sample]).to(crops.inputs.device)
         return RatingBatch(self._network_inputs(crops.inputs, mask), shares)
 
     def loss(self, trainer: "Trainer", batch: RatingBatch) -> Tensor:

@@ -113,7 +113,7 @@ class WholeImageCalibration(Calibration):
 
 def joint_largest_component(calibrations: Sequence[WholeImageCalibration]) -> tuple[str, ...]:
     """Return the structures of which most runs of an ensemble keep only the largest component."""
-    votes = Counter(name for one in calibrations for name in one.largest_component)
+    votes = Counter(name for calibration in calibrations for name in calibration.largest_component)
     return tuple(name for name, count in votes.items() if count > len(calibrations) / 2)
 
 

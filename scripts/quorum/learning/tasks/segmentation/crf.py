@@ -55,7 +55,7 @@ class _BilateralGrid:
         axes = [np.arange(side) / _APPEARANCE_SIGMA_VOX for side in image.shape]
         positions = [axis.ravel() for axis in np.meshgrid(*axes, indexing="ij")]
         intensities = (image.ravel() - image.min()) / _APPEARANCE_SIGMA_INTENSITY
-        # Each voxel's place in the grid, whose cells are one sigma wide: (4, voxel).
+        # Each voxel's position in the grid, whose cells are one sigma wide: (4, voxel).
         self._coordinates = np.stack([*positions, intensities]) + _GRID_MARGIN
         # The highest coordinate lies between the cells int(max) and int(max) + 1, hence the 2.
         self._shape = tuple(int(axis.max()) + 2 + _GRID_MARGIN for axis in self._coordinates)

@@ -37,7 +37,7 @@ def supervised_loss(
     outputs, the final one comes first, and the others may be coarser.
     """
     losses = [
-        total_loss(weights, logits, _shrunk(target, logits), _shrunk(counted, logits))
+        total_loss(weights, logits, _downsample(target, logits), _downsample(counted, logits))
         for logits in output_levels(outputs)
     ]
     return _mean_over_levels(losses)
@@ -52,8 +52,8 @@ def categorical_loss(
     """Return `supervised_loss` for structures that exclude each other; see `SoftmaxOutput`."""
     losses = []
     for logits in output_levels(outputs):
-        classes = _shrunk(labels.classes, logits)
-        shares = _shrunk(labels.shares, logits)
+        classes = _downsample(labels.classes, logits)
+        shares = _downsample(labels.shares, logits)
         output = SoftmaxOutput(logits, labels._replace(classes=classes, shares=shares), progress)
         terms = [weight * _term(name, output) for name, weight in weights.items() if weight > 0]
         losses.append(torch.stack(terms).sum())
@@ -101,9 +101,11 @@ def _mean_over_levels(losses: Sequence[Tensor]) -> Tensor:
     return sum(weighted[1:], start=weighted[0]) / sum(weights)
 
 
-def _shrunk(maps: Tensor, output: Tensor) -> Tensor:
+def _downsample(maps: Tensor, output: Tensor) -> Tensor:
     """Return maps (batch, channel, z, y, x) on an output's grid, by their nearest voxels."""
     if maps.shape[2:] == output.shape[2:]:
         return maps
-    shrunk: Tensor = functional.interpolate(maps.float(), output.shape[2:], mode="nearest-exact")
-    return shrunk.to(maps.dtype)
+    downsampled: Tensor = functional.interpolate(
+        maps.float(), output.shape[2:], mode="nearest-exact"
+    )
+    return downsampled.to(maps.dtype)

@@ -17,7 +17,7 @@ from quorum.core.arrays import IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.learning.tasks.segmentation.crf import crf_probability
 from quorum.learning.tasks.segmentation.postprocessing import postprocess_by_choice
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -133,8 +133,8 @@ def crop_probability(
     with torch.inference_mode():
         for batch_starts, batch_flips in batches:
             samples = torch.zeros(len(batch_starts), dtype=torch.int64)
-            draw = plain_draw(samples, batch_starts, batch_flips)
-            inputs = crop_batch(store, draw, settings.crop_vox, settings).inputs
+            spec = fixed_spec(samples, batch_starts, batch_flips)
+            inputs = crop_batch(store, spec, settings.crop_vox, settings).inputs
             images.append(inputs[:, 0])
             probabilities.append(to_probability(predict(inputs), temperature))
 

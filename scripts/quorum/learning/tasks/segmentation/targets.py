@@ -1,7 +1,7 @@
 """Training targets from the masks of several readers, computed in batches on the device.
 
 In `readers`, (batch, z, y, x), bit k is set where reader k + 1 drew. In `present`, (batch,),
-bit k says whether that reader drew the structure at all.
+bit k says whether that reader labelled the structure at all.
 """
 
 from typing import NamedTuple
@@ -20,7 +20,7 @@ class Targets(NamedTuple):
     values: Tensor
     """float32 (batch, heads, z, y, x), from 0 to 1."""
     has_reader: Tensor
-    """float32 (batch, heads, 1, 1, 1): 0 if a head's readers didn't draw the structure."""
+    """float32 (batch, heads, 1, 1, 1): 0 if a head's readers didn't label the structure."""
 
 
 def num_heads(target: Target, num_readers: int = 0) -> int:
@@ -36,7 +36,7 @@ def make_targets(
     readers: Tensor,
     *,
     present: Tensor,
-    drawn_reader: Tensor,
+    sampled_reader: Tensor,
     staple: Tensor | None = None,
     num_readers: int = 0,
 ) -> Targets:
@@ -46,30 +46,30 @@ def make_targets(
         target: Which to make; see `TrainingConfig.target`.
         readers: One bit per reader who drew the voxel: (batch, z, y, x).
         present: One bit per reader whom the sample has: (batch,).
-        drawn_reader: For `random_reader`, each sample's reader at this visit, from 0: (batch,).
+        sampled_reader: For `random_reader`, each sample's reader at this visit, from 0: (batch,).
         staple: For `staple`, its probability: (batch, z, y, x).
         num_readers: For `per_reader`, as in `num_heads`.
     """
     if target == "per_reader":
         return _per_reader_targets(readers, present, num_heads(target, num_readers))
-    is_drawn = present != 0
+    is_labelled = present != 0
     if target == "staple":
         if staple is None:
             raise ValueError("the target staple needs STAPLE's probability")
         values = staple[:, None].float()
     elif target == "reader1":
         values = (readers & 1)[:, None].float()
-        is_drawn = present & 1
+        is_labelled = present & 1
     elif target == "random_reader":
-        values = reader_mask(readers, drawn_reader)
-        is_drawn = present >> drawn_reader.to(present.device) & 1
+        values = reader_mask(readers, sampled_reader)
+        is_labelled = present >> sampled_reader.to(present.device) & 1
     elif target == "majority":
         values = majority_mask(readers, present)
     else:
         # The target `soft`: the share of the readers who drew each voxel.
         num_present = count_bits(present).clamp(min=1)[:, None, None, None]
         values = count_bits(readers).div_(num_present)[:, None]
-    return Targets(values, is_drawn.float()[:, None, None, None, None])
+    return Targets(values, is_labelled.float()[:, None, None, None, None])
 
 
 def majority_mask(readers: Tensor, present: Tensor) -> Tensor:

@@ -25,7 +25,7 @@ from quorum.learning.tasks.segmentation.loss import categorical_loss, output_lev
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
 from quorum.learning.tasks.segmentation.training_dice import TrainingDice
-from quorum.learning.training.batches import BatchKey, Draw, Stream
+from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -146,9 +146,9 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
         return network
 
-    def make_batch(self, store: Store, draw: Draw) -> AnySegmentationBatch:
-        """Return the crops of a draw, with the targets of all structures."""
-        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+    def make_batch(self, store: Store, spec: BatchSpec) -> AnySegmentationBatch:
+        """Return the crops of a batch, with the targets of all structures."""
+        crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
         # Targets are made for the few rows of the label tables, and then looked up for the voxels.
         table = crops.labels.table
         batch_size, num_values, num_structures = table.shape
@@ -158,14 +158,14 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
 
         staple = None
         if STAPLE_TABLE in store.columns:
-            staple = by_structure(store.columns[STAPLE_TABLE][draw.sample])
-        drawn_by = store.drawn_by[draw.sample].expand(batch_size, num_structures)
+            staple = by_structure(store.columns[STAPLE_TABLE][spec.sample])
+        drawn_by = store.drawn_by[spec.sample].expand(batch_size, num_structures)
         is_stored = self.settings.target == "staple" and "staple" in crops.masks
         targets = make_targets(
             "soft" if is_stored else self.settings.target,
             by_structure(table),
             present=drawn_by.flatten(),
-            drawn_reader=draw.reader.repeat_interleave(num_structures),
+            sampled_reader=spec.reader.repeat_interleave(num_structures),
             staple=staple,
             num_readers=self.run.num_readers,
         )
@@ -236,18 +236,18 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
             }
         return selected
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
-        """Return a random draw, which begins with one nodule of each favoured kind.
+    def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
+        """Return a random batch spec, which begins with one nodule of each favoured kind.
 
         The nodules of a kind take turns from batch to batch.
         """
-        draw = super().sample_batch(store, key)
+        spec = super().sample_batch(store, key)
         for position, rows in enumerate(self._favoured_rows(store)):
             row = rows[key.global_number % len(rows)]
-            draw.sample[position] = row
-            # The new sample may lack the reader who was drawn, so take its first reader.
-            draw.reader[position] = reader_indices(store.columns["reader_bits"][row])[0]
-        return draw
+            spec.sample[position] = row
+            # The new sample may lack the sampled reader, so take its first reader.
+            spec.reader[position] = reader_indices(store.columns["reader_bits"][row])[0]
+        return spec
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the mean Dice at the probability 0.5."""
@@ -286,12 +286,12 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         if self.needs_staple:
             self.columns = (*self.columns, STAPLE_TABLE)
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
-        """Return a random draw, in which some crops are near the foreground."""
-        draw = super().sample_batch(store, key)
-        generator = key.rng(Stream.PLACES)
-        whole_images.oversample_foreground(draw, store, self.settings.train_crop_vox, generator)
-        return draw
+    def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
+        """Return a random batch spec, in which some crops are near the foreground."""
+        spec = super().sample_batch(store, key)
+        generator = key.rng(Stream.LOCATIONS)
+        whole_images.oversample_foreground(spec, store, self.settings.train_crop_vox, generator)
+        return spec
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the mean Dice at the probability 0.5, in crops that show every structure."""

@@ -13,9 +13,9 @@ from torch import Tensor
 from quorum.agreement.consensus import consensus_table
 from quorum.core.arrays import IntArray
 from quorum.core.overlap import dice_of_counts
-from quorum.data.samples.grid import PLACES_PER_STRUCTURE
+from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
 from quorum.learning.tasks.segmentation.softmax import softmax_probabilities
-from quorum.learning.training.batches import Draw, clip_starts, plain_draw
+from quorum.learning.training.batches import BatchSpec, clip_starts, fixed_spec
 from quorum.learning.training.crops import crop_batch, read_crops
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -36,39 +36,39 @@ _MIN_CHANNELS = 32
 
 
 def oversample_foreground(
-    draw: Draw, store: Store, crop_vox: Sequence[int], generator: np.random.Generator
+    spec: BatchSpec, store: Store, crop_vox: Sequence[int], generator: np.random.Generator
 ) -> None:
-    """Move some of a draw's crops near a structure, in place. The others stay random.
+    """Move some of a batch's crops near a structure, in place. The others stay random.
 
     A structure that few samples have is chosen more often in those that have it.
     """
     crop = np.array(crop_vox)
     max_offset = crop // _NEAR_DIVISOR
     locations = store.columns["places"].numpy()[..., :3]
-    has_structure = np.isfinite(locations[:, ::PLACES_PER_STRUCTURE, 0])
+    has_structure = np.isfinite(locations[:, ::LOCATIONS_PER_STRUCTURE, 0])
     if not has_structure.any():
         return
     rarities = has_structure / has_structure.sum(0).clip(min=1)
 
-    num_moved = math.ceil(len(draw.sample) / _CROPS_PER_FOREGROUND_CROP)
+    num_moved = math.ceil(len(spec.sample) / _CROPS_PER_FOREGROUND_CROP)
     further_share = _MAX_FURTHER_SHARE * (1 - 1 / has_structure.shape[1])
-    num_moved += generator.binomial(len(draw.sample) - num_moved, further_share)
-    for row, index in enumerate(draw.sample[:num_moved].tolist()):
+    num_moved += generator.binomial(len(spec.sample) - num_moved, further_share)
+    for row, index in enumerate(spec.sample[:num_moved].tolist()):
         if not has_structure[index].any():
             continue
         structure = generator.multinomial(1, rarities[index] / rarities[index].sum()).argmax()
         offset = generator.integers(-max_offset, max_offset + 1)
-        voxels = locations[index].reshape(-1, PLACES_PER_STRUCTURE, 3)[structure].astype(int)
+        voxels = locations[index].reshape(-1, LOCATIONS_PER_STRUCTURE, 3)[structure].astype(int)
         center = voxels[generator.integers(len(voxels))] + offset
         size = store.columns["size_vox"][index].numpy()
-        draw.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
+        spec.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
 
 
 def foreground_voxels(store: Store, index: int) -> IntArray:
     """Return a few voxels (z, y, x) inside a sample's masks, which the shards list: (n, 3)."""
     # Each is stored as a box of one voxel; rows of nan pad the column.
-    places = store.columns["places"][index, :, :3].numpy()
-    voxels: IntArray = places[np.isfinite(places[:, 0])].astype(int)
+    locations = store.columns["places"][index, :, :3].numpy()
+    voxels: IntArray = locations[np.isfinite(locations[:, 0])].astype(int)
     return voxels
 
 
@@ -80,9 +80,9 @@ def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntA
     """
     crop = np.array(crop_vox)
     size = store.columns["size_vox"][index].numpy()
-    by_structure = foreground_voxels(store, index).reshape(-1, PLACES_PER_STRUCTURE, 3)
+    by_structure = foreground_voxels(store, index).reshape(-1, LOCATIONS_PER_STRUCTURE, 3)
     # The middles of equal parts, since the listed voxels run from a structure's first to its last.
-    step = PLACES_PER_STRUCTURE // _VALIDATION_CROPS_PER_STRUCTURE
+    step = LOCATIONS_PER_STRUCTURE // _VALIDATION_CROPS_PER_STRUCTURE
     starts = clip_starts((size - crop) // 2, size, crop)[None]
     for voxel in by_structure[:, step // 2 :: step].reshape(-1, 3):
         is_shown = ((starts <= voxel) & (voxel < starts + crop)).all(axis=1).any()
@@ -96,7 +96,7 @@ def validation_dice(
 ) -> Tensor:
     """Return the Dice in the validation crops: (sample, structure, threshold).
 
-    It is nan where both the prediction and the consensus are empty, or nobody drew the structure.
+    It is nan where both the prediction and the consensus are empty, or there is no label.
     """
     dice = [
         _sample_dice(predict, store.part(index, index + 1), run, thresholds)
@@ -151,8 +151,8 @@ def _sample_dice(
     batch_size = crops_per_batch(crop_vox, num_structures)
     for first in range(0, len(starts), batch_size):
         batch_starts = starts[first : first + batch_size]
-        draw = plain_draw([0] * len(batch_starts), batch_starts)
-        crops = crop_batch(*read_crops(sample, draw, crop_vox), crop_vox, run.settings)
+        spec = fixed_spec([0] * len(batch_starts), batch_starts)
+        crops = crop_batch(*read_crops(sample, spec, crop_vox), crop_vox, run.settings)
         is_valid = crops.is_valid[:, None]
         reference = crops.labels.look_up(consensus.expand(len(batch_starts), -1, -1)) & is_valid
         num_total += _count_by_structure(reference)[:, None]

@@ -31,14 +31,16 @@ class ReaderPairs(PaperProtocol):
         from quorum.core.logs import progress
         from quorum.data.datasets.lidc.nodule_counts import luna16_series
         from quorum.data.datasets.lidc.ratings import NUM_READERS
-        from quorum.results.evaluation.reader_overlap import drawn_nodules, mean_over_pairs
+        from quorum.results.evaluation.reader_overlap import annotated_nodules, mean_over_pairs
         from quorum.results.papers.measuring import Measurement
 
         tables = inputs.read_annotations()
         nodules = inputs.read_nodules()
         nodules = nodules[nodules["num_annotations"] > 1]
-        drawn = drawn_nodules(nodules, tables.series, tables.slices, tables.contours)
-        overlaps = [mean_over_pairs(nodule, self.metric) for nodule in progress(drawn, "nodules")]
+        outlined = annotated_nodules(nodules, tables.series, tables.slices, tables.contours)
+        overlaps = [
+            mean_over_pairs(nodule, self.metric) for nodule in progress(outlined, "nodules")
+        ]
         nodules = nodules.assign(overlap=overlaps)
 
         is_in_luna16 = nodules["series_uid"].isin(luna16_series(tables.series, tables.slices))

@@ -73,7 +73,7 @@ def write_explanations(
 
 
 class Explanations:
-    """A run's file of heat maps, read nodule by nodule.
+    """A run's file of heat maps, read one sample at a time.
 
     Raises:
         InputError: If it is damaged, or another kind of file.
@@ -89,7 +89,7 @@ class Explanations:
             self.methods: list[str] = json.loads(file.attrs["methods"])
             self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
 
-    def of_nodule(
+    def of_sample(
         self, sample_id: str, size_vox: Iterable[int | None] = (None, None, None)
     ) -> list[tuple[str, FloatArray]]:
         """Return a sample's maps, float32 (z, y, x), with their labels; none for other samples.

@@ -240,7 +240,7 @@ def occlusion(
 
     pooled = PooledLogit(network, mask)
     box = occlusion_box(mask, patch_vox)
-    # MONAI replaces the patches on the CPU: it keeps their places in its own kind of tensor.
+    # MONAI replaces the patches on the CPU: it keeps their positions in its own kind of tensor.
     explain = OcclusionSensitivity(
         _CalledFromCpu(pooled, inputs.device),
         mask_size=np.minimum(patch_vox, mask.shape).tolist(),

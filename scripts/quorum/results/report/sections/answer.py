@@ -78,7 +78,9 @@ class MainResults(Section):
             return None
         tag = label_of(self.inputs.data_kind).tag
         lines = [f"warning: {answer.warning}" for answer in answers if answer.warning]
-        lines += [f"warning: {each.result.caution}" for each in answers if each.result.caution]
+        lines += [
+            f"warning: {answer.result.caution}" for answer in answers if answer.result.caution
+        ]
         lines += [answer.console_line(tag) for answer in answers]
         return Content(
             files=[File(RESULT_LINES, "".join(f"{line}\n" for line in lines))],

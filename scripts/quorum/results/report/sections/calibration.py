@@ -28,7 +28,7 @@ class Calibration(Section):
         distributions = self.inputs.ordered("distributions")
         if distributions.empty:
             return None
-        # The column `num_samples` counts the masks that a model draws per nodule.
+        # The column `num_samples` counts the masks that a model samples per nodule.
         counts = distributions.groupby("experiment", sort=False).agg(
             num_samples=("sample_id", "nunique"), num_masks=("num_samples", "max")
         )

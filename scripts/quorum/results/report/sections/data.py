@@ -49,7 +49,6 @@ class Sources(Section):
         return "series" in self.tables and "issues" in self.tables
 
     def _licences(self) -> pd.DataFrame:
-        """Return the number of series, patients and gigabytes that were checked, by licence."""
         series = self.tables["series"]
         # The table `issues` lists the series that were checked, including the excluded ones.
         used = series[series["series_uid"].isin(self.tables["issues"]["series_uid"])]

@@ -11,7 +11,7 @@ from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 from quorum.results.report.summaries.detection import draw_froc, froc_lines
 
-_VERDICTS = {1: "more", -1: "fewer", 0: "can’t be told", None: "can’t be told"}
+_VERDICTS = {1: "more", -1: "fewer", 0: "inconclusive", None: "inconclusive"}
 
 
 @SECTIONS.register

@@ -98,7 +98,7 @@ class HeatMaps(Section):
         levels = sample_display(samples, image, [reference]).levels(image)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
         heat_maps = []
-        for number, (label, shares) in enumerate(run.of_nodule(sample_id, consensus.shape)):
+        for number, (label, shares) in enumerate(run.of_sample(sample_id, consensus.shape)):
             pixels = pictures.join_planes(_overlay(levels, shares), samples.coverage(index), view)
             title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
             picture = pictures.Picture(title, pixels, [contour], view)

@@ -85,18 +85,18 @@ class Failures(Section):
         experiment, scores = self._main_run("classifier_scores")
         # There is a row per sample and class; `is_called` says whether that class was predicted.
         wrong = scores[scores["is_called"] != scores["is_true"]]
-        # A wrongly predicted class X is the answer "X", as confident as its probability. A missed
-        # one is the answer "not X", with 1 minus that probability.
+        # A wrongly predicted class X is shown as "X", as confident as its probability. A missed
+        # one is shown as "not X", with 1 minus that probability.
         wrong = wrong.assign(
             true=wrong["sample_id"].map(sample_classes(scores, "is_true")),
             answer=wrong["class"].where(wrong["is_called"], "not " + wrong["class"]),
             confidence=wrong["probability"].where(wrong["is_called"], 1 - wrong["probability"]),
         )
         # Keep one mistake per sample: a wrongly predicted class if any, or else a missed one.
-        called_first = wrong.sort_values(["is_called", "confidence"], ascending=False)
-        mistakes = called_first.drop_duplicates("sample_id")
+        predicted_first = wrong.sort_values(["is_called", "confidence"], ascending=False)
+        mistakes = predicted_first.drop_duplicates("sample_id")
         mistakes = mistakes.sort_values("confidence", ascending=False)
-        gist = f"{len(mistakes)} of {scores['sample_id'].nunique()} wrong by {experiment}"
+        gist = f"{len(mistakes)} of {scores['sample_id'].nunique()} misclassified by {experiment}"
         return _TaskFailures(gist, [self._pictured_table("wrong", mistakes, experiment)])
 
     def _detection(self) -> _TaskFailures:
@@ -121,12 +121,10 @@ class Failures(Section):
         return experiment, of_first_run(rows[rows["experiment"] == experiment])
 
     def _pictured_table(self, name: str, rows: pd.DataFrame, experiment: str) -> Table:
-        """Return a table of the first `_NUM_ROWS` rows, with pictures of its top samples."""
         table = self.table(name, rows.head(_NUM_ROWS), model=experiment)
         return dataclasses.replace(table, opens_samples=True, num_pictures=_NUM_PICTURES)
 
     def _gallery(self, title: str, detections: pd.DataFrame) -> _Gallery:
-        """Return pictures of the first `_NUM_PICTURES` given rows of the table `detections`."""
         rows = python_rows(detections.head(_NUM_PICTURES))
         return _Gallery(title, [self._captioned_picture(row) for row in rows])
 

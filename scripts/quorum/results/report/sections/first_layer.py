@@ -39,7 +39,6 @@ class FirstLayer(Section):
         return Content(values={"networks": networks})
 
     def _draw_generated(self, experiment: str) -> Markup | None:
-        """Return a mosaic of the images that an experiment generated; None if it has none."""
         table = self.tables.get("drawn_images")
         if table is None:
             return None

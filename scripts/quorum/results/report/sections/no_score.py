@@ -12,7 +12,7 @@ from quorum.results.report.section import Content, File, Section
 class NoScore(Section):
     """Why a study that trains on all patients has no score, and how to get one."""
 
-    title = "A model from all drawn cases"
+    title = "A model from all labelled cases"
     pages = {"index": 10}
     required_tables = ("splits", "runs")
 
@@ -33,10 +33,10 @@ class NoScore(Section):
         samples = self.inputs.samples
         if samples is not None and samples.num_readers.any():
             scorable &= set(samples.patient_id[(samples.num_readers > 0) & ~samples.is_sparse])
-        drawn = "drawn"
+        labelled = "labelled"
         if samples is not None and samples.is_sparse.any():
-            outcome += " Sparse masks can't give one: on the drawn voxels, any model looks good."
-            drawn = "fully drawn"
+            outcome += " Sparse masks can't give one: on the labelled voxels, any model looks good."
+            labelled = "fully labelled"
         elif len(scorable) < MIN_PATIENTS * num_folds:
             outcome += (
                 f" One of {num_folds} folds would have had fewer than the "
@@ -45,7 +45,7 @@ class NoScore(Section):
         lead = "For a cross-validated score"
         if len(scorable) < MIN_PATIENTS:
             new = "new " if study.train_model.start_from.study else ""
-            lead += f", once {MIN_PATIENTS} {new}{self.terms.patients} are {drawn}"
+            lead += f", once {MIN_PATIENTS} {new}{self.terms.patients} are {labelled}"
         remedy = f"{lead}, add this to the same command:"
         flags = advice.flags(f"--config 'run_folds={list(range(num_folds))}'")
         return Content(

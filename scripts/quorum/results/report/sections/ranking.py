@@ -6,9 +6,9 @@ import pandas as pd
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.results.evaluation.ranking import (
+    confidence_by_ranking,
     describe_ranking,
     risk_coverage_curve,
-    trust_by_ranking,
 )
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -44,8 +44,8 @@ def _draw_curves(experiment: str, cases: pd.DataFrame) -> Figure:
     risk = cases["risk"].to_numpy(float)
     coverage = np.arange(1, len(cases) + 1) / len(cases)
     curves = [
-        charts.Line(ranking, coverage, risk_coverage_curve(trust, risk), has_dots=False)
-        for ranking, trust in trust_by_ranking(cases).items()
+        charts.Line(ranking, coverage, risk_coverage_curve(confidence, risk), has_dots=False)
+        for ranking, confidence in confidence_by_ranking(cases).items()
     ]
     return charts.lines(
         f"risk-coverage-{experiment}",

@@ -40,7 +40,6 @@ class Ratings(Section):
         return Content("all nine, by volume, calibration, diagnoses", tables, figures)
 
     def _draw_similar_volumes(self, summary: pd.DataFrame) -> Figure:
-        """Return a forest plot of each predictor's AUROC over pairs of similar volume."""
         # A subject such as `model - diameter` is the difference between two predictors.
         is_difference = summary["subject"].str.contains(" - ")
         aurocs = summary[(summary["measure"] == "auroc_like_volume") & ~is_difference]

@@ -25,7 +25,7 @@ class ReaderPairs(Section):
     required_tables = ("reader_pairs",)
 
     def build(self) -> Content | None:
-        """Return who differs from whom, and who draws large."""
+        """Return the pairwise agreement, and each reader's size bias."""
         pairs = self.tables["reader_pairs"].dropna(subset="dice")
         if pairs.empty:
             return None

@@ -1,4 +1,4 @@
-"""What resampling costs each structure."""
+"""The error that resampling introduces in each structure's masks."""
 
 import pandas as pd
 
@@ -11,12 +11,12 @@ from quorum.results.report.section import Content, Section
 class RoundTrip(Section):
     """The samples' masks, put back on the grids of their files and compared with these."""
 
-    title = "What resampling costs"
+    title = "Resampling error"
     pages = {"data": 16}
     required_tables = ("structure_agreement",)
 
     def build(self) -> Content | None:
-        """Return a row per structure, and one for each mask that lost a part or merged."""
+        """Return a row per structure, and one for each mask that lost a component or merged."""
         masks = self.tables["structure_agreement"].dropna(subset="round_trip_dice")
         if masks.empty:
             return None

@@ -145,7 +145,6 @@ class Gallery(Section):
         return _Columns(frame, headings)
 
     def _ratings(self) -> Iterator[_Columns]:
-        """Yield the columns of the median ratings, if the samples are rated nodules."""
         if "nodules" in self.tables:
             nodules = self.tables["nodules"].set_index("sample_id")
             medians = pd.DataFrame({rating: nodules[f"{rating}_median"] for rating in _RATINGS})
@@ -163,7 +162,7 @@ class Gallery(Section):
             yield _Columns(dice, [Heading(f"dice_{name}", f"Dice of {name}")])
 
     def _predicted_classes(self) -> Iterator[_Columns]:
-        """Yield the columns of the true class, each classifier's answer, and how many are wrong."""
+        """Yield columns of the true class, each classifier's prediction, and the error count."""
         if "classifier_scores" not in self.tables:
             return
         sample_ids = self.inputs.require_samples().sample_id
@@ -178,11 +177,11 @@ class Gallery(Section):
             frame[column] = predicted
             frame.loc[true.index, "true"] = true
             frame.loc[true.index, "num_wrong"] += (true != predicted).astype(int)
-            headings.append(Heading(column, f"answer of {name}"))
+            headings.append(Heading(column, f"prediction of {name}"))
         yield _Columns(frame, headings)
 
     def _worst_first(self, row: Record) -> tuple[int, bool, float, str]:
-        """Return a sort key: most wrong answers first, then the lowest Dice, then no Dice."""
+        """Return a sort key: most wrong predictions first, then the lowest Dice, then no Dice."""
         dice = row.get(self._dice_column)
         return -row.get("num_wrong", 0), dice is None, dice or 0.0, row["sample_id"]
 

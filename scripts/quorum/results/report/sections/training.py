@@ -26,7 +26,7 @@ class Training(Section):
         """Return losses and validation scores as curves, and one row per run."""
         history = self.inputs.ordered("history")
         samples = self.inputs.samples
-        # A Dice on the drawn voxels of sparse masks would pass for the model's.
+        # A Dice on the labelled voxels of sparse masks would pass for the model's.
         has_sparse_masks = samples is not None and samples.is_sparse.any()
         shown = ("loss",) if has_sparse_masks else ("loss", "validation_")
         columns = [column for column in history if column.startswith(shown)]

@@ -66,7 +66,7 @@ class ClassificationSummary(Summary):
         )
 
     def _accuracy(self, pooled: pd.DataFrame, rows: pd.DataFrame, experiment: str) -> MainResult:
-        """Return an experiment's accuracy, beside that of always answering the commonest class.
+        """Return an experiment's accuracy, beside that of always predicting the majority class.
 
         `pooled` has all experiments' rows over all folds, and `rows` this experiment's.
         """
@@ -75,15 +75,15 @@ class ClassificationSummary(Summary):
         accuracies = pooled[(pooled["class"] == ALL_CLASSES) & (pooled["measure"] == "accuracy")]
         details, intervals = _describe(overall, "balanced_accuracy", "weighted_kappa")
         classes = rows[rows["class"] != ALL_CLASSES]
-        commonest = classes.loc[classes["num_true"].idxmax()]
-        prevalence = commonest["num_true"] / commonest["num_samples"]
-        baseline = ResultRow(f"always “{commonest['class']}”", without_interval(prevalence))
+        majority = classes.loc[classes["num_true"].idxmax()]
+        prevalence = majority["num_true"] / majority["num_samples"]
+        baseline = ResultRow(f"always “{majority['class']}”", without_interval(prevalence))
         return MainResult(
             experiment=experiment,
             question=_QUESTION,
             answer=f"{self.subject(experiment)} has an accuracy of "
             f"**{format_percent(accuracy.value)}**, "
-            f"always answering “{commonest['class']}” **{format_percent(prevalence)}**{details}",
+            f"always predicting “{majority['class']}” **{format_percent(prevalence)}**{details}",
             other_intervals=intervals,
             measure="accuracy, %",
             rows=[
@@ -145,7 +145,7 @@ def draw_confusion(inputs: ReportInputs, experiment: str) -> Figure | None:
     confusion = confusion[confusion["experiment"] == experiment]
     if confusion.empty or (confusion["label"] == _SEVERAL_LABELS).any():
         return None
-    title = f"Answers of {experiment}: click for images"
+    title = f"Predictions of {experiment}: click for images"
     return charts.confusion_matrix(f"confusion-{experiment}", title, confusion, experiment)
 
 

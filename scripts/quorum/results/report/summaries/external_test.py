@@ -33,7 +33,7 @@ class ExternalTestSummary(Summary):
         reader = self.terms.reader
         return MainResult(
             experiment=name,
-            question="How close does a model from elsewhere come to these readers?",
+            question="How close does an external model come to these readers?",
             answer=f"The model {name} reaches a Dice of **{model['value']:.2f}**, "
             f"a {reader} **{human.value:.2f}**",
             measure="Dice with the other readers",
@@ -50,7 +50,6 @@ class ExternalTestSummary(Summary):
         )
 
     def _verdict(self, name: str) -> str:
-        """Return a sentence with a model's result in the fifth-reader test."""
         tests = self.inputs.tables["benchmark_verdict"]
         rows = python_rows(tests[tests["experiment"] == name])
         return summarize_verdicts(name, rows) if rows else ""

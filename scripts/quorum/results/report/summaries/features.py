@@ -1,4 +1,4 @@
-"""Features that were learned without labels: what a few labels can tell from them."""
+"""Features that were learned without labels: how well a linear probe does with few labels."""
 
 import pandas as pd
 
@@ -36,14 +36,14 @@ class FeaturesSummary(Summary):
         untrained = by_features.loc[UNTRAINED]
         score = f"**{format_percent(learned['value'])}**"
         if learned["measure"] == "accuracy":
-            achievement = f"is right in {score} of cases"
-            measure = "right answers, %"
+            achievement = f"has an accuracy of {score}"
+            measure = "accuracy, %"
         else:  # the only other measure, `auroc_like_volume`
             achievement = f"ranks {score} of pairs of similar volume as radiologists do"
             measure = "pairs in the radiologists’ order, %"
         return MainResult(
             experiment=experiment,
-            question="What are features worth that were learned without labels?",
+            question="How useful are the features that were learned without labels?",
             answer=f"With {num_labels} labelled {self.terms.patients}, a linear model on the "
             f"features of {experiment} {achievement}, on those of the untrained network "
             f"**{format_percent(untrained['value'])}**",

@@ -47,8 +47,8 @@ class SegmentationSummary(Summary):
         else:
             return None
 
-        own_rows = against_consensus[against_consensus["experiment"] == result.experiment]
-        by_measure = own_rows.drop_duplicates("measure").set_index("measure")
+        model_rows = against_consensus[against_consensus["experiment"] == result.experiment]
+        by_measure = model_rows.drop_duplicates("measure").set_index("measure")
         baseline = _average_mask(by_measure)
         # Beside a reader, the rows have another reference than the baseline's Dice.
         if baseline and "reader_dice" not in set(against_others["measure"]):
@@ -60,7 +60,7 @@ class SegmentationSummary(Summary):
             answer=result.answer + self._false_positives(by_measure),
             baseline=baseline or _best_rule(result),
             other_intervals=[
-                describe_interval("false marks", estimate_in(row), is_share=True)
+                describe_interval("false-positive rate", estimate_in(row), is_share=True)
                 for measure, row in by_measure.iterrows()
                 if measure == FALSE_POSITIVE_RATE
             ],
@@ -145,7 +145,6 @@ class SegmentationSummary(Summary):
         return f"the consensus of the readers ({consensus})"
 
     def _draw_distribution(self, experiment: str) -> Figure | None:
-        """Return a histogram of the samples' Dice; None without the table `sample_results`."""
         results = self.inputs.tables.get("sample_results")
         if results is None:
             return None

@@ -105,7 +105,7 @@ def search_skips(
 
 
 def choose_nodules(indices: list[int], count: int, *, seed: int) -> list[int]:
-    """Return at most `count` of the nodules, drawn without replacement, in ascending order."""
+    """Return at most `count` of the nodules, sampled without replacement, in ascending order."""
     rng = np.random.default_rng([seed, _SCORED_NODULES_STREAM])
     return sorted(rng.choice(indices, min(count, len(indices)), replace=False).tolist())
 

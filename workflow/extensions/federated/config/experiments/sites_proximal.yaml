@@ -1,7 +1,7 @@
-# Segmentation learned from the scanners of three manufacturers apart, held together by FedProx.
+# Segmentation learned from the scanners of three manufacturers, federated with FedProx.
 training_samples: {site: [GE, Siemens, Philips]}
 strategy: {name: federated, rounds: 40, proximal: 0.01}
-# Its steps are worth less than those on all samples together.
+# It needs more steps than training on the pooled samples.
 max_steps: 2500
 validate_every_steps: 2500
 has_validation_fold: false

@@ -18,7 +18,7 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import run_samples, with_values
 from quorum.learning.tasks.segmentation.loss import output_levels
 from quorum.learning.training.added_inputs import add_positions
-from quorum.learning.training.batches import plain_draw
+from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.model_files import TrainedModel, load_models
 from quorum.learning.training.store import load_store
 from quorum.learning.training.task import AnyTask
@@ -42,7 +42,7 @@ def infer_membership(
 
     Networks know their training samples better than others. The attack sorts all samples by the
     model's loss on them, and counts how often a training sample comes before one of the held-out
-    fold: 0.5 is chance, 1 gives everyone away. The 95 % intervals are bootstrapped over patients.
+    fold: 0.5 is chance, 1 a perfect attack. The 95 % intervals are bootstrapped over patients.
 
     Source: Yeom 2018, Privacy risk in machine learning (arXiv 1709.01604).
 
@@ -124,7 +124,7 @@ def _central_losses(
             samples, [index], arrays=task.arrays, columns=task.columns, device=device
         )
         start = (samples.size_vox[index] - settings.train_crop_vox) // 2
-        batch = task.make_batch(store, plain_draw([0], start))  # row 0, the store's only sample
+        batch = task.make_batch(store, fixed_spec([0], start))  # row 0, the store's only sample
         loss = batch.loss(settings.losses, output_levels(predict(batch.inputs)), progress=1)
         losses.append(float(loss))
     return np.array(losses)

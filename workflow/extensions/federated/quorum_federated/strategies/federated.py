@@ -52,7 +52,7 @@ class FederatedConfig(Strategy):
 
     def describe(self) -> str:
         """Return a phrase for reports."""
-        return f"at each site apart (federated), with {self.rounds} exchanges of weights"
+        return f"at each site separately (federated), with {self.rounds} exchanges of weights"
 
     def check(self, settings: TrainingConfig) -> None:
         """Raise an `InputError` for settings that would need the samples of all sites together.

@@ -1,4 +1,4 @@
-# What are generated nodules worth? A detector learns from the nodules of a tenth of the patients, with and
+# Do generated nodules help? A detector learns from the nodules of a tenth of the patients, with and
 # without generated ones, and from all others. synthetic_nodules.yaml runs first, with its download (0.2 GB), and
 # supplies both kinds. They are pasted into the lungs of twelve patients without a nodule (1 GB).
 #   make run ARGS="--configfile workflow/extensions/generation/config/studies/few_nodules.yaml"

@@ -1,5 +1,5 @@
-# Make nodules from what radiologists would say of them: by a flow and by a GAN, each judged by a network
-# that reads the description back. A third generator learns from a tenth of the patients, for
+# Make nodules from a radiological description: by a flow and by a GAN, each judged by a network
+# that predicts their ratings. A third generator learns from a tenth of the patients, for
 # few_nodules.yaml. One fold; a download of 0.2 GB.
 #   make run ARGS="--configfile workflow/extensions/generation/config/studies/synthetic_nodules.yaml"
 pathvars:

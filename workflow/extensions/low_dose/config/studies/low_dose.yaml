@@ -1,4 +1,4 @@
-# What does a low dose cost, and what does restoring the image give back? A detector reads held-out phantom
+# How much does a low dose impair detection, and does denoising help? A detector reads held-out phantom
 # lungs at full dose, at low dose and restored.
 #   make run ARGS="--configfile workflow/extensions/low_dose/config/studies/low_dose.yaml"
 # To see how suspicious the nodules look, first train a network for ratings on phantoms, and name its model.pt

@@ -1,5 +1,5 @@
 # Suspicion of malignancy in LIDC-IDRI's nodules (a download of 0.2 GB): a network that shows the
-# training nodules behind each prediction, beside an ordinary classifier. One fold each.
+# training nodules behind each prediction, compared with an ordinary classifier. One fold each.
 #   make run ARGS="--configfile workflow/extensions/prototypes/config/studies/prototypes.yaml"
 pathvars:
   results: results/studies/prototypes

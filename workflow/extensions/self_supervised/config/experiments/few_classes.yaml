@@ -1,4 +1,4 @@
-# Sweep: the classes of any images from few labels, from scratch and from encoders that learned without.
+# Sweep: the classes of any images from few labels, from scratch and from self-supervised encoders.
 task: {name: classification, label: class}
 network:
   name: class_map

@@ -1,4 +1,4 @@
-# Sweep: the masks of any images from few labels, from scratch and from encoders that learned without.
+# Sweep: the masks of any images from few labels, from scratch and from self-supervised encoders.
 network: {name: encoder_unet}
 sweep:
   training_patients: [0.1, null]

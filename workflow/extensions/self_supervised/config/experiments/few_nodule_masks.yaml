@@ -1,4 +1,4 @@
-# Sweep: nodules' masks from few labels, from scratch and from encoders that learned without.
+# Sweep: nodules' masks from few labels, from scratch and from self-supervised encoders.
 network: {name: encoder_unet}
 sweep:
   training_patients: [0.1, 0.25, 0.5, null]

@@ -1,6 +1,6 @@
-# What are labels worth? Encoders learn from real nodules without labels, and are probed with 10 to 100 % of
+# How many labels are needed? Encoders learn from real nodules without labels, and are probed with 10 to 100 % of
 # the patients' ratings. Networks that start from them learn ratings from 10 % and masks from 10 to 100 %,
-# beside the same ones from scratch. One fold; a download of 0.2 GB.
+# compared with training from scratch. One fold; a download of 0.2 GB.
 #   quorum train --study ladder
 pathvars:
   results: results/studies/ladder

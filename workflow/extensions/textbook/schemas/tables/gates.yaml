@@ -7,4 +7,4 @@ columns:
   - {name: second_weight, dtype: number, unit: null, nullable: false, meaning: "weight of the second input, 0 or 1"}
   - {name: bias, dtype: number, unit: null, nullable: false, meaning: bias}
   - {name: answers, dtype: integers, unit: null, nullable: false, meaning: "answers to 00, 01, 10 and 11"}
-  - {name: num_right, dtype: integer, unit: null, nullable: false, meaning: "number of right answers, of 4"}
+  - {name: num_right, dtype: integer, unit: null, nullable: false, meaning: "number of correct outputs, of 4"}

@@ -6,7 +6,7 @@ import pandas as pd
 from torch import Tensor
 from torch.nn.functional import mse_loss
 
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -30,10 +30,10 @@ class BrightnessTask(Task[BoxBatch, Calibration]):
     arrays = ("image",)
     columns = ("is_bright",)
 
-    def make_batch(self, store: Store, draw: Draw) -> BoxBatch:
+    def make_batch(self, store: Store, spec: BatchSpec) -> BoxBatch:
         """Return whole boxes, without augmentation."""
-        image_hu = store.arrays["image"][draw.sample]
-        is_bright = store.columns["is_bright"][draw.sample]
+        image_hu = store.arrays["image"][spec.sample]
+        is_bright = store.columns["is_bright"][spec.sample]
         return BoxBatch(image_hu, is_bright.to(image_hu.device))
 
     def loss(self, trainer: Trainer, batch: BoxBatch) -> Tensor:

@@ -96,9 +96,9 @@ def thresholded_auc(probabilities: FloatArray, is_positive: BoolArray) -> float:
 
     Both arrays are (samples,).
     """
-    is_called = probabilities >= _ROC_THRESHOLDS[:, None]
-    true_positive_rates = np.append(0.0, is_called[:, is_positive].mean(axis=1))
-    false_positive_rates = np.append(0.0, is_called[:, ~is_positive].mean(axis=1))
+    is_predicted = probabilities >= _ROC_THRESHOLDS[:, None]
+    true_positive_rates = np.append(0.0, is_predicted[:, is_positive].mean(axis=1))
+    false_positive_rates = np.append(0.0, is_predicted[:, ~is_positive].mean(axis=1))
     return float(np.trapezoid(true_positive_rates, false_positive_rates))
 
 
@@ -131,7 +131,7 @@ def upper_bound(
     return float(1 - num_errors / len(test))
 
 
-def draw_splits(
+def random_splits(
     units: pd.Series, protocol: RatingStudySettings
 ) -> Iterator[tuple[IntArray, IntArray]]:
     """Yield the indices of training and test samples. Samples of one unit stay together."""
@@ -175,16 +175,16 @@ def _score_splits(
     labels = samples["is_malignant"].to_numpy(bool)
     # Annotations with the same features get the same number.
     vectors = samples.groupby(columns).ngroup().to_numpy(int)
-    splits = draw_splits(samples[f"{classifier.split_by}_id"], protocol)
+    splits = random_splits(samples[f"{classifier.split_by}_id"], protocol)
     for number, (train, test) in enumerate(splits):
         model = _make_model(classifier, protocol, seed=protocol.seed + number)
         model.fit(features[train], labels[train])
         probabilities = model.predict_proba(features[test])[:, 1]
-        is_called = probabilities >= _THRESHOLD
-        is_wrong = is_called != labels[test]
+        is_predicted = probabilities >= _THRESHOLD
+        is_wrong = is_predicted != labels[test]
         yield _Scores(
             accuracy=1 - is_wrong.mean(),
-            sensitivity=is_called[labels[test]].mean(),
+            sensitivity=is_predicted[labels[test]].mean(),
             auc=thresholded_auc(probabilities, labels[test]),
             upper_bound=upper_bound(vectors, labels, train, test, is_wrong),
         )

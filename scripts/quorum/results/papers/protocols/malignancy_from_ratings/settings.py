@@ -20,7 +20,7 @@ class Classifier(Settings):
     features: tuple[FeatureSet, ...] = Field(min_length=1)
     """Its inputs. `ratings` are the eight other than malignancy."""
     split_by: Literal["annotation", "patient"] = "annotation"
-    """What is drawn at random for the test."""
+    """The unit that is sampled for the test set."""
 
 
 class RatingStudySettings(PaperProtocol):

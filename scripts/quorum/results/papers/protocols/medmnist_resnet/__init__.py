@@ -20,7 +20,7 @@ class MedMnistResNet(ResNetSettings):
     For each network, such as `resnet18_2d`, it measures `resnet18_2d.best_epoch.auc` and
     `.accuracy`: the test scores of the epoch with the best validation AUC, as a mean over seeds.
     `last_epoch` has the same for the end of training, and `best_run` for the seed whose test score
-    is highest. `larger_class.accuracy` is that of always answering training's larger class,
+    is highest. `larger_class.accuracy` is that of always predicting the majority class,
     and `middle_brightness.auc` that of the mean grey value in the middle half of each axis.
     """
 

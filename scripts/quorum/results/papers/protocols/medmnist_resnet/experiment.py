@@ -46,16 +46,16 @@ def train_and_score(protocol: ResNetSettings, files: Path, checkpoints: Path) ->
 def score_baselines(train: LabelledImages, test: LabelledImages) -> Measurements:
     """Return `larger_class.accuracy` and `middle_brightness.auc`, which need no network.
 
-    The first always answers with the class that is more frequent in training. The second ranks the
+    The first always predicts the class that is more frequent in training. The second ranks the
     test images by their mean brightness in the middle half of each axis.
     """
     is_positive = test.labels[:, 0] == 1
     larger_class = np.bincount(train.labels[:, 0]).argmax()
-    constant_answers = np.full(len(is_positive), float(larger_class))
+    constant_predictions = np.full(len(is_positive), float(larger_class))
 
     middle_half = [slice(size // 4, size - size // 4) for size in test.images.shape[2:]]
     brightness = test.images[:, :, *middle_half].mean(axis=(1, 2, 3, 4))
-    accuracies = _resampled_scores(constant_answers, is_positive)["accuracy"]
+    accuracies = _resampled_scores(constant_predictions, is_positive)["accuracy"]
     aucs = _resampled_scores(brightness, is_positive)["auc"]
     return {
         "larger_class.accuracy": _as_measurement(accuracies),

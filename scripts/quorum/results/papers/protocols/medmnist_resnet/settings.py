@@ -18,8 +18,8 @@ class ResNetVariant(Settings):
     depth: Literal[18, 50]
     """Number of layers."""
     convolution: Convolution
-    """`2d` for pictures. For volumes, kernels are cubes (`3d`), flat in axial planes (`2.5d`), or a
-    third each in axial, coronal and sagittal planes (`acs`; Yang 2021, arXiv 1911.10477)."""
+    """`2d` for 2D images. For volumes, kernels are cubes (`3d`), flat in axial planes (`2.5d`), or
+    a third each in axial, coronal and sagittal planes (`acs`; Yang 2021, arXiv 1911.10477)."""
 
     @property
     def label(self) -> str:
@@ -58,7 +58,7 @@ class ResNetSettings(PaperProtocol):
             if (network.convolution == "2d") != (entry.dimensions == 2):
                 raise InputError(
                     f"{network.label} can't read the {entry.dimensions}D images of {self.set}",
-                    "the convolution 2d for pictures, and another for volumes",
+                    "the convolution 2d for 2D images, and another for volumes",
                     "change it in protocol.networks",
                 )
         return self

@@ -26,10 +26,10 @@ def random_crops(
         masks: 0 or 1, in the images' shape.
         crop_px: The side of the crops, which are (batch, 1, crop_px, crop_px).
         limits: How far they are deformed.
-        generator: Draws the deformations.
+        generator: Samples the deformations.
     """
     num_crops = len(images)
-    matrices = np.stack([_draw_affine(crop_px, limits, generator) for _ in range(num_crops)])
+    matrices = np.stack([_random_affine(crop_px, limits, generator) for _ in range(num_crops)])
     coarse_shifts_px = limits.max_elastic_px * generator.uniform(
         -1, 1, (num_crops, 2, _ELASTIC_POINTS, _ELASTIC_POINTS)
     )
@@ -47,7 +47,9 @@ def random_crops(
     )
 
 
-def _draw_affine(crop_px: int, limits: Augmentation, generator: np.random.Generator) -> FloatArray:
+def _random_affine(
+    crop_px: int, limits: Augmentation, generator: np.random.Generator
+) -> FloatArray:
     """Return a crop's matrix and its centre in the image [pixels], along x and y: (2, 3)."""
     angle = np.deg2rad(limits.max_rotation_degrees) * generator.uniform(-1, 1)
     scale = 1 + limits.max_scale_change * generator.uniform(-1, 1)

@@ -68,7 +68,7 @@ def _read_png(
     stream = archive.extractfile(members[name]) if name in members else None
     if stream is None:
         raise ValueError(f"{name} is missing")
-    with stream, Image.open(stream, formats=["PNG"]) as picture:
-        if picture.size != (RELEASED_PX, RELEASED_PX) or picture.mode not in _WHITE_BY_MODE:
-            raise ValueError(f"{name} has the size {picture.size} and the mode {picture.mode}")
-        return np.asarray(picture, np.float32) / _WHITE_BY_MODE[picture.mode]
+    with stream, Image.open(stream, formats=["PNG"]) as image:
+        if image.size != (RELEASED_PX, RELEASED_PX) or image.mode not in _WHITE_BY_MODE:
+            raise ValueError(f"{name} has the size {image.size} and the mode {image.mode}")
+        return np.asarray(image, np.float32) / _WHITE_BY_MODE[image.mode]

@@ -30,7 +30,7 @@ def train_and_score(protocol: UNetSettings, files: Path, checkpoints: Path) -> M
         measurements[f"{part}.patients"] = Measurement(len(set(crops.patients)))
         LOG.info("%s: %d images of %d patients", part, len(crops.images), len(set(crops.patients)))
 
-    test = middle_of(parts["test"], protocol.crop_px)
+    test = center_crop(parts["test"], protocol.crop_px)
     rows: list[dict[str, float]] = []
     for seed in protocol.seeds:
         training = UNetTraining(protocol, seed, parts["train"])
@@ -45,7 +45,7 @@ def train_and_score(protocol: UNetSettings, files: Path, checkpoints: Path) -> M
     return measurements
 
 
-def middle_of(crops: Crops, crop_px: int) -> Crops:
+def center_crop(crops: Crops, crop_px: int) -> Crops:
     """Return the central square of each image and mask, with this side."""
     margin_px = (RELEASED_PX - crop_px) // 2
     middle = slice(margin_px, margin_px + crop_px)
@@ -74,20 +74,20 @@ def _score_images(
 ) -> Iterator[dict[str, float]]:
     """Yield each test image's scores by their measurements' names, such as `empty.matched_iou`.
 
-    Three answers are scored against the readers' masks: the network's `sampled` masks, and as
+    Three predictions are scored against the readers' masks: the network's `sampled` masks, and as
     baselines a `single` one of them repeated, and `empty` masks.
     """
     for number in progress(range(len(test.images)), "test images"):
         sampled = training.sample_masks(test.images[number], generator)
         samples = sampled.reshape(len(sampled), -1)
         readers = test.masks[number].reshape(len(test.masks[number]), -1)
-        answers = {
+        predictions = {
             "sampled": samples,
             "single": np.broadcast_to(samples[0], samples.shape),
             "empty": np.zeros_like(samples),
         }
         scores = {}
-        for name, masks in answers.items():
+        for name, masks in predictions.items():
             distance = energy_distance(masks, readers)
             scores[f"{name}.ged_squared"] = distance.ged_squared
             scores[f"{name}.ged_squared_distinct"] = distance.ged_squared_distinct

@@ -111,7 +111,6 @@ def _make_encoder(num_inputs: int, channels: Sequence[int]) -> Levels:
 
 
 def _make_block(num_in: int, num_out: int, *, kernel: int) -> nn.Sequential:
-    """Return three convolutions, each followed by a ReLU."""
     block = nn.Sequential()
     for number in range(_CONVOLUTIONS_PER_BLOCK):
         block.append(_make_convolution(num_out if number else num_in, num_out, kernel=kernel))

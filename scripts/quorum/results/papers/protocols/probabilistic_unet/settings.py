@@ -12,7 +12,7 @@ RELEASED_PX = 180
 
 
 class Augmentation(Settings):
-    """How a training image is deformed. Each amount is drawn uniformly, up to its limit."""
+    """How a training image is deformed. Each amount is sampled uniformly, up to its limit."""
 
     max_rotation_degrees: NonNegativeFloat
     """Largest rotation, in either direction [degrees]."""

@@ -77,7 +77,7 @@ class UNetTraining:
         """Update the weights with the batch of a step (from 0), and return its loss."""
         protocol = self._protocol
         generator = np.random.default_rng([self._seed, step])
-        images, masks = self._draw_batch(generator)
+        images, masks = self._sample_batch(generator)
         noise = self._to_device(generator.standard_normal((len(images), protocol.num_latents)))
         loss = self.network.loss(images, masks, noise, protocol.beta)
 
@@ -88,7 +88,7 @@ class UNetTraining:
         self._optimizer.step()
         return loss.detach()
 
-    def _draw_batch(self, generator: np.random.Generator) -> tuple[Tensor, Tensor]:
+    def _sample_batch(self, generator: np.random.Generator) -> tuple[Tensor, Tensor]:
         """Return random crops (batch, 1, y, x), and a random reader's mask (batch, y, x) each."""
         protocol = self._protocol
         rows = generator.integers(len(self._train.images), size=protocol.batch_size)

@@ -96,10 +96,10 @@ class BiXNetConfig(NetworkConfig):
         supernet = self.with_all_skips(max(self.num_iterations, 1))
         has_all_targets = self._targets_per_iteration() == supernet._targets_per_iteration()
         if not has_all_targets or not set(self.skips()) <= set(supernet.skips()):
-            given = self.to_dict()
+            settings = self.to_dict()
             allowed = {kind: supernet.to_dict()[kind] for kind in self.skip_tables()}
             raise InputError(
-                f"bixnas has skips {given['decoder_skips']} and {given['encoder_skips']} "
+                f"bixnas has skips {settings['decoder_skips']} and {settings['encoder_skips']} "
                 f"for {len(self.channels)} levels",
                 f"for {supernet.num_iterations} iterations at most {allowed}",
                 "correct network.decoder_skips and network.encoder_skips",

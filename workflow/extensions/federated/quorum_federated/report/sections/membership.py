@@ -1,4 +1,4 @@
-"""Membership inference: what a trained network gives away of its training patients."""
+"""Membership inference: what a trained network leaks about its training patients."""
 
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -8,7 +8,7 @@ from quorum.results.report.section import Content, Section
 class MembershipInference(Section):
     """The results of the rule infer_membership."""
 
-    title = "What the models give away: membership inference"
+    title = "Privacy leakage: membership inference"
     pages = {"models": 57}
     required_tables = ("membership",)
 

@@ -1,13 +1,13 @@
 # Captions and headings, as in workflow/report/tables.yaml.
 
 membership:
-  caption: Training {samples} told from others
+  caption: Training {samples} versus held-out ones
   columns:
     experiment: model
     fold:
     seed:
     epsilon:
-    value low high: pairs told apart (95 % CI)
+    value low high: AUC (95 % CI)
     num_known: training {samples}
     num_others:
 

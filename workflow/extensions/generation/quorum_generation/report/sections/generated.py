@@ -1,4 +1,4 @@
-"""Nodules generated from a description, judged by a network that reads the description back."""
+"""Nodules generated from a description, judged by a network that predicts their ratings."""
 
 from typing import NamedTuple
 

@@ -20,7 +20,7 @@ from quorum_generation.tasks.generation import GENERATED, REAL
 
 @SUMMARIES.register
 class GenerationSummary(Summary):
-    """How well a rating network reads the descriptions back, as a mean over their words."""
+    """How well the predicted ratings match the descriptions, as a mean over the attributes."""
 
     table = "generated_summary"
 
@@ -40,8 +40,8 @@ class GenerationSummary(Summary):
         return MainResult(
             experiment=experiment,
             question="Do generated nodules look as described?",
-            answer=f"The descriptions are read back from the generated nodules of {experiment} "
-            f"with a mean correlation of **{generated.value:.2f}**, from real nodules with "
+            answer=f"The generated nodules of {experiment} match their descriptions "
+            f"with a mean correlation of **{generated.value:.2f}**, and real nodules with "
             f"**{real.value:.2f}**",
             measure="mean correlation of descriptions",
             rows=[
@@ -49,8 +49,8 @@ class GenerationSummary(Summary):
                 ResultRow("real nodules", real),
                 *other_experiments(means[means["subject"] == GENERATED], experiment),
             ],
-            note="**Generated nodules are nobody’s.** A rating network reads texture, margin and "
-            "other words back from the images.",
+            note="**Generated nodules are synthetic.** A rating network predicts texture, margin "
+            "and other attributes from the images.",
             num_samples=results["num_samples"].max(),
             figure=_draw_correlations(results[results["experiment"] == experiment]),
         )
@@ -63,5 +63,5 @@ def _draw_correlations(results: pd.DataFrame) -> Figure:
         label = f"{row['word']}, {row['subject']}"
         # Real nodules get colour 1, and generated ones colour 0.
         intervals.append(charts.Interval(label, estimate_in(row), int(row["subject"] == REAL)))
-    title = "Each word of the descriptions, read back"
+    title = "Agreement with the description, by attribute"
     return charts.intervals("descriptions", title, intervals, x_label="correlation")

@@ -1,7 +1,7 @@
 # Captions and headings, as in workflow/report/tables.yaml.
 
 generated-copies:
-  caption: Likeness to the nearest training nodule
+  caption: Similarity to the nearest training nodule
   columns:
     experiment: model
     subject: 'nodules'
@@ -9,7 +9,7 @@ generated-copies:
     highest:
 
 generated-summary:
-  caption: Descriptions read back
+  caption: Agreement with the descriptions
   columns:
     experiment: model
     word:

@@ -27,7 +27,7 @@ class NoduleGeneratorConfig(TaskConfig):
 
 @TASKS.register
 class GenerationConfig(NoduleGeneratorConfig):
-    """Generate a nodule in a given piece of lung, from what radiologists would say of it."""
+    """Generate a nodule in a given patch of lung, from a radiological description."""
 
     name: str = "generation"
     num_steps: PositiveInt = 20

@@ -1,4 +1,4 @@
-"""Generate a nodule in a given piece of lung, from what radiologists would say of it.
+"""Generate a nodule in a given patch of lung, from a radiological description.
 
 The network learns to move from noise to the image along straight lines (rectified flow), in a ball
 that the nodule's diameter defines. The image around the ball is given.
@@ -18,7 +18,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.tasks.rating.measures import correlation
-from quorum.learning.training.batches import Draw
+from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -27,7 +27,6 @@ from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task
 from quorum.results.prediction.judge import RatingJudge, load_judge
 from quorum_generation.networks.inpainting_unet import NUM_IMAGE_CHANNELS
 from quorum_generation.tasks.generation import GENERATED, REAL, GenerationConfig
-from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
 from quorum_generation.tasks.generation.descriptions import (
     ATTRIBUTES,
     RATING_ROWS,
@@ -36,6 +35,7 @@ from quorum_generation.tasks.generation.descriptions import (
     nodule_masks,
     scale_descriptions,
 )
+from quorum_generation.tasks.generation.memorisation import nearest_neighbours, thumbnails
 
 if TYPE_CHECKING:
     from quorum.learning.training.loop import Trainer
@@ -69,7 +69,7 @@ class GenerationCalibration(Calibration):
     sample_id: tuple[str, ...]
     """Their names."""
     thumbnails: Tensor
-    """From `copies.thumbnails`: float16 (n, z, y, x)."""
+    """From `memorisation.thumbnails`: float16 (n, z, y, x)."""
 
 
 class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
@@ -106,11 +106,11 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         """Return the number of channels: image and ball, the time, and the description."""
         return NUM_IMAGE_CHANNELS + 1 + len(ATTRIBUTES)
 
-    def make_batch(self, store: Store, draw: Draw) -> GenerationBatch:
-        """Return the crops of a draw, with their balls and descriptions."""
+    def make_batch(self, store: Store, spec: BatchSpec) -> GenerationBatch:
+        """Return the crops of a batch, with their balls and descriptions."""
         crop_vox = self.settings.train_crop_vox
-        crops = crop_batch(store, draw, crop_vox, self.settings)
-        descriptions = describe(store)[draw.sample]
+        crops = crop_batch(store, spec, crop_vox, self.settings)
+        descriptions = describe(store)[spec.sample]
         return GenerationBatch(
             images=crops.inputs,
             balls=ball_masks(descriptions, crop_vox).to(crops.inputs),

@@ -1,4 +1,4 @@
-"""Restored images: what they give back of the nodules that a low dose cost a detector."""
+"""Restored images: how many of the nodules that a detector misses at low dose they recover."""
 
 import math
 
@@ -22,12 +22,12 @@ _VERSIONS = ("restored", "low dose", "full dose")
 
 @SUMMARIES.register
 class RestorationSummary(Summary):
-    """The share given back, beside what is found at low and at full dose."""
+    """The fraction of lost nodules that is recovered, and the sensitivity at each dose."""
 
     table = "dose_summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
-        """Return which share of the nodules lost at low dose the main network gives back.
+        """Return which share of the nodules lost at low dose the main network recovers.
 
         The result's rows are the detector's sensitivity on restored, low-dose and full-dose scans.
         """
@@ -36,20 +36,20 @@ class RestorationSummary(Summary):
         by_version = sensitivities[sensitivities["experiment"] == experiment].set_index("version")
         restored = by_version.loc["restored"]
         shares = results[results["measure"] == "share given back"]
-        given_back = shares[shares["experiment"] == experiment].iloc[0]
+        recovered = shares[shares["experiment"] == experiment].iloc[0]
         # In this row, `num_nodules` is the number found at full dose minus that at low dose.
-        num_lost = max(int(given_back["num_nodules"]), 0)
+        num_lost = max(int(recovered["num_nodules"]), 0)
         rows = [ResultRow(version, estimate_in(by_version.loc[version])) for version in _VERSIONS]
         rows += other_experiments(sensitivities[sensitivities["version"] == "restored"], experiment)
         return MainResult(
             experiment=experiment,
-            question="What do restored images give back of a low dose’s loss?",
-            answer=_answer(experiment, num_lost, estimate_in(given_back)),
+            question="Does restoration recover the nodules that are missed at low dose?",
+            answer=_answer(experiment, num_lost, estimate_in(recovered)),
             measure="nodules found at one false positive per scan, %",
             rows=rows,
             note="A better-looking image isn’t enough: compared with full dose, "
             f"{restored['num_erased']:.0f} nodules were erased and "
-            f"{restored['num_invented']:.0f} false detections invented.",
+            f"{restored['num_invented']:.0f} false positives added.",
             num_samples=restored["num_scans"],
             is_share=True,
         )
@@ -59,10 +59,10 @@ def _answer(experiment: str, num_lost: int, share: Estimate) -> str:
     """Return the sentence on which share of the nodules lost at low dose is found again."""
     if num_lost < _MIN_LOST_NODULES:
         return (
-            f"The low dose cost **{num_lost}** nodules: too few to say what {experiment} gives back"
+            f"The low dose cost **{num_lost}** nodules: too few to say what {experiment} recovers"
         )
     answer = (
-        f"The low dose cost a detector {num_lost} nodules, and {experiment} gives back "
+        f"The low dose cost a detector {num_lost} nodules, and {experiment} recovers "
         f"**{format_percent(share.value)}** of them"
     )
     if math.isnan(share.low):
@@ -71,4 +71,4 @@ def _answer(experiment: str, num_lost: int, share: Estimate) -> str:
         return f"{answer}: at least half"
     if share.high < 0.5:
         return f"{answer}: less than half"
-    return f"{answer}; whether it is half can’t be told"
+    return f"{answer}; the interval includes one half"

@@ -20,7 +20,7 @@ from quorum.data.samples.shards import SampleSet
 from quorum.learning.tasks.detection.task import DETECTION_COLUMNS
 from quorum.learning.tasks.segmentation.whole_images import foreground_voxels
 from quorum.learning.training.augmentation import normalize
-from quorum.learning.training.batches import BatchKey, Draw, Stream, clip_starts
+from quorum.learning.training.batches import BatchKey, BatchSpec, Stream, clip_starts
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -66,20 +66,20 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         self.detect: Callable[[Store], pd.DataFrame] | None = None
         self.rater: SuspicionRater | None = None
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
-        """Return a random draw whose crops are centred anywhere in the lungs."""
-        draw = super().sample_batch(store, key)
-        generator = key.rng(Stream.PLACES)
+    def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
+        """Return a random batch spec whose crops are centred anywhere in the lungs."""
+        spec = super().sample_batch(store, key)
+        generator = key.rng(Stream.LOCATIONS)
         crop = np.array(self.settings.train_crop_vox)
-        for row, sample in enumerate(draw.sample.tolist()):
+        for row, sample in enumerate(spec.sample.tolist()):
             center = generator.choice(foreground_voxels(store, sample))
             start = clip_starts(center - crop // 2, store.columns["size_vox"][sample].numpy(), crop)
-            draw.start[row] = torch.from_numpy(start)
-        return draw
+            spec.start[row] = torch.from_numpy(start)
+        return spec
 
-    def make_batch(self, store: Store, draw: Draw) -> RestorationBatch:
-        """Return the crops of a draw at both doses."""
-        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+    def make_batch(self, store: Store, spec: BatchSpec) -> RestorationBatch:
+        """Return the crops of a batch at both doses."""
+        crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
         # `masks` holds all of the store's further arrays, so also the image at low dose.
         low_dose = normalize(
             crops.masks["low_dose"].float()[:, None], self.settings.intensity_window

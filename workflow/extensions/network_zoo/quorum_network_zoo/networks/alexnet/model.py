@@ -5,7 +5,7 @@ from itertools import pairwise
 from torch import nn
 
 from quorum.learning.networks.blocks.convolution import Layers, make_activation
-from quorum.learning.networks.blocks.heads import dense_head
+from quorum_network_zoo.heads import dense_head
 from quorum_network_zoo.networks.alexnet import AlexNetConfig
 
 # The kernel and stride of the first two convolutions, and of all others.

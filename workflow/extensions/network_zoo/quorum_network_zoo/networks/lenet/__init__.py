@@ -3,7 +3,8 @@
 from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS
-from quorum.learning.networks.blocks.settings import Activation, Channels, DenseHeadConfig, Dropout
+from quorum.learning.networks.blocks.settings import Activation, Channels, Dropout
+from quorum_network_zoo.settings import DenseHeadConfig
 
 
 @NETWORKS.register

@@ -4,7 +4,8 @@ from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS
-from quorum.learning.networks.blocks.settings import Channels, DenseHeadConfig, check_same_length
+from quorum.learning.networks.blocks.settings import Channels, check_same_length
+from quorum_network_zoo.settings import DenseHeadConfig
 
 
 @NETWORKS.register

@@ -3,7 +3,7 @@
 from torch import nn
 
 from quorum.learning.networks.blocks.convolution import Layers, make_activation
-from quorum.learning.networks.blocks.heads import dense_head
+from quorum_network_zoo.heads import dense_head
 from quorum_network_zoo.networks.vgg import VGGConfig
 
 

@@ -21,7 +21,7 @@ class GatesSummary(Summary):
     table = "gates"
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
-        """Return each gate's number of right answers, with its weights."""
+        """Return each gate's number of correct outputs, with its weights."""
         gates = python_rows(results)
         failed = [gate["gate"] for gate in gates if gate["num_right"] < len(gate["answers"])]
         answer = f"A perceptron learns **{len(gates) - len(failed)} of {len(gates)}** logic gates"
@@ -39,7 +39,7 @@ class GatesSummary(Summary):
             experiment="",
             question="Which logic gates can a single neuron learn?",
             answer=answer,
-            measure="right answers, of 4",
+            measure="correct outputs, of 4",
             rows=rows,
             note="The answer is 1 if the weighted sum of the inputs a and b plus the bias is above "
             "0: a straight line between the answers 0 and 1. XOR has none; a hidden layer "

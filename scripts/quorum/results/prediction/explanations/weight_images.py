@@ -25,7 +25,7 @@ class _HasGrid(Protocol):
     grid: int
 
 
-def learned_tables(model: TrainedModel) -> dict[str, pd.DataFrame]:
+def weight_image_tables(model: TrainedModel) -> dict[str, pd.DataFrame]:
     """Return the tables `first_layer` and `drawn_images` by name, as far as the network has any."""
     rows_by_table = {
         "first_layer": _first_layer_rows(model),

@@ -1,4 +1,4 @@
-"""Find the images of another folder that a model has learned from."""
+"""Find the images of another folder that were in a model's training set."""
 
 import contextlib
 from collections.abc import Collection, Sequence
@@ -9,12 +9,12 @@ from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import collecting_warnings, progress
 from quorum.core.pseudonyms import patient_digest
 from quorum.data.datasets.folder import FolderSource
-from quorum.data.samples.checks import image_fingerprint
+from quorum.data.samples.checks import image_hash
 from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.folders.cases import Case
-from quorum.folders.copies import Fingerprint, find_copies
+from quorum.folders.duplicates import PerceptualHash, find_duplicates
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
 from quorum.results.prediction.ensembles import Ensemble
@@ -28,11 +28,11 @@ class Overlap(NamedTuple):
     """What a folder shares with a model's training.
 
     Attributes:
-        learned: By their names, the cases with a training image's content or DICOM UID.
+        duplicates: By their names, the cases with a training image's content or DICOM UID.
         warnings: What only may be shared, or couldn't be checked.
     """
 
-    learned: dict[str, DropReason]
+    duplicates: dict[str, DropReason]
     warnings: list[str]
 
 
@@ -57,13 +57,13 @@ def find_overlap(
     training = _training_cases(results, patients)
     usable = [case for case in cases if not case.dropped]
     with contextlib.closing(open_shards(shards)) as samples:
-        learned = _with_same_content(usable, root, model, samples, patients)
+        duplicates = _with_same_content(usable, root, model, samples, patients)
         num_elsewhere = len(patients - set(map(patient_digest, samples.patient_id)))
-    learned |= _with_same_uid(usable, training)
+    duplicates |= _with_same_uid(usable, training)
 
     warnings = []
     names = {name for case in training for name in (case.name, case.patient)}
-    scored = [case for case in usable if case.name not in learned]
+    scored = [case for case in usable if case.name not in duplicates]
     if namesakes := [case.name for case in scored if names & {case.name, case.patient}]:
         warnings.append(
             f"{len(namesakes)} cases or their patients have a name from the training, such as "
@@ -74,7 +74,7 @@ def find_overlap(
             f"{ensemble.name} also learned from {num_elsewhere} patients who aren't among its "
             "study's samples, so Quorum can't check for their images"
         )
-    return Overlap(learned, warnings)
+    return Overlap(duplicates, warnings)
 
 
 def _training_cases(results: Path, patients: Collection[str]) -> list[Case]:
@@ -105,8 +105,8 @@ def _with_same_content(
     samples: SampleSet,
     patients: Collection[str],
 ) -> dict[str, DropReason]:
-    fingerprints: dict[str, Fingerprint | None] = {
-        _TRAINING + samples.sample_id[index]: image_fingerprint(samples.image(index))
+    image_hashes: dict[str, PerceptualHash | None] = {
+        _TRAINING + samples.sample_id[index]: image_hash(samples.image(index))
         for index, patient_id in enumerate(samples.patient_id)
         if patient_digest(patient_id) in patients
     }
@@ -114,11 +114,11 @@ def _with_same_content(
         # Its prediction meets the same faults and warnings, and reports them.
         with contextlib.suppress(Dropped, InputError, MemoryError), collecting_warnings():
             prepared = read_new_image(case, root, model).prepared
-            fingerprints[case.name] = image_fingerprint(prepared.values)
+            image_hashes[case.name] = image_hash(prepared.values)
 
-    learned: dict[str, DropReason] = {}
-    for group in find_copies({name: value for name, value in fingerprints.items() if value}):
+    duplicates: dict[str, DropReason] = {}
+    for group in find_duplicates({name: value for name, value in image_hashes.items() if value}):
         if originals := [name for name in group if name.startswith(_TRAINING)]:
             reason = DropReason(_REASON, f"it is a duplicate of {originals[0]}")
-            learned |= {name: reason for name in group if name not in originals}
-    return learned
+            duplicates |= {name: reason for name in group if name not in originals}
+    return duplicates

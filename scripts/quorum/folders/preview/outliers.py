@@ -18,18 +18,18 @@ from quorum.folders.description import FolderDescription
 from quorum.folders.reading import read_masks
 from quorum.images.mask import Mask
 
-# ASSUME: something is odd if at most a quarter of the cases have it, and a size if it is three
+# ASSUME: something is unusual if at most a quarter of the cases have it, and a size if it is three
 # times above or below the median and outside Tukey's far fences (choice).
 _MAX_RARE_SHARE = 0.25
-_MIN_ODD_RATIO = 3
+_MIN_OUTLIER_RATIO = 3
 _FENCE_IQRS = 3
 _MIN_READERS_DICE = 0.3
 
 _Remarks: TypeAlias = Iterator[tuple[str, str]]
-"""Cases' names, each with what is odd about it."""
+"""Cases' names, each with what is unusual about it."""
 
 
-class Drawing(NamedTuple):
+class MaskStatistics(NamedTuple):
     """A structure in one case.
 
     Attributes:
@@ -41,85 +41,99 @@ class Drawing(NamedTuple):
     lowest_dice: float
 
 
-Drawings: TypeAlias = Mapping[str, Mapping[str, Drawing]]
+StatisticsByStructure: TypeAlias = Mapping[str, Mapping[str, MaskStatistics]]
 """By structure and case. A case in which nobody drew the structure is missing."""
 
 
 def measure_masks(
     description: FolderDescription, threads: int
-) -> tuple[FolderDescription, Drawings]:
+) -> tuple[FolderDescription, StatisticsByStructure]:
     """Read all masks. The returned description also excludes the cases where that fails."""
 
-    def measure(case: Case) -> tuple[Case, dict[str, Drawing]]:
+    def measure(case: Case) -> tuple[Case, dict[str, MaskStatistics]]:
         try:
             masks = read_masks(case, description.root)
         except Dropped as dropped:
             return replace(case, dropped=DropReason(dropped.reason, dropped.detail)), {}
         axes = zip(masks.geometry.shape, masks.geometry.spacing_mm, strict=True)
         voxel_size = math.prod(step_mm for length, step_mm in axes if length > 1)
-        sizes = {name: _drawing(drawn, voxel_size) for name, drawn in masks.drawn.items() if drawn}
+        sizes = {
+            name: _mask_statistics(by_reader, voxel_size)
+            for name, by_reader in masks.by_structure.items()
+            if by_reader
+        }
         return replace(case, unusable=masks.unusable), sizes
 
-    drawings: dict[str, dict[str, Drawing]] = {one.name: {} for one in description.structures}
+    statistics_of: dict[str, dict[str, MaskStatistics]] = {
+        structure.name: {} for structure in description.structures
+    }
     usable: list[Case] = []
     excluded = list(description.excluded)
     with ThreadPoolExecutor(threads) as pool:
         outcomes = progress(pool.map(measure, description.cases), "masks", len(description.cases))
         for case, sizes in outcomes:
             (excluded if case.dropped else usable).append(case)
-            for structure, drawing in sizes.items():
-                drawings[structure][case.name] = drawing
+            for structure, mask_statistics in sizes.items():
+                statistics_of[structure][case.name] = mask_statistics
     surveys = {case.name: description.surveys[case.name] for case in usable}
     measured = replace(description, cases=tuple(usable), excluded=tuple(excluded), surveys=surveys)
-    return measured, drawings
+    return measured, statistics_of
 
 
-def find_oddities(description: FolderDescription, drawings: Drawings) -> dict[str, list[str]]:
-    """Return what is odd about each odd case, by its name. Those with the most come first."""
+def find_outliers(
+    description: FolderDescription, statistics_of: StatisticsByStructure
+) -> dict[str, list[str]]:
+    """Return what is unusual about each outlier, by its name. Those with the most come first."""
     names = [case.name for case in description.cases]
-    found = [_odd_masks(structure, drawn, names) for structure, drawn in drawings.items()]
+    of_masks = [
+        _unusual_masks(structure, by_case, names) for structure, by_case in statistics_of.items()
+    ]
     remarks = defaultdict(list)
-    for name, remark in chain(_odd_images(description), *found):
+    for name, remark in chain(_unusual_images(description), *of_masks):
         remarks[name].append(remark)
     return dict(sorted(remarks.items(), key=lambda item: -len(item[1])))
 
 
-def _drawing(masks: Mapping[str, Mask], voxel_size: float) -> Drawing:
+def _mask_statistics(masks: Mapping[str, Mask], voxel_size: float) -> MaskStatistics:
     pairs = combinations(masks.values(), 2)
-    dice = [one.dice(other) for one, other in pairs if one.num_voxels or other.num_voxels]
+    dice = [mask.dice(other) for mask, other in pairs if mask.num_voxels or other.num_voxels]
     size = statistics.fmean(mask.num_voxels for mask in masks.values()) * voxel_size
-    return Drawing(size, min(dice, default=1.0))
+    return MaskStatistics(size, min(dice, default=1.0))
 
 
-def _odd_images(description: FolderDescription) -> _Remarks:
+def _unusual_images(description: FolderDescription) -> _Remarks:
     for case in description.cases:
         details = dict.fromkeys(file.detail for file in case.unusable)
         yield from ((case.name, f"an unusable mask: {detail}") for detail in details)
-    for first, *others in description.copies:
+    for first, *others in description.duplicates:
         yield first, f"the same image as {others[0]}"
         yield from ((other, f"the same image as {first}") for other in others)
     surveys = description.surveys.items()
-    yield from _outliers("spacing", {name: max(one.spacing_mm) for name, one in surveys})
-    yield from _outliers("image size", {name: max(one.shape_vox) for name, one in surveys})
-    channels = {name: one.channels[0] for name, one in surveys if one.channels}
+    yield from _outliers("spacing", {name: max(survey.spacing_mm) for name, survey in surveys})
+    yield from _outliers("image size", {name: max(survey.shape_vox) for name, survey in surveys})
+    channels = {name: survey.channels[0] for name, survey in surveys if survey.channels}
     ranges = {name: values.high - values.low for name, values in channels.items()}
     yield from ((name, "a blank image") for name, width in ranges.items() if not width)
     yield from _outliers("range of values", ranges)
 
 
-def _odd_masks(structure: str, drawn: Mapping[str, Drawing], names: list[str]) -> _Remarks:
+def _unusual_masks(
+    structure: str, by_case: Mapping[str, MaskStatistics], names: list[str]
+) -> _Remarks:
     groups = {
-        f"{structure} isn't drawn": [name for name in names if name not in drawn],
-        f"{structure} is empty": [name for name, one in drawn.items() if not one.size],
-        f"one of the few with {structure}": [name for name, one in drawn.items() if one.size],
+        f"{structure} is unlabelled": [name for name in names if name not in by_case],
+        f"{structure} is empty": [name for name, mask in by_case.items() if not mask.size],
+        f"one of the few with {structure}": [name for name, mask in by_case.items() if mask.size],
     }
     for remark, group in groups.items():
         if len(group) <= _MAX_RARE_SHARE * len(names):
             yield from ((name, remark) for name in group)
-    yield from _outliers(f"size of {structure}", {name: one.size for name, one in drawn.items()})
-    for name, one in drawn.items():
-        if one.lowest_dice < _MIN_READERS_DICE:
-            yield name, f"two readers of {structure} have a Dice of {one.lowest_dice:.2f}"
+    yield from _outliers(
+        f"size of {structure}", {name: mask.size for name, mask in by_case.items()}
+    )
+    for name, mask in by_case.items():
+        if mask.lowest_dice < _MIN_READERS_DICE:
+            yield name, f"two readers of {structure} have a Dice of {mask.lowest_dice:.2f}"
 
 
 def _outliers(quantity: str, values: Mapping[str, float]) -> _Remarks:
@@ -130,5 +144,5 @@ def _outliers(quantity: str, values: Mapping[str, float]) -> _Remarks:
     fence = _FENCE_IQRS * (high - low)
     for name, value in logarithms.items():
         is_outside = not low - fence <= value <= high + fence
-        if is_outside and abs(value - median) > math.log(_MIN_ODD_RATIO):
+        if is_outside and abs(value - median) > math.log(_MIN_OUTLIER_RATIO):
             yield name, f"{quantity}: {math.exp(value - median):.3g} times the median"

@@ -1,6 +1,6 @@
-"""Turn graded values into labels: probabilities, logits, soft edges, and a channel per class.
+"""Turn soft values into labels: probabilities, logits, soft edges, and a channel per class.
 
-The cut is decided once from all files of a reader or model. A file's own peak says nothing: where a
+The threshold is chosen from all files of a reader or model. A file's own peak says nothing: where a
 model is unsure, its probabilities stay low.
 """
 
@@ -21,7 +21,7 @@ Scale: TypeAlias = float | Literal["logits"]
 _INTEGER_SCALES = (WHITE, 65535)
 # ASSUME: cubic interpolation overshoots a scale by less than a fifth of it (choice).
 _OVERSHOOT = 0.2
-# ASSUME: whole numbers are graded if there are five or more, or over 20 if all are dark, and most
+# ASSUME: whole numbers are soft if there are five or more, or over 20 if all are dark, and most
 # of those from a tenth to nine tenths of the highest form no area, or one of gentle slope (choice).
 _MIN_LEVELS = 5
 _MIN_DARK_LEVELS = 21
@@ -34,23 +34,23 @@ _NUM_SAMPLED_VOXELS = 100_000
 
 
 @dataclass(frozen=True)
-class Cut:
-    """How a file's graded values become labels."""
+class Threshold:
+    """How a file's soft values become labels."""
 
     scale: Scale
     takes_argmax: bool = False
-    """Whether there is a channel per class. Otherwise each channel is cut at half of the scale."""
+    """Whether there is a channel per class. Otherwise each is thresholded at half the scale."""
 
     def __str__(self) -> str:
         if self.takes_argmax:
             return "a channel per class, of which the highest wins"
         if self.scale == "logits":
-            return "logits, cut at 0"
-        return f"values from 0 to {self.scale:g}, cut at half"
+            return "logits, thresholded at 0"
+        return f"values from 0 to {self.scale:g}, thresholded at half"
 
     @property
     def label(self) -> int:
-        """The label of what is above the cut. In a picture, it stays visible."""
+        """The label of what is above the threshold. In a raster image, it stays visible."""
         return WHITE if self.scale == WHITE else 1
 
     def fits(self, values: Array) -> bool:
@@ -64,15 +64,15 @@ class Cut:
         if self.takes_argmax and len(values) > 1:
             label_type = np.min_scalar_type(len(values))
             slices = values.swapaxes(0, 1)
-            return np.stack([one.argmax(axis=0).astype(label_type) for one in slices])[None]
+            return np.stack([plane.argmax(axis=0).astype(label_type) for plane in slices])[None]
         is_inside = values > 0 if self.scale == "logits" else values >= self.scale / 2
         labels: Array = is_inside * np.uint8(self.label)
         return labels
 
 
 @dataclass(frozen=True)
-class Shades:
-    """The graded values in one file."""
+class SoftValues:
+    """The soft values in one file."""
 
     low: float
     high: float
@@ -100,11 +100,11 @@ class Shades:
         return cls(low, high, are_whole, False, may_be_image)
 
 
-def choose_cut(files: Sequence[Shades], declared: Scale | None) -> Cut | None:
-    """Return the cut for a reader's or model's graded files; None if their scale is unclear."""
+def choose_threshold(files: Sequence[SoftValues], declared: Scale | None) -> Threshold | None:
+    """Return the threshold for a reader's or model's soft files; None if their scale is unclear."""
     takes_argmax = 2 * sum(file.has_background_channel for file in files) > len(files)
     if declared:
-        return Cut(declared, takes_argmax)
+        return Threshold(declared, takes_argmax)
     # One stray image must not set the scale of all masks.
     files = [file for file in files if not file.may_be_image] or files
     scale = _usual_scale(
@@ -113,12 +113,12 @@ def choose_cut(files: Sequence[Shades], declared: Scale | None) -> Cut | None:
         are_whole=all(file.are_whole for file in files),
     )
     if takes_argmax:
-        return Cut(scale or "logits", takes_argmax)
-    return Cut(scale) if scale else None
+        return Threshold(scale or "logits", takes_argmax)
+    return Threshold(scale) if scale else None
 
 
-def are_graded(values: Array, known: Collection[int] = ()) -> bool:
-    """Return whether values (z, y, x) are degrees, not labels. Those in `known` are labels."""
+def are_soft(values: Array, known: Collection[int] = ()) -> bool:
+    """Return whether values (z, y, x) are continuous, not labels. Those in `known` are labels."""
     if values.dtype.kind == "f":
         return True
     levels = distinct_values(values)
@@ -145,14 +145,14 @@ def _usual_scale(low: float, high: float, *, are_whole: bool) -> Scale | None:
         return None if are_whole else "logits"
     if high <= 1 + _OVERSHOOT:
         return 1
-    return next((one for one in _INTEGER_SCALES if 0.5 < high / one <= 1 + _OVERSHOOT), None)
+    return next((top for top in _INTEGER_SCALES if 0.5 < high / top <= 1 + _OVERSHOOT), None)
 
 
 def _has_background_channel(values: Array) -> bool:
     """Return whether channels (channel, z, y, x) compete for each voxel, as in a softmax."""
     voxels = values.reshape(len(values), -1)
-    some = np.linspace(0, voxels.shape[1] - 1, _NUM_SAMPLED_VOXELS).astype(int)
-    sample = voxels[:, some].astype(float)
+    indices = np.linspace(0, voxels.shape[1] - 1, _NUM_SAMPLED_VOXELS).astype(int)
+    sample = voxels[:, indices].astype(float)
     sums = sample.sum(axis=0)
     if sample.min() >= 0 and np.ptp(sums) < _SUM_TOLERANCE * sums.max():
         return True

@@ -7,11 +7,11 @@ import pytest
 from labelled_folders import ORGAN, ct, describe, save_pairs
 from PIL import Image
 
-from quorum.folders.copies import find_copies, fingerprint
+from quorum.folders.duplicates import find_duplicates, perceptual_hash
 
 
-def fingerprint_of(image: Image.Image):
-    return fingerprint(np.moveaxis(np.atleast_3d(image), -1, 0)[:, None])
+def hash_of(image: Image.Image):
+    return perceptual_hash(np.moveaxis(np.atleast_3d(image), -1, 0)[:, None])
 
 
 def as_jpeg(image: Image.Image) -> Image.Image:
@@ -21,20 +21,24 @@ def as_jpeg(image: Image.Image) -> Image.Image:
 
 
 @pytest.mark.parametrize("pattern", ["busi/benign/*).png", "chase-db1/*L.jpg", "ham10000/**/*.jpg"])
-def test_real_images_are_grouped_with_their_own_copies_only(real_data, pattern):
+def test_real_images_are_grouped_with_their_own_duplicates_only(real_data, pattern):
     folder, _, files = pattern.partition("/")
     paths = sorted((real_data / folder).glob(files))[:7]
     assert len(paths) == 7
-    fingerprints = {}
+    image_hashes = {}
     for number, path in enumerate(paths):
         image = Image.open(path).convert("RGB")
-        copies = [as_jpeg(image), image.resize((128, 128)), image.point(lambda value: 0.8 * value)]
-        for letter, variant in zip("abcd", [image, *copies], strict=True):
-            fingerprints[f"{number}{letter}"] = fingerprint_of(variant)
+        duplicates = [
+            as_jpeg(image),
+            image.resize((128, 128)),
+            image.point(lambda value: 0.8 * value),
+        ]
+        for letter, variant in zip("abcd", [image, *duplicates], strict=True):
+            image_hashes[f"{number}{letter}"] = hash_of(variant)
     expected = tuple(tuple(f"{number}{letter}" for letter in "abcd") for number in range(7))
-    assert find_copies(fingerprints) == expected
+    assert find_duplicates(image_hashes) == expected
 
 
-def test_volumes_that_differ_only_in_their_noise_are_no_copies(tmp_path):
+def test_volumes_that_differ_only_in_their_noise_are_not_duplicates(tmp_path):
     save_pairs(tmp_path, [ORGAN] * 4, lambda number: ct(number % 3))
-    assert describe(tmp_path).copies == (("c0", "c3"),)
+    assert describe(tmp_path).duplicates == (("c0", "c3"),)

@@ -1,4 +1,4 @@
-"""Find images that are copies of each other, also after compression, resizing or mirroring.
+"""Find images that are duplicates, even after compression, resizing or mirroring.
 
 Perceptual hashes of photographs compare coarse shapes, which all chests or retinas share. This one
 compares fine texture: the sign of the Laplacian of a thumbnail. Crops are found by MinHash
@@ -18,7 +18,7 @@ from PIL import Image
 from quorum.core.arrays import Array
 
 _THUMBNAIL_PX = 32
-# ASSUME: two images are copies from this cosine between their textures on (choice). The most
+# ASSUME: two images are duplicates if their textures have at least this cosine (choice). The most
 # similar two of 1,000 chest X-rays of ChestX-ray14 have 0.72.
 _MIN_SIMILARITY = 0.85
 _MIN_TEXTURED_SHARE = 0.1
@@ -27,7 +27,7 @@ _MIN_CONTRAST = 2e-3
 _CENTRAL_SHARE = 1 / 8
 _ROWS_PER_BLOCK = 512
 # Trying all eight orientations takes a minute for so many images, and grows with their square.
-_MAX_TURNED_IMAGES = 20_000
+_MAX_ROTATED_IMAGES = 20_000
 # An image is a crop of another if its lowest hashes are all among that one's. With these numbers,
 # a crop is found from about a sixth of the image on.
 _NUM_HASHES = 256
@@ -36,7 +36,7 @@ _ROWS_PER_STRIP = 48
 _ODD_FACTOR = np.uint64(0x9E3779B97F4A7C15)
 
 
-class Fingerprint(NamedTuple):
+class PerceptualHash(NamedTuple):
     """What is compared of an image.
 
     Attributes:
@@ -57,8 +57,8 @@ def central_slices(num_slices: int) -> slice:
     return slice(margin, num_slices - margin)
 
 
-def fingerprint(slab: Array, whole: Array | None = None) -> Fingerprint | None:
-    """Return the fingerprint of `central_slices` (channel, z, y, x); None if they are blank.
+def perceptual_hash(slab: Array, whole: Array | None = None) -> PerceptualHash | None:
+    """Return the perceptual hash of `central_slices` (channel, z, y, x); None if they are blank.
 
     With the `whole` image (z, y, x), its crops can be found too.
     """
@@ -68,41 +68,43 @@ def fingerprint(slab: Array, whole: Array | None = None) -> Fingerprint | None:
     levels = np.rint(255 * (plane - plane.min()) / np.ptp(plane)).astype(np.uint8)
     digest = hashlib.sha256(levels.tobytes()).digest()
     if _is_drawing(plane):
-        return Fingerprint(digest, None)
+        return PerceptualHash(digest, None)
     hashes = None if whole is None else _lowest_hashes(whole)
     if min(plane.shape) <= _THUMBNAIL_PX:
-        return Fingerprint(digest, None, hashes)
+        return PerceptualHash(digest, None, hashes)
 
     size = (_THUMBNAIL_PX, _THUMBNAIL_PX)
     thumbnail = np.asarray(Image.fromarray(plane).resize(size, Image.Resampling.BILINEAR))
     detail = scipy.ndimage.laplace(thumbnail)[1:-1, 1:-1].ravel()
     is_textured = np.abs(detail) > _MIN_CONTRAST * np.ptp(thumbnail)
     if not is_textured.any():
-        return Fingerprint(digest, None)
+        return PerceptualHash(digest, None)
     # Clipped, so that the few strong edges that all images of a kind share count little.
     limit = np.percentile(np.abs(detail[is_textured]), 25)
     texture = detail.clip(-limit, limit)
-    return Fingerprint(digest, (texture / np.linalg.norm(texture)).astype(np.float16), hashes)
+    return PerceptualHash(digest, (texture / np.linalg.norm(texture)).astype(np.float16), hashes)
 
 
-def find_copies(fingerprints: Mapping[str, Fingerprint]) -> tuple[tuple[str, ...], ...]:
-    """Return the groups of images that are copies of each other, by the images' names."""
+def find_duplicates(image_hashes: Mapping[str, PerceptualHash]) -> tuple[tuple[str, ...], ...]:
+    """Return the groups of images that are duplicates, by the images' names."""
     from scipy.cluster.hierarchy import DisjointSet
 
-    groups = DisjointSet(fingerprints)
+    groups = DisjointSet(image_hashes)
     first_with_digest: dict[bytes, str] = {}
-    for name, one in fingerprints.items():
-        groups.merge(first_with_digest.setdefault(one.digest, name), name)
+    for name, image in image_hashes.items():
+        groups.merge(first_with_digest.setdefault(image.digest, name), name)
 
-    names = [name for name in first_with_digest.values() if fingerprints[name].texture is not None]
-    textures = np.array([fingerprints[name].texture for name in names], np.float32)
+    names = [name for name in first_with_digest.values() if image_hashes[name].texture is not None]
+    textures = np.array([image_hashes[name].texture for name in names], np.float32)
     for start in range(0, len(names), _ROWS_PER_BLOCK):
         block = textures[start : start + _ROWS_PER_BLOCK]
-        variants = _turned_and_mirrored(block) if len(names) <= _MAX_TURNED_IMAGES else [block]
-        is_copy = np.any([one @ textures[start:].T >= _MIN_SIMILARITY for one in variants], axis=0)
-        for first, second in np.argwhere(is_copy) + start:
+        variants = _rotated_and_mirrored(block) if len(names) <= _MAX_ROTATED_IMAGES else [block]
+        is_duplicate = np.any(
+            [variant @ textures[start:].T >= _MIN_SIMILARITY for variant in variants], axis=0
+        )
+        for first, second in np.argwhere(is_duplicate) + start:
             groups.merge(names[first], names[second])
-    for crop, original in _find_crops(fingerprints):
+    for crop, original in _find_crops(image_hashes):
         groups.merge(crop, original)
     return tuple(sorted(tuple(sorted(group)) for group in groups.subsets() if len(group) > 1))
 
@@ -127,18 +129,20 @@ def _lowest_hashes(image: Array) -> NDArray[np.uint64] | None:
     return lowest if len(lowest) == _NUM_HASHES else None
 
 
-def _find_crops(fingerprints: Mapping[str, Fingerprint]) -> Iterator[tuple[str, str]]:
+def _find_crops(image_hashes: Mapping[str, PerceptualHash]) -> Iterator[tuple[str, str]]:
     """Yield the names of each crop and of the image that it was cut from."""
-    hashes_of = {name: one.hashes for name, one in fingerprints.items() if one.hashes is not None}
+    hashes_of = {
+        name: image.hashes for name, image in image_hashes.items() if image.hashes is not None
+    }
     # Any one of a crop's hashes will do as its key. The lowest may be of a border that all have.
     names_by_key = defaultdict(list)
     for name, hashes in hashes_of.items():
         names_by_key[int(hashes[_NUM_HASHES_OF_CROP - 1])].append(name)
     for original, hashes in hashes_of.items():
-        own = set(hashes.tolist())
-        for key in own:
+        hash_set = set(hashes.tolist())
+        for key in hash_set:
             for name in names_by_key.get(key, ()):
-                if own.issuperset(hashes_of[name][:_NUM_HASHES_OF_CROP].tolist()):
+                if hash_set.issuperset(hashes_of[name][:_NUM_HASHES_OF_CROP].tolist()):
                     yield name, original
 
 
@@ -146,7 +150,7 @@ def _is_drawing(plane: Array) -> bool:
     return bool(np.mean(np.diff(plane, n=2) != 0) < _MIN_TEXTURED_SHARE)
 
 
-def _turned_and_mirrored(textures: Array) -> list[Array]:
+def _rotated_and_mirrored(textures: Array) -> list[Array]:
     squares = textures.reshape(-1, _THUMBNAIL_PX - 2, _THUMBNAIL_PX - 2)
     return [
         np.rot90(side, turns, axes=(1, 2)).reshape(textures.shape)
