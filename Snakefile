@@ -4,13 +4,13 @@
 #                 Keeps the 897 nodules that all four readers marked; it needs no image.
 #                 select_cohort in scripts/quorum/data/splits/criteria.py
 #   2. download   download_images, check_images
-#                 The CT series that have a selected nodule, one shard at a time.
+#                 The CT series that have a selected nodule, in batches (shards).
 #   3. samples    make_samples, check_samples
 #                 One job does three things, so that its CTs can be deleted at once:
 #                 - Consensus. It keeps each reader's mask as one bit of an array, and adds their
-#                   STAPLE. From these bits, train_model counts the consensus that it learns
-#                   (`train_model.target`), and score_segmentations the one that it scores against
-#                   (`consensus`).
+#                   STAPLE consensus. From these bits, train_model computes its training target
+#                   (the setting `train_model.target`), and score_segmentations its reference mask
+#                   (the setting `consensus`).
 #                   consensus_mask in scripts/quorum/agreement/consensus.py
 #                   make_targets in scripts/quorum/learning/tasks/segmentation/targets.py
 #                 - 1 mm cubes. It resamples the image and the masks to a cube around each nodule.
@@ -21,8 +21,8 @@
 #   6. report     write_report
 #
 # Each stage has its rules and scripts, as in workflow/rules/train.smk and scripts/train. The settings
-# are in config/studies/lidc.yaml. Other images, such as your own, take the same way from
-# make_samples on. This file has the targets.
+# are in config/studies/lidc.yaml. Other images, such as your own, go through the same rules from
+# make_samples on. This file has the targets; workflow/rules/common.smk defines their constants.
 import copy
 import sys
 from pathlib import Path
@@ -47,7 +47,8 @@ configfile: str(PROJECT / "config" / "config.yaml")
 STUDY = load_study(config, OVERRIDES)
 prepare_jobs(workflow)
 
-# The study that a paper names adds its rules, with the paper's name as in `luna16_train_model`.
+# Reproducing a paper (config/papers) can need a study of its own. Its rules are imported with the
+# paper's name as a prefix, as in `luna16_train_model`.
 for paper_name, paper_study in STUDY.paper_studies.ready.items():
     rule_prefix = f"{paper_name}_"
 

@@ -1,5 +1,5 @@
 # Five grades of diabetic retinopathy: the 1,600 fundus photographs of RetinaMNIST.
-# It downloads its images, which have 28 x 28 pixels: for teaching and trials, not for clinical use.
+# It downloads its images, which have 28 x 28 pixels: for teaching and experiments, not for clinical use.
 #   quorum train --study medmnist_retina
 pathvars:
   results: results/studies/medmnist_retina

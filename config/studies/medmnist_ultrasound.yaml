@@ -1,5 +1,5 @@
 # Breast ultrasound, malignant or not: the 780 images of BreastMNIST.
-# It downloads its images, which have 28 x 28 pixels: for teaching and trials, not for clinical use.
+# It downloads its images, which have 28 x 28 pixels: for teaching and experiments, not for clinical use.
 #   quorum train --study medmnist_ultrasound
 pathvars:
   results: results/studies/medmnist_ultrasound

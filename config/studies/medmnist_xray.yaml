@@ -1,5 +1,5 @@
 # Chest X-rays of children, with or without pneumonia: the 5,856 images of PneumoniaMNIST.
-# It downloads its images, which have 28 x 28 pixels: for teaching and trials, not for clinical use.
+# It downloads its images, which have 28 x 28 pixels: for teaching and experiments, not for clinical use.
 #   quorum train --study medmnist_xray
 pathvars:
   results: results/studies/medmnist_xray

@@ -17,7 +17,7 @@ from labelled_folders import (
     sizes_in,
 )
 
-from quorum.folders.findings import doubts_about_classes, standard_classes
+from quorum.folders.findings import class_warnings, standard_classes
 
 
 @pytest.mark.parametrize("separator", ["|", " | ", "; ", ",", "+"])
@@ -38,7 +38,7 @@ def test_a_class_that_may_be_several_findings_gets_a_warning(tmp_path, classes):
     (tmp_path / "labels.csv").write_text('image,class\nx0.png,"{}"\nx1.png,"{}"'.format(*classes))
     (warning,) = describe(tmp_path).warnings
     assert warning.startswith(f"`{classes[1]}` is taken as a class of its own")
-    assert not doubts_about_classes(["Gleason 3+4", "Gleason 4+3", "ER+", "ER", "a|b", "a"])
+    assert not class_warnings(["Gleason 3+4", "Gleason 4+3", "ER+", "ER", "a|b", "a"])
 
 
 def test_a_separator_inside_a_name_splits_nothing():

@@ -45,6 +45,7 @@ def stitched(weights, window_vox, predict=network):
         predict_windows, weights, window_vox, 3, starts=starts, backend=TorchBackend()
     ):
         assert np.isnan(result[:, *tile.box]).all()
+        assert result[0, *tile.box].size <= sliding_windows.MAX_TILE_VOX
         result[:, *tile.box] = interpolate(tile.probabilities, tile.weights)
     return result, seen
 
@@ -91,6 +92,15 @@ def test_with_little_memory_more_windows_give_the_same_result(monkeypatch):
     monkeypatch.setattr(sliding_windows, "MAX_WAITING_BYTES", 8000)
     result, seen = stitched(OTHER_GRID, (5, 7, 6))
     assert len(seen) > len(all_windows)
+    np.testing.assert_array_equal(result, expected)
+
+
+@pytest.mark.parametrize("window_vox", [SHAPE, (5, 7, 6)])
+def test_a_large_tile_comes_in_parts_with_the_same_result(monkeypatch, window_vox):
+    expected, all_windows = stitched(OTHER_GRID, window_vox)
+    monkeypatch.setattr(sliding_windows, "MAX_TILE_VOX", 50)
+    result, seen = stitched(OTHER_GRID, window_vox)
+    assert seen == all_windows
     np.testing.assert_array_equal(result, expected)
 
 

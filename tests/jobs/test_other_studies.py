@@ -111,3 +111,11 @@ def test_the_last_lines_say_what_other_studies_left_out(monkeypatch, capsys):
     assert "results/studies/pretrained_lungs: 2 of 3 cases used; 1 excluded" in printed
     assert "results/studies/recipe2021: 2 of 3 cases used; 1 excluded" in printed
     assert finish_run(call.load_study()) == printed.splitlines()[2:]  # after the studies' names
+
+
+def test_a_further_config_adds_to_the_first():
+    first = ["--config", "seeds=[7]", "train_model={budget: 1, batch_size: 5}", "-n"]
+    call = SnakemakeCall.build([*first, "-C", "train_model={budget: 6}"])
+    config = call.load_study().config
+    assert (config.seeds, config.train_model.batch_size, config.train_model.budget) == ((7,), 5, 6)
+    assert call.is_dry_run

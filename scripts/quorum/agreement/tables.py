@@ -296,7 +296,7 @@ def _means_over_cases(rows: pd.DataFrame, columns: list[str]) -> dict[str, Cohor
 
 
 def _pair_means(pairs: pd.DataFrame) -> Row:
-    """Return the means of `PAIR_MEASURES`, and how many cases those of distances leave out."""
+    """Return the means of `PAIR_MEASURES`, and the number of cases with an undefined distance."""
     lacks_distance = pairs["dice"].notna() & pairs["hd95_mm"].isna()
     return {
         **mean_columns(pairs, PAIR_MEASURES),

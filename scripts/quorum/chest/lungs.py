@@ -318,7 +318,7 @@ def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) ->
 
 
 def _first_slice_above_lungs(areas: NDArray[np.intp], slice_spacing_mm: float) -> int:
-    """Return the slice `APEX_MM` above where the air's areas, one per slice, narrow to the neck."""
+    """Return the index of the slice `APEX_MM` above the neck, given each slice's area of air."""
     neck = int(areas.argmax())
     while neck < len(areas) and areas[neck] >= NECK_AREA_SHARE * areas.max():
         neck += 1

@@ -57,7 +57,7 @@ class Subcommand:
 
 SUBCOMMANDS = {
     "compare": Subcommand(
-        "measure how well readers agree, and test any model beside them",
+        "measure how well readers agree, and test any model against them",
         "quorum.cli.compare",
         "compare_folder",
         first_flag="--folder",
@@ -78,7 +78,7 @@ SUBCOMMANDS = {
         first_flag="--folder",
     ),
     "report": Subcommand(
-        "write the full report on a patient of a worklist",
+        "write the full report on one patient of `quorum cohort`",
         "quorum.cli.report",
         "report",
         first_flag="--patient",
@@ -96,7 +96,7 @@ SUBCOMMANDS = {
         first_flag="--folder",
     ),
     "page": Subcommand(
-        "write a page that reads chest CTs in any browser",
+        "write a web page that finds nodules in chest CTs",
         "quorum.cli.write_page",
         "write_page",
     ),
@@ -145,7 +145,7 @@ SUBCOMMANDS = {
         extra="train,export",
     ),
     "export onnx": Subcommand(
-        "write your models as ONNX, for read, page and other programs",
+        "write your models as ONNX, to run them without PyTorch",
         "quorum.cli.export_onnx",
         "export_onnx",
         extra="train",
@@ -169,7 +169,7 @@ SUBCOMMANDS = {
         extra="train",
     ),
     "score benchmark": Subcommand(
-        "score any model's masks beside LIDC-IDRI's four readers",
+        "score any model's masks against LIDC-IDRI's four readers",
         "quorum.cli.score_benchmark",
         "score_benchmark",
         extra="train",
@@ -247,7 +247,7 @@ def _show_overview(argv: list[str]) -> None:
     parser = argparse.ArgumentParser(
         prog="quorum",
         usage="quorum COMMAND [--help] ...",
-        description="From readers' marks on medical images to trained and evaluated models.",
+        description="From annotated medical images to trained and evaluated models.",
         epilog="\n".join(["commands:", *listing]),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )

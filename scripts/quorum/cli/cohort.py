@@ -27,7 +27,7 @@ def read_cohort(
 
     It uses all cores. Run it again to resume, or after adding scans: only those are read. All other
     flags, such as `--workflow-profile`, `--cores` and `--config`, go to Snakemake. `quorum read`
-    comes here when its folder holds several patients.
+    runs this command when its folder holds several patients.
 
     Args:
         folder: Your own scans, in any layout: DICOM files, archives of them, or volumes.

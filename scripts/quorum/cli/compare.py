@@ -46,12 +46,12 @@ def compare_folder(
             for more models.
         images: A pattern of the images' paths, such as `images/{case}.png`. Repeat the flag for
             more patterns.
-        masks: A pattern of the readers' masks' paths, such as `{reader}/{case}.png`; likewise.
+        masks: A pattern of the readers' masks' paths, such as `{reader}/{case}.png`; repeatable.
         ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
         subgroups: A CSV file with the column `case`. Each other column, such as the site, divides
             the cases into subgroups.
         patient: Regular expression that finds the patient in a case's name.
-        description: A file like the folder's quorum.yaml, which overrides that.
+        description: A YAML file whose settings override those in the folder's quorum.yaml.
         config: Ties, tolerance, margins, and the ratings' scales.
 
     Raises:

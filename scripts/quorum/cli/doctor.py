@@ -14,7 +14,7 @@ from quorum.jobs.readiness import Check, Level
 def doctor(
     *, study: str | None = None, data: Path | None = None, snakemake_flags: Sequence[str] = ()
 ) -> None:
-    """Say whether this machine is ready: Python, torch, GPUs, disk, the bucket and SLURM.
+    """Say whether this machine is ready: Python, torch, GPUs, disk, the download server and SLURM.
 
     Give it the flags that you would give `quorum train`, such as `--configfile` and
     `--workflow-profile`. A fault that would stop this run is an error, and makes the exit status 1.

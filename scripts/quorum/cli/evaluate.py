@@ -47,8 +47,8 @@ def evaluate(
         out_folder: It gets index.html, summary.csv, each case's scores, and the predictions.
         images: A pattern of the images' paths, such as `{site}/{class}/{case}.png`. Repeat the flag
             for more patterns.
-        masks: A pattern of the masks' paths, such as `masks/{case}.png`; likewise.
-        description: A file like the folder's quorum.yaml, which overrides that.
+        masks: A pattern of the masks' paths, such as `masks/{case}.png`; repeatable.
+        description: A YAML file whose settings override those in the folder's quorum.yaml.
         max_cases: Maximum number of images to show on the page.
         threads: Number of threads.
 

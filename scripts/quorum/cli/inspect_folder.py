@@ -40,9 +40,9 @@ def inspect_folder(
             results/inspect.
         images: A pattern of the images' paths, such as `{part}/images/{case}.png`. Repeat the flag
             for more patterns.
-        masks: A pattern of the masks' paths, such as `{part}/{reader}/{case}.png`; likewise.
-        description: A file like the folder's quorum.yaml, which overrides that.
-        max_cases: Most unusual cases to show pictures of, and most ordinary ones.
+        masks: A pattern of the masks' paths, such as `{part}/{reader}/{case}.png`; repeatable.
+        description: A YAML file whose settings override those in the folder's quorum.yaml.
+        max_cases: Show at most this many unusual cases, and this many ordinary ones.
         threads: Number of cases to read at a time.
 
     Raises:

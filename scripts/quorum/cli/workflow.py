@@ -46,7 +46,7 @@ def train(
         data: A folder of your own images, to train on these.
         images: A pattern of the images' paths in that folder, such as `images/{case}.png`. Repeat
             the flag for more patterns.
-        masks: A pattern of the masks' paths, such as `{reader}/{case}.png`; likewise.
+        masks: A pattern of the masks' paths, such as `{reader}/{case}.png`; repeatable.
         wait_s: How long to wait for jobs that a killed run left behind [s].
         snakemake_flags: The flags for Snakemake.
     """

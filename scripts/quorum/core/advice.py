@@ -8,6 +8,10 @@ STARTED_BY = "QUORUM_STARTED_BY"
 DEPLOYED_BY = "QUORUM_DEPLOYED_BY"
 """The one that holds the values of Snakemake's `--sdm`, such as `conda`."""
 
+# ASSUME: it takes several times the work to improve a poor model (choice).
+LONGER_TRAINING_FACTOR = 3
+_MIN_LARGER_BUDGET = 6
+
 _MAKE_TARGETS = {
     "clean": "clean",
     "doctor": "doctor",
@@ -36,6 +40,11 @@ def flags(text: str) -> str:
     if _uses_snakemake():
         return re.sub(r"--study (\w+)", r"--configfile config/studies/\1.yaml", text)
     return f'ARGS="{text}"' if text and _uses_make() else text
+
+
+def larger_budget(budget: float | None) -> float:
+    """Return the budget to suggest after a poor result with this one."""
+    return max(LONGER_TRAINING_FACTOR * (budget or 0), _MIN_LARGER_BUDGET)
 
 
 def install_extra(extra: str) -> str:

@@ -118,7 +118,7 @@ def _require_column(name: str, columns: Columns, setting: str) -> str:
 
 
 def _new_names(settings: FolderSettings) -> dict[str, str]:
-    """Return the user's names by the `spelling_key` of the old ones; empty for one to leave out."""
+    """Map each renamed class's `spelling_key` to its new name, which is empty to leave it out."""
     return {spelling_key(old): new or "" for old, new in (settings.rename_classes or {}).items()}
 
 

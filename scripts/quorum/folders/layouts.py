@@ -1,9 +1,10 @@
-"""The ordinary layouts, which need no line: Quorum proposes their patterns itself.
+"""Recognise common folder layouts, so that users needn't write patterns in quorum.yaml.
 
 Each layout is a function that returns the patterns for a tree of files, or None. The guide
-own-images.md lists the same ones. Anything else is left to the user; see `offers`.
+own-images.md lists the same ones. Anything else is left to the user; offers.py suggests patterns.
 
-A file's *kind* is its stem without its case: `t1` for p07/t1.nii, and `{case}_t1` for p07_t1.nii.
+A file's *kind* is its stem without the case's ID: `t1` for p07/t1.nii, `{case}_t1` for p07_t1.nii.
+Its *ending* is what its stem adds to that of another file: `_mask` for x_mask.png next to x.png.
 """
 
 import re
@@ -34,7 +35,7 @@ _PATIENT = re.compile(r"\d{3}|^(?:[cps]|pat|patient|case|sub|subj|subject)[_ -]?
 _READER = re.compile(r"reader|rater|observer|expert|annotator", re.IGNORECASE)
 # ASSUME: a layout fits if it leaves at most one in ten image files unexplained (choice).
 _MAX_UNEXPLAINED_SHARE = 0.1
-# With more, they are no kinds of files, but cases.
+# More distinct names than this must be case IDs, not channels, readers or structures.
 _MAX_KINDS = 200
 _NUM_CHECKED_FOLDERS = 8
 
@@ -64,7 +65,7 @@ def _first_that_fits(
             rows = match_patterns(query, patterns, strict=False)
             num_unexplained = len(query.image_paths) - len(rows)
             if num_unexplained <= max(1, _MAX_UNEXPLAINED_SHARE * len(rows)):
-                # The browser page saves its readers' masks with such a file: they are no guess.
+                # The browser page writes `start_from` into its exports, whose layout is known.
                 is_guessed = "start_from" not in read_dataset_json(query.root)
                 return FileTable(rows, "proposed patterns", patterns, is_guessed=is_guessed)
     return None
@@ -73,7 +74,7 @@ def _first_that_fits(
 def _folders_of_images_and_masks(tree: FileTree) -> FolderSettings | None:
     """`images/x` with `masks/x`, or with `masks_ann/x` and `masks_bob/x`, under any names."""
     image_folders, mask_folders = _image_and_mask_folders(tree)
-    if len(image_folders) != 1 or not mask_folders or _has_unnamed_among_several(mask_folders):
+    if len(image_folders) != 1 or not mask_folders or _has_ambiguous_mask_name(mask_folders):
         return None
     images = _files_in(tree.by_folder, image_folders)
     masks = _files_in(tree.by_folder, mask_folders)
@@ -139,14 +140,14 @@ def _may_hide_masks(tree: FileTree, images: list[TreeFile], mask_endings: list[s
 def _files_of_each_case(tree: FileTree) -> FolderSettings | None:
     """`p1/t1`, `p1/t2` and `p1/seg`, or a file per structure; also `p1_t1`, or a single case."""
     by_kind = _group_by_kind(tree)
-    if not 1 < len(by_kind) <= _MAX_KINDS or any(map(_has_role, tree.by_folder)):
+    if not 1 < len(by_kind) <= _MAX_KINDS or any(map(_is_images_masks_or_split, tree.by_folder)):
         return None
     num_cases = max(map(len, by_kind.values()))
     if num_cases < len(tree.by_folder) / 2:
         return None
     image_kinds = _image_kinds(tree, by_kind, num_cases)
     mask_kinds = [kind for kind in by_kind if kind not in image_kinds]
-    if not (image_kinds and mask_kinds) or _has_unnamed_among_several(_words(mask_kinds)):
+    if not (image_kinds and mask_kinds) or _has_ambiguous_mask_name(_words(mask_kinds)):
         return None
     # The name of a single channel, such as ct, can tell its unit.
     image_stem = with_wildcard("channel", image_kinds, lists_values=len(mask_kinds) > 1)
@@ -158,7 +159,7 @@ def _files_of_each_case(tree: FileTree) -> FolderSettings | None:
 
 
 def _image_kinds(tree: FileTree, by_kind: _Groups, num_cases: int) -> list[str]:
-    """Return the kinds that aren't masks; none unless they can be the channels of each case."""
+    """Return the kinds that aren't masks, or an empty list if they can't be the cases' channels."""
     kinds: list[str] = []
     for kind, files in by_kind.items():
         if is_mask_name(kind) or tree.are_masks(files):
@@ -176,9 +177,9 @@ def _folder_per_class(tree: FileTree) -> FolderSettings | None:
     if not tree.has_folders or _folder_wildcard(tree) != "{class}":
         return None
     # Folders with the same stems hold channels or views, unless each class numbers its files.
-    num_folders = Counter(stem for files in tree.by_folder.values() for stem in _stems(files))
-    shared = [stem for stem, count in num_folders.items() if count > 1 and not stem.isdigit()]
-    if len(shared) > len(num_folders) / 2 or any(map(is_mask_name, num_folders)):
+    stem_counts = Counter(stem for files in tree.by_folder.values() for stem in _stems(files))
+    shared = [stem for stem, count in stem_counts.items() if count > 1 and not stem.isdigit()]
+    if len(shared) > len(stem_counts) / 2 or any(map(is_mask_name, stem_counts)):
         return None
     similar_files = _group(tree.files, lambda file: f"{file.folder}/{file.extension}")
     mixes_masks_and_images = len({tree.are_masks(files) for files in similar_files.values()}) > 1
@@ -214,7 +215,7 @@ def _several_masks_per_case(tree: FileTree) -> str | None:
     words = _words(kinds)
     if _are_readers(words):
         return tree.pattern("{case}", with_wildcard("reader", kinds), tree.files)
-    # A word such as slice3 is neither a reader nor a structure.
+    # Any numbered word must name a reader: slice3 is neither a reader nor a structure.
     numbered = [word for word in words if re.fullmatch(r"\D*\d+", word)]
     do_kinds_recur = 1 < len(kinds) < len(tree.files)
     if not (do_kinds_recur and _are_readers(numbered)):
@@ -245,22 +246,24 @@ def _are_cases(stems: Iterable[str]) -> bool:
     return all(re.search(r"\d", stem) and not _READER.search(stem) for stem in stems)
 
 
-def _has_role(folder: str) -> bool:
+def _is_images_masks_or_split(folder: str) -> bool:
     return any(role.fullmatch(folder) for role in (_IMAGE_FOLDER, _MASK_FOLDER, PART_NAME))
 
 
-def _has_unnamed_among_several(mask_names: Collection[str]) -> bool:
+def _has_ambiguous_mask_name(mask_names: Collection[str]) -> bool:
     """Return whether there is a plain `mask` beside others, which leaves open what it is."""
     return len(mask_names) > 1 and any(map(_MASK_FOLDER.fullmatch, mask_names))
 
 
 def _folder_wildcard(tree: FileTree) -> str | None:
-    """Return whether the folders are patients or classes; None if they seem to be neither."""
+    """Return `{patient}` or `{class}` for the folders' names; None if they seem to be neither."""
     folders = tree.by_folder
     if _are_patients(folders):
         return "{patient}"
     have_one_file_each = len(folders) == len(tree.files) > 2
-    if have_one_file_each or any(_has_role(name) or _PATIENT.search(name) for name in folders):
+    if have_one_file_each or any(
+        _is_images_masks_or_split(name) or _PATIENT.search(name) for name in folders
+    ):
         return None
     return "{class}"
 
@@ -279,12 +282,14 @@ def _group_by_ending(tree: FileTree) -> _Groups:
 
 
 def _group_by_kind(tree: FileTree) -> _Groups:
+    """Group the files by kind. In a single case, each file is a kind of its own."""
     by_kind = _group(tree.files, _kind)
     is_single_case = not tree.has_folders and len(tree.files) in (2, len(by_kind))
     return {literal(file.stem): [file] for file in tree.files} if is_single_case else by_kind
 
 
 def _kind(file: TreeFile) -> str:
+    """Put `{case}` for the ID in a stem: the folder's name, or else all but the last word."""
     if file.folder:
         start, case, end = file.stem.partition(file.folder)
         is_whole_word = case and not (start[-1:].isalnum() or end[:1].isalnum())

@@ -47,7 +47,7 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
             a label seems to mark unlabelled slices.
     """
     files = {path: file for path, file in files.items() if file.corner_label not in ignored}
-    # A tile can be wholly inside a structure, so it only counts if all are like that.
+    # A mask with one label may be a crop inside a structure. Skip these, unless there is no other.
     varied = [file for file in files.values() if len(file.labels) > 1] or files.values()
     corners = Counter(file.corner_label for file in varied)
     for label, count in corners.items():
@@ -59,7 +59,7 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
                 f"background: {yaml_label(label)}",
                 "background: 0",
             )
-    # Among tiles, some have a structure in only a few corners.
+    # If any mask's corners differ (None), structures reach the edges, so corners prove nothing.
     if None not in corners:
         for path, file in files.items():
             if file.corner_label and len(file.labels) > 1:

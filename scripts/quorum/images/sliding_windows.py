@@ -28,6 +28,8 @@ LARGE_IMAGE_NUM_CROPS = 20
 MAX_WAITING_BYTES = 2 << 30
 """The most that the overlap of two layers of windows may take. Beyond it, an image is stitched in
 bands along y, and the windows between two bands are predicted twice."""
+MAX_TILE_VOX = 1 << 20
+"""The most target voxels in a tile. One window of coarse voxels may cover all of a large CT."""
 
 # As in MONAI.
 _SIGMA_PER_WINDOW = 0.125
@@ -64,7 +66,9 @@ def stitch(
     starts: Sequence[Sequence[int]],
     backend: ArrayBackend,
 ) -> Iterator[Tile]:
-    """Yield tiles that cover a target grid. Windows count less towards their edges.
+    """Run sliding-window inference, and yield the result on a target grid, tile by tile.
+
+    Overlapping windows are blended, with less weight towards their edges.
 
     Args:
         predict: Yields the values (channel, z, y, x) of each of some windows, in their order.
@@ -77,6 +81,7 @@ def stitch(
     """
     axes = [_Axis(*axis) for axis in zip(weights, window_vox, starts, strict=True)]
     along_z, along_y, along_x = axes
+    # Unfinished tiles stay in memory as float32. Working in bands along y limits their total size.
     row_bytes = along_z.num_waiting * along_x.length * num_channels * 4
     for band in _bands(along_y.spans, MAX_WAITING_BYTES / max(row_bytes, 1)):
         yield from _stitch_spans(predict, axes, [along_z.spans, band, along_x.spans], backend)
@@ -239,7 +244,7 @@ def _stitch_spans(
                 waiting[tile] = backend.zeros_like(values, [len(span.source) for span in tile])
             _add_window(waiting[tile], values, axes, tile, numbers, backend)
             if numbers == tuple(span.windows[-1] for span in tile):
-                yield _finished(waiting.pop(tile), axes, tile)
+                yield from _split(_finished(waiting.pop(tile), axes, tile))
         # Otherwise, they would still take memory while the next window is predicted.
         del values
 
@@ -278,6 +283,26 @@ def _finished(total: DeviceArray, axes: Sequence[_Axis], tile: Sequence[_Span]) 
         for axis, span in zip(axes, tile, strict=True)
     ]
     return Tile(box, total, weights)
+
+
+def _split(tile: Tile) -> Iterator[Tile]:
+    """Yield a tile in parts of at most `MAX_TILE_VOX`, by halving its longest side."""
+    shape_vox = [len(matrix) for matrix in tile.weights]
+    if math.prod(shape_vox) <= MAX_TILE_VOX:
+        yield tile
+        return
+    axis = int(np.argmax(shape_vox))
+    start = tile.box[axis].start
+    for half in np.array_split(tile.weights[axis], 2):
+        used = np.flatnonzero(half.any(axis=0))
+        source = [slice(None)] * 3
+        source[axis] = slice(used[0], used[-1] + 1)
+        weights = list(tile.weights)
+        weights[axis] = half[:, source[axis]]
+        box = list(tile.box)
+        box[axis] = slice(start, start + len(half))
+        yield from _split(Tile(tuple(box), tile.probabilities[:, *source], weights))
+        start += len(half)
 
 
 def _stride(size: int, overlap: float) -> int:

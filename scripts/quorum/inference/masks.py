@@ -200,7 +200,10 @@ class SegmentedImage:
         return labels
 
     def _as_label_file(self, table: ReaderBits) -> ReaderBits:
-        """Return a table as a file with one label per voxel holds it: a region has its cores."""
+        """Return the table (value, structure) as it would be read back from a saved label map.
+
+        A region, such as a whole tumour, then includes the regions nested in it, such as its core.
+        """
         labels = self._labels_of(table)
         is_inside = [np.isin(labels, structure.values) for structure in self.legend.structures]
         return np.stack(is_inside, 1).astype(np.uint8)

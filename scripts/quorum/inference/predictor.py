@@ -268,7 +268,7 @@ class Predictor:
     def read_case(
         self, case: Case, root: Path, outputs: Outputs
     ) -> Callable[[Path], CasePredictions]:
-        """Read an image of `list_images`, and return what predicts it into a folder.
+        """Read an image of `list_images`, and return a function that predicts it into a folder.
 
         Raises:
             Dropped: If it doesn't suit one of the ensembles.

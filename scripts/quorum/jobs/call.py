@@ -2,6 +2,7 @@
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import sys
@@ -70,7 +71,7 @@ class SnakemakeCall:
             InputError: If there is no such study, the profile can't be read, or the working
                 directory holds packages that Snakemake would import.
         """
-        flags = list(flags)
+        flags = _with_one_config(flags)
         for folder in (Path(), cls(tuple(flags)).folder):
             _refuse_deployed_packages(folder)
         if data:
@@ -317,6 +318,17 @@ def _wrong_flag_error(complaint: str) -> InputError:
         "this command's flags, or Snakemake's, such as --cores, --config and --dry-run",
         "correct them; --help lists this command's",
     )
+
+
+def _with_one_config(flags: Sequence[str]) -> list[str]:
+    """Return the flags with every `--config` joined, as Snakemake would keep only the last."""
+    joined = ["--config" if flag == "-C" else flag for flag in flags]
+    while joined.count("--config") > 1:
+        start = joined.index("--config")
+        rest = joined[start + 1 :]
+        values = list(itertools.takewhile(lambda flag: not flag.startswith("-"), rest))
+        joined[start:] = _with_first_values(rest[len(values) :], "--config", *values)
+    return joined
 
 
 def _with_first_values(flags: list[str], flag: str, *values: str) -> list[str]:

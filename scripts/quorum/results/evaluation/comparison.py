@@ -130,6 +130,7 @@ def separate_absent_structures(scores: pd.DataFrame) -> pd.DataFrame:
     new column `false_positive_rate` instead: 1 if anything was marked, and otherwise 0.
     """
     has_marked = scores["volume_mm3"] > 0
+    # `is_empty` means that at least one of the two masks is empty; `is_penalized`, exactly one.
     is_reference_empty = scores["is_empty"] & (has_marked | ~scores["is_penalized"])
     keys = [scores["sample_id"], scores["structure"]]
     is_absent = is_reference_empty.groupby(keys).transform("all")

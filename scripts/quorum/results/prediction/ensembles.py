@@ -109,7 +109,8 @@ def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
         ensemble = ensembles.setdefault(name, Ensemble([], []))
         for other in ensemble.models:
             is_alike = is_same_experiment(model.run, other.run)
-            if other.run == model.run or not is_alike:
+            is_repeated = (other.run.fold, other.run.seed) == (model.run.fold, model.run.seed)
+            if is_repeated or not is_alike:
                 fault = (
                     "include the same run twice" if is_alike else "have different settings or data"
                 )

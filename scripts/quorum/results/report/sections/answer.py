@@ -149,7 +149,8 @@ class MainResults(Section):
             return ""
         study = self.inputs.study
         is_planned = study.make_samples.shape_vox is None
-        longer = advice.flags("--config 'train_model={budget: 6}'")
+        budget = advice.larger_budget(study.train_model.budget)
+        longer = advice.flags(f"--config 'train_model={{budget: {budget:g}}}'")
         remedies = [
             f"check in the report's pictures that the labels fit the {self.terms.samples}",
             f"train longer, with {longer if is_planned else 'a higher train_model.max_steps'}",

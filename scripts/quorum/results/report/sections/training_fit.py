@@ -9,9 +9,6 @@ from quorum.results.report.section import Content, File, Section
 
 # ASSUME: a structure wasn't learned if its Dice on the training cases is below one half (choice).
 _MIN_FIT = 0.5
-# ASSUME: it takes several times the work to change that (choice).
-_BUDGET_FACTOR = 3
-_MIN_LARGER_BUDGET = 6
 _MAX_NAMED_STRUCTURES = 15
 
 
@@ -81,11 +78,11 @@ class TrainingFit(Section):
     def _remedy(self) -> str:
         settings = self.inputs.study.train_model
         # A budget doesn't change a number of steps that the user has set.
-        change = f"max_steps: {_BUDGET_FACTOR * settings.max_steps}"
+        change = f"max_steps: {advice.LONGER_TRAINING_FACTOR * settings.max_steps}"
         if settings.budget and "max_steps" in settings.auto:
-            change = f"budget: {max(_BUDGET_FACTOR * settings.budget, _MIN_LARGER_BUDGET):g}"
+            change = f"budget: {advice.larger_budget(settings.budget):g}"
         flags = advice.flags(f"--config 'train_model={{{change}}}'")
-        return f"To train longer, add this to the same command: {flags}"
+        return f"To train longer, add this to the same command, or to its --config: {flags}"
 
 
 def _list_fits(fits: pd.Series) -> str:
