@@ -355,7 +355,7 @@ def commands_page() -> str:
         for name, subcommand in SUBCOMMANDS.items()
     ]
     parts = [
-        "`--help` prints the same for each command. A switch takes a value: `--whole-scan True`.",
+        "`--help` prints the same for each command. `False` after a switch turns it off.",
         _table(("Command", "Purpose"), overview),
     ]
     for name, subcommand in SUBCOMMANDS.items():

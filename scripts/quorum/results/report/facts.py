@@ -11,7 +11,6 @@ from quorum.agreement.fifth_reader.wording import Statement
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
-from quorum.data.datasets.folder import FolderSource
 from quorum.data.splits.split import TEST_PART
 from quorum.learning.training.records import RunRecord, load_record
 from quorum.pages.formatting import Record, format_number, python_rows
@@ -257,7 +256,7 @@ class StudyFacts:
         if collection := self.inputs.catalog.get(name or ""):
             doi = f" doi {collection.doi}." if collection.doi else ""
             return f"{collection.citation.strip()}{doi} {collection.licence}."
-        return "" if isinstance(source, FolderSource) else source.citation
+        return source.citation
 
     @property
     def spacing(self) -> str:

@@ -63,7 +63,6 @@ class FolderSource(FolderSettings, CaseSource):
     """Your own images, with masks or classes, in one of several common layouts."""
 
     title = "your own images"
-    citation = "your own images"
 
     allows_losses: bool = False
     """Whether to go on if a structure vanishes or merges, or a channel loses its values."""
