@@ -33,6 +33,7 @@ from quorum.config.nnunet import NnUNetConfig
 from quorum.config.papers import PaperFilesConfig, PaperSelection
 from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.config.sweeps import SWEEP_SEPARATOR
+from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError
@@ -122,7 +123,7 @@ class StudyConfig(Settings):
     """Whether a linear probe is scored on every fold, whichever `run_folds` other experiments get.
 
     That is the default for a folder of your own with at least 10 patients, unless you set
-    `run_folds`. It has no effect beside experiments that hold out no fold.
+    `run_folds`.
     """
     seeds: Seeds = (0,)
     """The seeds; one run each."""
@@ -185,6 +186,11 @@ class StudyConfig(Settings):
         file = ExperimentFile.find(name)
         changes = file.changes_of(name)
         settings = self.train_model.with_changes(changes, f"{file.name}.yaml")
+        is_classifier = isinstance(settings.task, ImageLevelTaskConfig)
+        has_default_flips = "flip_axes" not in settings.as_written()
+        if self.source.kind == "folder" and is_classifier and has_default_flips:
+            # A user's class may depend on the side.
+            settings = settings.with_changes({"flip_axes": []}, f"{file.name}.yaml")
         if settings.strategy:
             settings.strategy.check_samples(self.make_samples)
         return Experiment(name=name, consensus=self.consensus, settings=settings, changes=changes)

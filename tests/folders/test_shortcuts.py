@@ -4,7 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 from labelled_folders import describe, photo, save_labelled
+from sample_steps import make_data_set
 
+from quorum.core.tables import read_table, write_table
+from quorum.data.samples.checks import SHORTCUT_ACCURACY
 from quorum.folders.shortcuts import measure_shortcuts
 from quorum.folders.summary import summarize
 
@@ -25,6 +28,22 @@ def test_the_property_that_gives_the_class_away_is_named(tmp_path, suspect):
     assert description.shortcuts.auroc == description.shortcuts.accuracy == 1
     (warning,) = (line for line in summarize(description) if line.startswith("warning"))
     assert suspect in warning
+
+
+def test_a_studys_baseline_leaves_out_its_test_set(tmp_path):
+    columns = {"class": "ab" * 12, "Hospital": "01" * 10 + "10" * 2}
+    save_labelled(tmp_path / "mine", columns)
+    rows = [
+        {"patient_id": f"c{number}", "num_samples": 1, "part": "fold0" if number < 20 else "test"}
+        for number in range(24)
+    ]
+    write_table(rows, tmp_path / "splits.csv", "splits")
+    make_data_set(
+        tmp_path, split_table=tmp_path / "splits.csv", kind="folder", root=tmp_path / "mine"
+    )
+    checks = read_table(tmp_path / "checks.csv", "checks").set_index("check")
+    assert checks.loc[SHORTCUT_ACCURACY, "value"] == 1
+    assert describe(tmp_path / "mine").shortcuts.accuracy < 1
 
 
 def test_labels_that_are_shuffled_among_patients_seldom_warn():

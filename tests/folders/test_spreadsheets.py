@@ -99,8 +99,9 @@ def test_a_column_can_be_chosen_and_its_numbers_named(tmp_path):
 
 
 @pytest.mark.parametrize("column", ["target", "class", "age"])
-def test_a_quantity_is_refused_before_anything_runs(tmp_path, column):
-    save_labelled(tmp_path, {column: ["23", "67", "45", ">89", "51"]})
+@pytest.mark.parametrize("others", [{}, {"sex": "fmffm"}])
+def test_a_quantity_is_refused_before_anything_runs(tmp_path, column, others):
+    save_labelled(tmp_path, {column: ["23", "67", "45", ">89", "51"], **others})
     for start in (describe_folder, experiments_of):
         with pytest.raises(InputError, match="regression"):
             start(tmp_path)

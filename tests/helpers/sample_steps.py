@@ -126,7 +126,11 @@ def read_dropped(folder: Path) -> pd.DataFrame:
 
 
 def make_data_set(
-    folder: Path, num_shards: int = 1, spacing_mm: Sequence[float] | None = None, **source: object
+    folder: Path,
+    num_shards: int = 1,
+    spacing_mm: Sequence[float] | None = None,
+    split_table: Path | None = None,
+    **source: object,
 ) -> tuple[SampleSet, Path]:
     """Run the steps from list_samples to check_samples on a data set of whole images.
 
@@ -134,6 +138,7 @@ def make_data_set(
         folder: For all outputs. The tables are `<name>.csv`, for the names in `CHECKED_TABLES`.
         num_shards: The number of shards.
         spacing_mm: The samples' voxel size (z, y, x); by default it is chosen from the images.
+        split_table: The table `splits`, for the checks.
         **source: The block `source`, such as `kind="folder", root=path`.
 
     Returns:
@@ -160,6 +165,7 @@ def make_data_set(
         listed=listed,
         left_out=folder / "left_out.csv",
         description=description,
+        splits=split_table,
         shards=shards,
         samples=[paths["out_samples"] for paths in outputs],
         structure_agreement=[paths["out_structure_agreement"] for paths in outputs],

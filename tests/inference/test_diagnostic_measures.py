@@ -5,6 +5,7 @@ import pandas as pd
 import pytest
 from sklearn import metrics
 
+from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.inference.diagnostic_measures import (
     calibration_bins,
     calibration_error,
@@ -79,11 +80,14 @@ def test_the_calibration_error_is_not_inflated_by_a_small_sample(shift):
     With only 60 samples, a naive mean gap over the bins would be 0.1 even for a shift of 0.
     """
     generator = np.random.default_rng(0)
+    weights = Bootstrap(resamples=400).weights(np.arange(60))
     errors = []
     for _ in range(200):
         probability = generator.uniform(0.1, 0.8, 60)
-        errors.append(calibration_error(generator.random(60) < probability + shift, probability))
-    assert np.median(errors) == pytest.approx(shift, abs=0.03)
+        is_true = generator.random(60) < probability + shift
+        errors.append(Estimate.from_resamples(calibration_error(is_true, probability, weights)))
+    assert np.median([error.value for error in errors]) == pytest.approx(shift, abs=0.03)
+    assert np.mean([error.low <= shift <= error.high for error in errors]) >= 0.93
 
 
 def test_the_average_precision_is_that_of_scikit_learn():
@@ -109,9 +113,7 @@ def test_the_difference_is_paired_and_its_interval_needs_enough_patients(
     summary = summarize(scores, resamples=50, seed=0)
     differences = summary[(summary["subject"] == "difference") & summary["fold"].isna()]
     assert (differences["value"] == 0).all(), "both predict the same"
-    # The calibration error never has an interval.
-    resampled = differences[differences["measure"] != "calibration_error"]
-    assert (resampled["low"].notna() == has_interval).all()
+    assert (differences["low"].notna() == has_interval).all()
 
 
 def test_a_single_run_has_a_row_without_an_interval():

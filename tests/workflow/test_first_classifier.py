@@ -20,7 +20,10 @@ from quorum.results.new_images.predictors import load_predictor
         ({}, True, (0, 1, 2, 3, 4), 1),
         ({"train_model": {"start_from": {"weights": "my.safetensors"}}}, True, (0, 1, 2, 3, 4), 1),
         ({"run_folds": [2]}, True, (2,), 0),
-        ({"train_model": {"budget": 20}}, False, (5,), 0),
+        ({"train_model": {"budget": 1000}}, True, (0, 1, 2, 3, 4), 1),
+        ({"experiments": ["unet", "classes"]}, True, (0, 1, 2, 3, 4), 1),
+        ({"run_folds": []}, True, (5,), 0),
+        ({"train_model": {"fine_tuning_budget": 0}}, False, (5,), 0),
         ({"train_model": {"max_steps": 100}}, False, (5,), 0),
         ({"train_model": {"start_from": {"weights": None}}}, False, (5,), 0),
     ],
@@ -35,6 +38,19 @@ def test_a_cross_validated_probe_is_the_default(
     assert study.experiment("classes").settings.is_linear_probe == is_probe
     assert study.folds_of("classes") == folds
     assert len(RunInputs(study).final_probes()) == num_final
+    assert RunInputs(study).scored == ([] if folds == (5,) else ["classes"])
+
+
+@pytest.mark.parametrize(("settings", "flip_axes"), [({}, ()), ({"flip_axes": ["x"]}, ("x",))])
+def test_an_unplanned_classifier_is_only_flipped_on_request(
+    tmp_path, monkeypatch, settings, flip_axes
+):
+    monkeypatch.chdir(tmp_path)
+    folder_per_class(tmp_path / "mine")
+    source = {"kind": "folder", "root": "mine"}
+    study = Study.from_config({"source": source, "train_model": {"budget": None, **settings}})
+    assert study.experiment("classes").settings.flip_axes == flip_axes
+    assert study.experiment("unet").settings.flip_axes
 
 
 def write_ct(path, seed, *, has_finding):

@@ -121,7 +121,7 @@ rule write_cards:
     input:
         tables=REPORT_TABLES,
         shards=SHARD_FILES,
-        records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
+        records=RUNS.all_runs("<results>/train_model/{run}/record.json", RUNS.scored),
         datasets=config_file("config/datasets.yaml"),
     output:
         files=expand("<results>/write_cards/{file}", file=CARD_FILES),

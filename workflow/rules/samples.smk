@@ -111,6 +111,7 @@ rule check_samples:
         dropped="<results>/check_samples/dropped.csv",
         grid="<results>/check_samples/grid.csv",
         fingerprint="<results>/check_samples/fingerprint.yaml",
+        shortcuts="<results>/check_samples/shortcuts.json",
     log:
         "<logs>/check_samples/check_samples.log",
     benchmark:
@@ -124,7 +125,7 @@ rule check_samples:
         runtime=SITE.runtime(20),
     params:
         script=script("check_samples"),
-        code=step_code("check_samples"),
+        code=step_code("check_samples", SOURCE_MODULE),
         optional=optional_inputs("splits"),
     shell:
         "python {params.script:q}"
@@ -143,6 +144,7 @@ rule check_samples:
         " --out-dropped {output.dropped:q}"
         " --out-grid {output.grid:q}"
         " --out-fingerprint {output.fingerprint:q}"
+        " --out-shortcuts {output.shortcuts:q}"
         " > {log:q} 2>&1"
 
 

@@ -23,7 +23,7 @@ rule split_patients:
         optional=optional_inputs("earlier_records", "earlier_assignments"),
         # It isn't declared as an output, because Snakemake deletes those before each job.
         assignments=resolve("<results>/split_patients/assignments.json"),
-        folds=untracked_flags(needs_folds=bool(CONFIG.run_folds)),
+        folds=untracked_flags(needs_folds=bool(CONFIG.run_folds or RUNS.scored)),
         flags=as_flags(CONFIG.split_patients),
     shell:
         "python {params.script:q}"

@@ -212,7 +212,7 @@ class TrainingConfig(AugmentationSettings):
     """The budget from which a classifier's whole network is trained; empty for never.
 
     Below it, the classifier is a linear probe on frozen DINOv2 features, unless you set its
-    network, crop or steps. For a folder of your own, it is 20 for files such as PNGs, else empty.
+    network, crop or steps. For a folder of your own, it is empty; set it to 0 to fine-tune.
     """
     gpu_memory_gb: float = Field(default=8.0, ge=MIN_GPU_MEMORY_GB)
     """The GPU memory that the planner fills when the budget is 1000 or more [GB].

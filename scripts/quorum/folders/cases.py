@@ -104,6 +104,8 @@ class Case:
     published_part: str | None = None
     labels: dict[str, CaseLabel] = field(default_factory=dict)
     """Other values that are known, by name."""
+    acquisition: dict[str, list[float | str]] = field(default_factory=dict)
+    """Its size, spacing, format, site and scanner, for the shortcut baseline."""
     data_kind: DataKind = "scan"
     dropped: DropReason | None = None
     assumptions: tuple[str, ...] = ()

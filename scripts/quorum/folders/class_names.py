@@ -54,8 +54,10 @@ def find_disease(first: str, second: str) -> str | None:
     For example, that is `COVID` beside `NonCOVID`, and `cancer` beside `healthy`.
     """
     for name, other in ((first, second), (second, first)):
-        if "".join(_words(other)) in {negation + "".join(_words(name)) for negation in _NEGATIONS}:
-            return name
+        stem = "".join(_words(name))
+        if "".join(_words(other)) in {f"{stem}free", *(prefix + stem for prefix in _NEGATIONS)}:
+            # As in `unhealthy`, the negation may be the disease.
+            return other if _severity(name) < 0 else name
     if _severity(first) == _severity(second):
         return None
     return max(first, second, key=_severity)

@@ -35,7 +35,7 @@ from quorum.folders.settings import (
     read_settings,
 )
 from quorum.folders.shortcut_baseline import ShortcutBaseline
-from quorum.folders.shortcuts import find_shortcuts
+from quorum.folders.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.survey import CaseSurvey, ImageSurveyor, MaskSurveyor, MaskValues, survey_cases
 from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import Channel, Legend, Structure
@@ -133,7 +133,8 @@ class FolderDescription:
     @functools.cached_property
     def shortcuts(self) -> ShortcutBaseline | None:
         """How well its labels can be predicted without anatomy, if that can be measured."""
-        return find_shortcuts(self.cases, self.surveys, self.duplicates)
+        cases = [with_acquisition(case, self.surveys[case.name]) for case in self.cases]
+        return find_shortcuts(cases, self.duplicates)
 
     def scaled_like(self, earlier: Sequence[Channel]) -> "FolderDescription":
         """Return it with the scaling of an earlier study's channels, unless the user gave units."""

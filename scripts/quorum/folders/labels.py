@@ -107,6 +107,9 @@ def _choose_targets(
         return next(iter(columns)), []
     doubt = f"it is unclear which column has the classes: {joined(columns)}"
     if quantities := [name for name, cells in columns.items() if are_measurements(cells)]:
+        if all(name in quantities or find_column([name], _CLINICAL_COLUMNS) for name in columns):
+            # No other column can be meant, so this one is refused as regression.
+            return quantities[0], []
         doubt += f"; predicting {joined(quantities)} is regression, which Quorum doesn't do"
     table.label_facts.append(Fact("warning", doubt, "name it with `class_column`"))
     return None, []

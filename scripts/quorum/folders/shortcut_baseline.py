@@ -1,8 +1,10 @@
-"""The result of `shortcuts`, as descriptions of data sets and cards of models keep it."""
+"""The result of `shortcuts`, as the rule check_samples and the cards of models keep it."""
 
 from collections.abc import Iterable
 
 from quorum.core.settings import Settings
+
+SHORTCUT_ADVICE = "a model may learn this; test it on other data with `quorum evaluate`"
 
 
 class ShortcutBaseline(Settings):

@@ -7,7 +7,8 @@ independence criterion, with the same kernel (Gretton 2008, A kernel statistical
 independence).
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TypeAlias
 
@@ -40,22 +41,27 @@ _MAX_CASES = 2000
 _MAX_CLASSES = 30
 
 
+def with_acquisition(case: Case, survey: CaseSurvey) -> Case:
+    """Return a case with its `acquisition`, if it has an image and labels to predict."""
+    if not (case.images and (case.category or case.legend.findings)):
+        return case
+    return replace(case, acquisition=_properties(case, survey))
+
+
 def find_shortcuts(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], duplicates: Sequence[Sequence[str]]
+    cases: Sequence[Case], duplicates: Iterable[Sequence[str]]
 ) -> ShortcutBaseline | None:
     """Return `measure_shortcuts` of a folder's labelled images, without its test set.
 
     Args:
-        cases: The folder's cases.
-        surveys: What their files hold, by their names.
+        cases: The folder's cases, from `with_acquisition`.
         duplicates: Groups of cases with the same image. Only the first of each is used.
     """
     repeated = {name for group in duplicates for name in group[1:]}
     labelled = [
         case
         for case in cases
-        if case.images and (case.category or case.legend.findings)
-        if case.published_part != "test" and case.name not in repeated
+        if case.acquisition and case.published_part != "test" and case.name not in repeated
     ]
     if not labelled:
         return None
@@ -64,7 +70,7 @@ def find_shortcuts(
     classes = [name for case in chosen for name in split_findings(case.category or "")]
     names = chosen[0].legend.findings or pd.Series(classes).value_counts().index.tolist()
     target = np.array([case.target(names[:_MAX_CLASSES]) for case in chosen])
-    rows = [_properties(case, surveys[case.name]) for case in chosen]
+    rows = [case.acquisition for case in chosen]
     properties = {name: pd.DataFrame([row[name] for row in rows]) for name in rows[0]}
     return measure_shortcuts(properties, target, [case.patient for case in chosen])
 
@@ -113,7 +119,7 @@ def measure_shortcuts(
     )
 
 
-def _properties(case: Case, survey: CaseSurvey) -> dict[str, Sequence[float | str]]:
+def _properties(case: Case, survey: CaseSurvey) -> dict[str, list[float | str]]:
     depth, height, width = survey.shape_vox
     scanner_columns = [name for name in case.labels if find_column([name], SCANNER_COLUMNS)]
     return {

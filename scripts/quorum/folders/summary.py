@@ -18,6 +18,7 @@ from quorum.folders.listing import NOT_AN_IMAGE
 from quorum.folders.mask_facts import preprocessing_facts
 from quorum.folders.readers import UNMATCHED
 from quorum.folders.settings import SETTINGS_FILE, pattern_lines
+from quorum.folders.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.folders.structures import yaml_label
 from quorum.images.legend import Structure, format_label
 from quorum.images.orientation import plane_name, slice_axis
@@ -104,10 +105,12 @@ def summarize(description: FolderDescription) -> list[str]:
 
 
 def to_yaml(description: FolderDescription) -> str:
-    """Return a description as the text of a quorum.yaml, with all facts as comments."""
+    """Return a description as the text of a quorum.yaml, with its facts as comments."""
     settings = description.settings
     legend = description.legend
-    lines = [f"# {' '.join(line.split())}" for line in summarize(description)]
+    # A study measures its shortcut baseline later, once it has set its test set aside.
+    facts = list_facts(description, checks_labels=False) + label_warnings(description)
+    lines = [f"# {' '.join(str(fact).split())}" for fact in facts]
     lines += [
         "",
         f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",
@@ -185,8 +188,7 @@ def _shortcut_facts(description: FolderDescription) -> Iterator[Fact]:
         text = f"an AUROC of {baseline.auroc:.2f} from {baseline.name}"
         yield Fact("shortcut baseline", text, "cross-validated by patient; chance is 0.50")
         if baseline.warning:
-            advice = "a model may learn this; test it on other data with `quorum evaluate`"
-            yield Fact("warning", baseline.warning, advice)
+            yield Fact("warning", baseline.warning, SHORTCUT_ADVICE)
 
 
 def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:

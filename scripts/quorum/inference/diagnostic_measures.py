@@ -163,9 +163,6 @@ def measure_class(
     true_negatives = weights @ (~is_predicted & ~is_true)
     sensitivity = true_positives / (weights @ is_true)
     specificity = true_negatives / (weights @ ~is_true)
-    # The calibration error has no interval, so only row 0, the data as they are, gets a value.
-    calibration_errors = np.full(len(weights), np.nan)
-    calibration_errors[0] = calibration_error(is_true, probability)
     return {
         "auroc": weighted_auc(probability, is_true, weights),
         "average_precision": average_precision(is_true, probability, weights),
@@ -177,29 +174,32 @@ def measure_class(
         "accuracy": (true_positives + true_negatives) / total,
         "calibration_in_the_large": weights @ (probability - is_true) / total,
         "brier": weights @ (probability - is_true) ** 2 / total,
-        "calibration_error": calibration_errors,
+        "calibration_error": calibration_error(is_true, probability, weights),
     }
 
 
-def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
+@np.errstate(invalid="ignore")
+def calibration_error(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:
     """Return the root mean square gap between probability and observed share, over the bins.
 
-    Both arguments are (samples,).
+    The arguments are as for `measure_class`. A row is nan if none of its bins has two samples.
 
-    With few samples, chance alone makes larger gaps than miscalibration does. So the variance of
-    each bin's mean gap is subtracted from its squared gap. Bootstrap resamples would add more such
-    noise, so this measure gets no interval. The result is nan if no bin has two samples.
+    With few samples, chance alone makes larger gaps than miscalibration does. So a bin's squared
+    gap is the mean product of the gaps of two different samples, which has no such bias. A sample
+    that a resample repeats isn't paired with itself.
 
     Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
     """
-    gaps = pd.Series(probability - is_true).groupby(BINS.index_of(probability))
-    sizes = gaps.size().to_numpy()
-    has_variance = sizes > 1
-    if not has_variance.any():
-        return np.nan
-    squares = gaps.mean().to_numpy() ** 2 - gaps.var().to_numpy() / sizes
-    mean_square = np.average(squares[has_variance], weights=sizes[has_variance])
-    return float(np.sqrt(max(0, mean_square)))
+    in_bin = np.eye(BINS.num_bins)[BINS.index_of(probability)]
+    gaps = weights * (probability - is_true)
+    # These are (1 + resamples, bins).
+    sizes = weights @ in_bin
+    num_pairs = sizes**2 - weights**2 @ in_bin
+    squares = ((gaps @ in_bin) ** 2 - gaps**2 @ in_bin) / num_pairs.clip(min=1)
+    sizes[num_pairs == 0] = 0
+    mean_squares = (sizes * squares).sum(1) / sizes.sum(1)
+    errors: FloatArray = np.sqrt(mean_squares.clip(min=0))
+    return errors
 
 
 def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:

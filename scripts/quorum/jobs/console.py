@@ -11,7 +11,7 @@ from quorum.core import advice
 from quorum.core.data_kinds import label_of
 from quorum.jobs.repeats import outdated_sample_lines
 from quorum.jobs.study import Study
-from quorum.results.report import ASSETS, FIT_LINES, RESULT_LINES
+from quorum.results.report import ASSETS, FIT_LINES, NO_SCORE_LINES, RESULT_LINES
 
 _MAX_NAMED_JOBS = 5
 
@@ -218,7 +218,8 @@ def _scored_runs(results: Path) -> list[str] | None:
 
 def _result_lines(results: Path) -> list[str]:
     """Return the report's fit to the training cases and its main results, with their warnings."""
-    paths = [results / "write_report" / ASSETS / name for name in (FIT_LINES, RESULT_LINES)]
+    names = (FIT_LINES, NO_SCORE_LINES, RESULT_LINES)
+    paths = [results / "write_report" / ASSETS / name for name in names]
     texts = [path.read_text(encoding="utf-8") for path in paths if path.is_file()]
     return "".join(texts).splitlines()
 

@@ -131,8 +131,7 @@ class Study:
 
     def folds_of(self, name: str) -> tuple[int, ...]:
         """Return an experiment's `trained_folds`. A linear probe may have more than the others."""
-        is_cross_validated = self.config.cross_validates_probes and self.config.run_folds
-        if is_cross_validated and self.experiment(name).settings.is_linear_probe:
+        if self.config.cross_validates_probes and self.experiment(name).settings.is_linear_probe:
             return self.all_folds
         return self.config.trained_folds
 

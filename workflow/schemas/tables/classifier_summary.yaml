@@ -9,7 +9,7 @@ columns:
   - {name: fold, nullable: true, meaning: "the run's held-out fold; missing if runs are pooled"}
   - {name: seed, nullable: true, meaning: "seed of the run; missing if runs are pooled"}
   - {name: subject, dtype: string, unit: null, nullable: false, meaning: "classifier, diameter (baseline that only uses the readers' mean diameter), or the difference of the two"}
-  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "auroc; sensitivity; specificity; ppv and npv (predictive values); balanced_accuracy; accuracy; weighted_kappa (quadratic, for ordered grades); average_precision; brier; calibration_in_the_large (mean probability minus prevalence); calibration_error (root mean square of the gaps between probability and observed fraction over 5 bins, without what chance adds; it has no interval)"}
+  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "auroc; sensitivity; specificity; ppv and npv (predictive values); balanced_accuracy; accuracy; weighted_kappa (quadratic, for ordered grades); average_precision; brier; calibration_in_the_large (mean probability minus prevalence); calibration_error (root mean square of the gaps between probability and observed fraction over 5 bins, without what chance adds)"}
   - {name: value, dtype: number, unit: null, nullable: true, meaning: "value of the measure"}
   - {name: low, meaning: "2.5th percentile over bootstrap resamples of patients; missing for a single run"}
   - {name: high, meaning: "97.5th percentile; missing for a single run"}

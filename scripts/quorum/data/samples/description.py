@@ -14,7 +14,6 @@ from quorum.core.files import write_text
 from quorum.core.settings import Settings
 from quorum.data.samples.fields import SampleField
 from quorum.data.samples.source import DATASETS, SourceConfig
-from quorum.folders.shortcut_baseline import ShortcutBaseline
 from quorum.images.legend import Legend
 
 
@@ -35,8 +34,6 @@ class DataSetDescription(Settings):
     """The data set's own fields."""
     role_warnings: tuple[str, ...] = ()
     """The signs that some of the user's files have the wrong role."""
-    shortcuts: ShortcutBaseline | None = None
-    """How well the user's labels can be predicted without anatomy."""
 
 
 def describe_data_set(
@@ -55,7 +52,6 @@ def describe_data_set(
         legend=replace(source.legend(), common_size_px=common_size_px),
         fields=source.sample_fields(),
         role_warnings=source.role_warnings(),
-        shortcuts=source.shortcuts(),
     )
 
 

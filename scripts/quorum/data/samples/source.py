@@ -5,7 +5,7 @@ registers a subclass of `SourceConfig` that has a `citation` and implements `lis
 `read_sample`. `quorum.data.datasets.skin` is a short example.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
 
@@ -266,8 +266,8 @@ class SourceConfig(Settings):
         """Return the signs that some of the user's files have the wrong role, without paths."""
         return ()
 
-    def shortcuts(self) -> ShortcutBaseline | None:
-        """Return how well the user's labels can be predicted without anatomy, if that is known."""
+    def shortcuts(self, listed: "Sequence[ListedSample]") -> ShortcutBaseline | None:
+        """Return how well some samples' labels can be predicted without anatomy, if known."""
         return None
 
     def legend(self) -> Legend:

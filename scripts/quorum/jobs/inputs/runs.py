@@ -25,7 +25,7 @@ class RunInputs:
 
     Attributes:
         experiments: All that are trained.
-        scored: Those that are scored: all, or none if no fold is held out.
+        scored: Those that hold out a fold.
         segmentations: Those of `scored` that predict masks.
         linear_probes: Those of `experiments` that are fitted to frozen features.
     """
@@ -37,7 +37,9 @@ class RunInputs:
         self._seeds_of = functools.cache(study.config.seeds_of)
         self._sha256_file = functools.cache(sha256_file)
         self.experiments = study.config.experiment_names()
-        self.scored = self.experiments if study.config.run_folds else []
+        self.scored = [
+            name for name in self.experiments if study.folds_of(name)[0] in study.all_folds
+        ]
         self.linear_probes = [
             name for name in self.experiments if self.settings_of(name).is_linear_probe
         ]

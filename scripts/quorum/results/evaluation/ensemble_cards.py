@@ -8,7 +8,7 @@ import pandas as pd
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table
-from quorum.data.samples.description import read_description
+from quorum.core.yaml_files import load_yaml
 from quorum.folders.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
 from quorum.learning.tasks.classification import ClassificationConfig
@@ -94,9 +94,11 @@ def _scores(rows: pd.DataFrame, subject_column: str) -> list[HeldOutScore]:
 def _shortcuts(ensemble: Ensemble) -> ShortcutBaseline | None:
     task = ensemble.run.settings.task
     results = ensemble.results_folder
-    if results and isinstance(task, ClassificationConfig) and task.label == "class":
-        return read_description(results / "list_samples" / "description.json").shortcuts
-    return None
+    if not (results and isinstance(task, ClassificationConfig) and task.label == "class"):
+        return None
+    path = results / "check_samples" / "shortcuts.json"
+    content = load_yaml(path) if path.is_file() else None
+    return ShortcutBaseline.parse(content, origin=str(path)) if content else None
 
 
 def _ranking_verdict(ensemble: Ensemble) -> str:

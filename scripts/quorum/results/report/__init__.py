@@ -25,6 +25,8 @@ RESULT_LINES = "results.txt"
 """The file in `ASSETS` with the main results as plain lines, with which a run ends."""
 FIT_LINES = "training_fit.txt"
 """The file in `ASSETS` with the lines before these, on the fit to the training cases."""
+NO_SCORE_LINES = "no_score.txt"
+"""The file in `ASSETS` with the lines between the two, on a model that held out no fold."""
 
 SECTIONS: "Registry[Section]" = Registry("section", "quorum.results", "report.sections")
 SUMMARIES: "Registry[Summary]" = Registry("summary", "quorum.results", "report.summaries")

@@ -34,7 +34,7 @@ def write_cards(
         study: The study's settings.
         tables: As for write_report.
         shards: The samples.
-        records: The record.json of every run.
+        records: The record.json of every scored run.
         datasets: config/datasets.yaml.
         out_files: The files to write, named as in `report.CARD_FILES`. checklists.csv is the
             table `checklists`, with one row per item and a link into the report.

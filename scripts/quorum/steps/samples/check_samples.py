@@ -18,9 +18,11 @@ from quorum.data.samples import checks
 from quorum.data.samples.alignment import judge_alignment
 from quorum.data.samples.checks import Check, MaskSizes
 from quorum.data.samples.description import DataSetDescription, read_description
+from quorum.data.samples.listing import samples_in
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.splits.split import fold_name, never_trained_parts
+from quorum.data.splits.split import TEST_PART, fold_name, never_trained_parts
 from quorum.folders.duplicates import PerceptualHash
+from quorum.folders.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
@@ -46,6 +48,7 @@ def check_samples(
     out_dropped: Path,
     out_grid: Path,
     out_fingerprint: Path | None = None,
+    out_shortcuts: Path | None = None,
 ) -> None:
     """Check the samples of all shards, and join the shards' tables.
 
@@ -71,6 +74,7 @@ def check_samples(
         out_dropped: Table `dropped_samples` to write, for the list and all shards.
         out_grid: Table `grid` to write: the samples' spacing, size and range of intensities.
         out_fingerprint: YAML to write: what the planner knows of the samples that runs train on.
+        out_shortcuts: JSON to write: the shortcut baseline outside the test set, or null.
 
     Raises:
         InputError: If a shard or a table can't be read, or every case was excluded.
@@ -99,8 +103,11 @@ def check_samples(
             results.append(checks.check_duplicates(shard_checks.image_hashes, parts.to_dict()))
     described = read_description(description)
     results += map(checks.role_warning, described.role_warnings)
-    if described.shortcuts:
-        results += checks.shortcut_checks(described.shortcuts)
+    shortcuts = described.source.shortcuts(samples_in(_without_test_set(listed_table, split_table)))
+    if shortcuts:
+        results += checks.shortcut_checks(shortcuts)
+        if shortcuts.warning:
+            LOG.warning("warning: %s; %s", shortcuts.warning, SHORTCUT_ADVICE)
     are_nodules = bool(shard_checks.volume_rows)
     if are_nodules:
         results += checks.check_volumes(volumes)
@@ -115,6 +122,8 @@ def check_samples(
     write_table(_by_sample_id(all_dropped), out_dropped, "dropped_samples")
     if out_fingerprint:
         _write_fingerprint(all_samples, sample_table, structure_table, split_table, out_fingerprint)
+    if out_shortcuts:
+        write_text(out_shortcuts, shortcuts.model_dump_json(indent=1) if shortcuts else "null")
     _log_results(results, len(all_samples))
 
 
@@ -246,6 +255,13 @@ def _window(samples: pd.DataFrame, structures: pd.DataFrame) -> tuple[float, flo
     groups = [samples, *(rows for _, rows in measured.groupby("structure"))]
     lows, highs = np.transpose([np.median(rows["window"].tolist(), axis=0) for rows in groups])
     return float(lows.min()), float(highs.max())
+
+
+def _without_test_set(listed: pd.DataFrame, splits: pd.DataFrame | None) -> pd.DataFrame:
+    if splits is None:
+        return listed
+    locked = splits.loc[splits["part"] == TEST_PART, "patient_id"]
+    return listed[~listed["patient_id"].isin(locked)]
 
 
 def _by_sample_id(table: pd.DataFrame) -> pd.DataFrame:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -157,9 +157,17 @@ class FolderSource(FolderSettings, CaseSource):
         warnings += [fact.value for fact in label_warnings(description)]
         return tuple(map(without_example, warnings))
 
-    def shortcuts(self) -> ShortcutBaseline | None:
+    def shortcuts(self, listed: Sequence[ListedSample]) -> ShortcutBaseline | None:
         """Return how well the labels can be predicted from the files' size, site and the like."""
-        return self._description.shortcuts
+        from quorum.folders.cases import Case
+        from quorum.folders.shortcuts import find_shortcuts
+
+        cases = [sample.recipe_as(Case) for sample in listed]
+        duplicates: dict[int, list[str]] = {}
+        for sample, case in zip(listed, cases, strict=True):
+            if sample.duplicate_group is not None:
+                duplicates.setdefault(sample.duplicate_group, []).append(case.name)
+        return find_shortcuts(cases, duplicates.values())
 
     def legend(self) -> Legend:
         """Return the folder's channels, structures and readers."""

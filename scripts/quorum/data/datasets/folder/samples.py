@@ -14,6 +14,7 @@ from quorum.data.samples.sample import ListedSample, Sample
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
 from quorum.folders.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
+from quorum.folders.shortcuts import with_acquisition
 from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
@@ -42,6 +43,7 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         description.legend.findings,
         key=lambda name: sum(case.labels[name] == 1 for case in description.cases),
     )
+    cases = [with_acquisition(case, description.surveys[case.name]) for case in description.cases]
     return [
         replace(
             to_listed(case),
@@ -50,7 +52,7 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
             is_private=description.is_private,
             is_sparse=case.name in description.sparse_cases,
         )
-        for case in (*description.cases, *description.excluded)
+        for case in (*cases, *description.excluded)
     ]
 
 

@@ -24,7 +24,6 @@ from quorum.folders.names import plain_name, published_part
 from quorum.folders.outlines import file_of
 from quorum.folders.settings import FolderSettings, UnclearRolesError, read_settings
 from quorum.folders.spreadsheets import find_spreadsheets
-from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.images.volume_files import detached_data_files
 
 # ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
@@ -32,9 +31,6 @@ _BYTES_PER_SHARD = 2e9
 _BYTES_PER_OPENED_FILE = 2e5
 # ASSUME: a fold is only worth holding out if its score gets an interval (choice).
 _MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * SplitConfig().num_folds
-# ASSUME: from this budget on, fine-tuning trains all of DINOv2's blocks (choice; its gain over the
-# linear probe wasn't measured).
-_FINE_TUNING_BUDGET = 20
 _COUNTS_FOLDER = Path(".snakemake", "patient_counts")
 
 _Result = TypeVar("_Result")
@@ -70,13 +66,11 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     if _has_too_few_to_score(query, table, is_split_given=bool(splits) or _has_folds(table)):
         settings["run_folds"] = []
     if "classes" in settings["experiments"]:
-        has_few_patients = "run_folds" in settings
-        settings["cross_validates_probes"] = (
-            not has_few_patients or _cached(_count_patients, query, frozenset()) >= MIN_PATIENTS
+        holds_out_a_fold = "run_folds" not in settings
+        # Patients with sparse masks are in no fold.
+        settings["cross_validates_probes"] = holds_out_a_fold or (
+            not _may_be_sparse(query) and _cached(_count_classified, query) >= MIN_PATIENTS
         )
-        # For volumes, there is no pretrained network to fine-tune.
-        are_2d = any(row.path.lower().endswith(RASTER_SUFFIXES) for row in table.with_role("image"))
-        settings["train_model"] = {"fine_tuning_budget": _FINE_TUNING_BUDGET if are_2d else None}
     return merge(settings, load_yaml(CONFIG / "folder.yaml"))
 
 
@@ -131,9 +125,7 @@ def _has_too_few_to_score(
     is_split_given: bool,
 ) -> bool:
     """Return whether there are too few patients to hold out a fold, besides the `known` ones."""
-    settings = query.settings
-    ignored = settings.ignore or read_declaration(query.root).ignored
-    if ignored or settings.empty_slices == "not_drawn":
+    if _may_be_sparse(query):
         num_needed = 1 if is_split_given else _MIN_PATIENTS_TO_HOLD_OUT
         return _cached(_count_patients_without_sparse, query, known) < num_needed
     if is_split_given:
@@ -141,6 +133,11 @@ def _has_too_few_to_score(
     if table.has_dicom:
         return _cached(_count_patients, query, known) < _MIN_PATIENTS_TO_HOLD_OUT
     return _count_patients(query, known) < _MIN_PATIENTS_TO_HOLD_OUT
+
+
+def _may_be_sparse(query: FolderQuery) -> bool:
+    ignored = query.settings.ignore or read_declaration(query.root).ignored
+    return bool(ignored) or query.settings.empty_slices == "not_drawn"
 
 
 def _cached(compute: Callable[..., _Result], query: FolderQuery, *sets: frozenset[str]) -> _Result:
@@ -174,6 +171,13 @@ def _count_patients(query: FolderQuery, known: frozenset[str]) -> int:
     training = [row for row in labelled if published_part(row.part) != "test"]
     patients = (row.patient for row in training or labelled)
     return _count_new(patients, known, is_private=table.has_dicom)
+
+
+def _count_classified(query: FolderQuery) -> int:
+    """Return how many patients outside the folder's test set have a class or findings."""
+    table = _list_files(query)
+    labelled = [row for row in table.with_role("image") if row.category or table.findings]
+    return len({row.patient for row in labelled if published_part(row.part) != "test"})
 
 
 def _count_new(patients: Iterable[str], known: frozenset[str], *, is_private: bool) -> int:

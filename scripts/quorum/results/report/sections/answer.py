@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from quorum.core import advice
 from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.data_kinds import label_of
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.pages import charts
 from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, python_value
@@ -155,9 +156,12 @@ class MainResults(Section):
             f"check in the report's pictures that the labels fit the {self.terms.samples}",
             f"train longer, with {longer if is_planned else 'a higher train_model.max_steps'}",
         ]
+        if Dinov2ProbeConfig.title in (self.inputs.architecture_of(result.experiment) or ""):
+            # A linear probe has no steps, so it can't train longer.
+            remedies[-1] = "if the finding is small, crop the images to its organ, or draw masks"
         if (result.num_patients or 0) < _FEW_PATIENTS:
             remedies.append(f"add {self.terms.patients}")
-            if len(study.run_folds) < study.split_patients.num_folds:
+            if 0 < len(study.run_folds) < study.split_patients.num_folds:
                 remedies.append("score on more of them, with all folds in run_folds")
         name = self.inputs.display_name(result.experiment)
         return f"{name} is {result.shortfall}. What to try: {'; '.join(remedies)}."

@@ -4,7 +4,7 @@ from quorum.core import advice
 from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
 from quorum.pages.formatting import format_count
-from quorum.results.report import RESULT_LINES, SECTIONS
+from quorum.results.report import NO_SCORE_LINES, SECTIONS
 from quorum.results.report.section import Content, File, Section
 
 
@@ -24,9 +24,10 @@ class NoScore(Section):
         splits = self.tables["splits"]
         num_patients = int((splits["part"] != TEST_PART).sum())
         num_folds = study.split_patients.num_folds
+        model = "segmenter" if "classifier_summary" in self.inputs.tables else "model"
         outcome = (
-            f"The model learned from every {self.terms.patient} ({num_patients}) outside any test "
-            "set, so it has no score."
+            f"The {model} learned from every {self.terms.patient} ({num_patients}) outside any "
+            "test set, so it has no score."
         )
         # The part `train` has those who can't be held out, and all if they are too few for folds.
         scorable = set(splits["patient_id"][~splits["part"].isin([TEST_PART, TRAINING_PART])])
@@ -49,6 +50,6 @@ class NoScore(Section):
         remedy = f"{lead}, add this to the same command:"
         flags = advice.flags(f"--config 'run_folds={list(range(num_folds))}'")
         return Content(
-            files=[File(RESULT_LINES, f"{remedy} {flags}\nresult: {outcome}\n")],
+            files=[File(NO_SCORE_LINES, f"{remedy} {flags}\nresult: {outcome}\n")],
             values={"outcome": outcome, "remedy": remedy, "flags": flags},
         )

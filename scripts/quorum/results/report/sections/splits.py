@@ -24,12 +24,13 @@ class Splits(Section):
         tables = [self.table("splits", counts)]
         if "table_one" in self.tables:
             tables.append(self.table("table-1", self.tables["table_one"]))
+        has_classifier_scores = "classifier_summary" in self.inputs.tables
         return Content(
             title=f"Split by {self.terms.patient}",
             gist=f"{format_count(len(splits), self.terms.patient)} in {len(counts)} parts",
             tables=tables,
             values={
-                "is_scored": bool(self.inputs.study.run_folds),
+                "is_scored": bool(self.inputs.study.run_folds) or has_classifier_scores,
                 "has_test_set": TEST_PART in set(splits["part"]),
                 "is_test_set_open": self.inputs.study.judge_fifth_reader.opens_test_set,
             },
