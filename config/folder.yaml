@@ -16,7 +16,7 @@ split_patients:
 train_model:
   has_validation_fold: false
   budget: 1
-  # Fine-tuning hasn't beaten a classifier's linear probe in our trials. To try it, set this to 0.
+  # Fine-tuning hasn't reliably beaten a classifier's linear probe. To try it, set this to 0.
   fine_tuning_budget: null
 
 # Occlusion maps take a minute with a pretrained classifier. To get them too, extend this list.

@@ -3,6 +3,7 @@
 import numpy as np
 import pandas as pd
 import pytest
+from scipy.stats import binomtest
 from sklearn import metrics
 
 from quorum.core.bootstrap import Bootstrap, Estimate
@@ -114,6 +115,13 @@ def test_the_difference_is_paired_and_its_interval_needs_enough_patients(
     differences = summary[(summary["subject"] == "difference") & summary["fold"].isna()]
     assert (differences["value"] == 0).all(), "both predict the same"
     assert (differences["low"].notna() == has_interval).all()
+
+
+def test_a_perfect_sensitivity_on_ten_patients_is_not_certain():
+    scores = make_scores([0.1, 0.9] * 10, labels=[0, 1] * 10, diameter=[0.1, 0.9] * 10)
+    summary = summarize(scores, resamples=50, seed=0)
+    row = summary.query("measure == 'sensitivity' and subject == 'classifier'").iloc[0]
+    assert (row["low"], row["high"]) == pytest.approx(binomtest(10, 10).proportion_ci())
 
 
 def test_a_single_run_has_a_row_without_an_interval():

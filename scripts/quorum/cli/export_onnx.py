@@ -67,7 +67,9 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     for ensemble in group_runs(sorted(members, key=lambda member: member[0])):
         if len(ensemble.models) > 1 or _may_lack_role(ensemble.models[0]):
             folds = ", ".join(str(model.run.fold) for model in ensemble.models)
-            say(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
+            is_final = ensemble.run.fold == ensemble.run.num_folds
+            origin = "trained on all folds" if is_final else f"from the folds {folds}"
+            say(f"{export_ensemble(ensemble, out_folder)}: {origin}")
             if patterns := ensemble.run.legend.image_patterns:
                 say(f"  Check that its patterns name no patient: {', '.join(patterns)}")
     if not by_role and not members:

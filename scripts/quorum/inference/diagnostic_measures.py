@@ -15,7 +15,13 @@ import pandas as pd
 
 from quorum.agreement.reliability import kappa
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
+from quorum.core.bootstrap import (
+    SIGNIFICANCE_LEVEL,
+    Bootstrap,
+    Estimate,
+    split_repeats,
+    weighted_auc,
+)
 from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.tables import Row
 from quorum.folders.class_names import order_grades
@@ -305,8 +311,25 @@ def _class_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
         for measure in MEASURES:
             values = np.mean([run[subject][measure] for run in runs], axis=0)
             estimate = Estimate.from_resamples(values)
+            if subject == "classifier" and estimate.low == estimate.high:
+                estimate = _with_exact_interval(estimate, measure, scores)
             rows.append({"subject": subject, "measure": measure, **counts, **estimate.as_row()})
     return rows
+
+
+def _with_exact_interval(estimate: Estimate, measure: str, scores: pd.DataFrame) -> Estimate:
+    """Give a proportion of 0 or 1, which no resample changes, its Clopper-Pearson interval."""
+    denominators = {
+        "sensitivity": scores["is_true"],
+        "specificity": ~scores["is_true"],
+        "ppv": scores["is_called"],
+        "npv": ~scores["is_called"],
+    }
+    if measure not in denominators or estimate.value not in (0, 1):
+        return estimate
+    num_patients = scores.loc[denominators[measure], "patient_id"].nunique()
+    limit = (SIGNIFICANCE_LEVEL / 2) ** (1 / num_patients)
+    return Estimate(1.0, limit, 1.0) if estimate.value else Estimate(0.0, 0.0, 1 - limit)
 
 
 def _measure_subjects(scores: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, _Measures]:

@@ -158,7 +158,7 @@ class MainResults(Section):
         ]
         if Dinov2ProbeConfig.title in (self.inputs.architecture_of(result.experiment) or ""):
             # A linear probe has no steps, so it can't train longer.
-            remedies[-1] = "if the finding is small, crop the images to its organ, or draw masks"
+            remedies[-1] = "if the finding is small, crop the images to its organ, or segment it"
         if (result.num_patients or 0) < _FEW_PATIENTS:
             remedies.append(f"add {self.terms.patients}")
             if 0 < len(study.run_folds) < study.split_patients.num_folds:
