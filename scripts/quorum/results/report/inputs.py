@@ -22,6 +22,7 @@ from quorum.data.splits.split import TRAINING_PART
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.report.labels import Terms
@@ -197,6 +198,10 @@ class ReportInputs:
             return None
         names = runs.loc[runs["experiment"] == experiment, "architecture"].dropna()
         return str(names.iloc[0]) if len(names) else None
+
+    def is_linear_probe(self, experiment: str) -> bool:
+        """Return whether an experiment's runs are linear probes, which can't train longer."""
+        return Dinov2ProbeConfig.title in (self.architecture_of(experiment) or "")
 
     def display_name(self, experiment: str) -> str:
         """Return what a sentence calls an experiment, such as `the 2D U-Net`."""

@@ -128,10 +128,11 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
     patients = set(samples.patient_id) if samples else set()
     if "splits" in inputs.tables:
         patients |= set(inputs.tables["splits"]["patient_id"])
+    can_train_longer = not inputs.is_linear_probe(inputs.shown_experiment)
     return {
         "data_kind": inputs.data_kind,
         "data_label": label_of(inputs.data_kind),
-        "is_quick_run": inputs.study.train_model.has_laptop_budget,
+        "is_quick_run": inputs.study.train_model.has_laptop_budget and can_train_longer,
         "terms": inputs.terms,
         "subject": _subject(inputs),
         "counts": inputs.terms.count(inputs.data_kind, len(samples or ()), len(patients)),

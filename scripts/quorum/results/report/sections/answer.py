@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from quorum.core import advice
 from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.data_kinds import label_of
-from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.pages import charts
 from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, python_value
@@ -156,8 +155,7 @@ class MainResults(Section):
             f"check in the report's pictures that the labels fit the {self.terms.samples}",
             f"train longer, with {longer if is_planned else 'a higher train_model.max_steps'}",
         ]
-        if Dinov2ProbeConfig.title in (self.inputs.architecture_of(result.experiment) or ""):
-            # A linear probe has no steps, so it can't train longer.
+        if self.inputs.is_linear_probe(result.experiment):
             remedies[-1] = "if the finding is small, crop the images to its organ, or segment it"
         if (result.num_patients or 0) < _FEW_PATIENTS:
             remedies.append(f"add {self.terms.patients}")
