@@ -39,10 +39,8 @@ RECIPE = {
     "max_steps": 1000,
     "flip_axes": ["x"],
 }
-NO_CHANNEL_AUGMENTATION = {
-    "channel_dropout": {"probability": 0},
-    "channel_contrast": {"probability": 0},
-}
+NO_DROPOUT = {"channel_dropout": {"probability": 0}}
+NO_CONTRAST = {"channel_contrast": {"probability": 0}}
 # With these, z-scores fill about the same intensity window as Quorum's own scale.
 BODY_MEAN = 450
 BODY_STD = 150
@@ -61,7 +59,8 @@ def z_score(channel: np.ndarray) -> np.ndarray:
 
 TRIALS: dict[str, tuple[dict, Normalization]] = {
     "both augmentations": ({}, np.asarray),
-    "neither augmentation": (NO_CHANNEL_AUGMENTATION, np.asarray),
+    "neither augmentation": (NO_DROPOUT | NO_CONTRAST, np.asarray),
+    "only channel_contrast": (NO_DROPOUT, np.asarray),
     "both, with z-scores": ({}, z_score),
 }
 
