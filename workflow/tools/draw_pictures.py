@@ -89,10 +89,10 @@ class _Screenshot:
 
 _SCREENSHOTS = {
     "report": _Screenshot(_NODULES, "write_report/index.html", 860),
-    "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1130),
+    "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1490),
     "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 535),
     "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 560),
-    "predict": _Screenshot("predictions", height_px=760),
+    "predict": _Screenshot("predictions", height_px=810),
     "experiments": _Screenshot("results/write_report", "models.html", 490, "comparisons"),
     "papers": _Screenshot("results/reproduce_papers"),
     "compare": _Screenshot("agreement", height_px=935),
