@@ -45,6 +45,8 @@ _SEARCHING_TASKS = ("detection", "masses")
 """Their networks take whole lungs, of any size."""
 # Rounding changes an output by far less. A trace that has frozen a size or a branch, by far more.
 _MAX_RELATIVE_ERROR = 0.01
+# Closer to 0 or 1, rounding would change the log-odds noticeably.
+_MIN_PROBABILITY = 1e-4
 
 
 def export_screening_model(model: TrainedModel, folder: Path) -> Path:
@@ -187,8 +189,19 @@ class ScreeningGraph(nn.Module):
                 temperature = self.model.calibration_as(NoduleCalibration).temperature
                 return to_probability(logits, temperature)
             case _:
-                # The page blends the logits of overlapping windows.
+                # The page takes each output's sigmoid, and then blends overlapping windows.
+                if self.model.settings.activation == "softmax":
+                    return _softmax_log_odds(logits, len(self.model.run.structures))
                 return logits
+
+
+def _softmax_log_odds(logits: Tensor, num_structures: int) -> Tensor:
+    """Return values whose sigmoid is the softmax of logits (1, structure * head, z, y, x)."""
+    by_structure = logits.reshape(num_structures, -1)
+    background = torch.zeros_like(by_structure[:1])
+    probabilities = torch.cat([background, by_structure]).softmax(0)[1:]
+    probabilities = probabilities.clamp(_MIN_PROBABILITY, 1 - _MIN_PROBABILITY)
+    return torch.log(probabilities / (1 - probabilities)).reshape(logits.shape)
 
 
 def example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
