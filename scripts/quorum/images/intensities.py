@@ -15,12 +15,12 @@ from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel
 SCALING_PERCENTILES = (0.5, 99.5)
 FULL_SCALE = 1000
 # ASSUME: the darkest tenth of an image's range is background, such as air (choice).
-_BACKGROUND_SHARE = 0.1
+BACKGROUND_SHARE = 0.1
 # All channels share one window. So a physical unit's magnitude becomes that of soft tissue in HU.
 PHYSICAL_SCALE = 100
 # ASSUME: a channel loses its values if fewer than 32 levels are left of twice as many, or if a
 # tenth of its segmented voxels are clipped (choice).
-_MIN_LEVELS = 32
+MIN_GREY_LEVELS = 32
 _MAX_CLIPPED_SHARE = 0.1
 _NUM_COMPARED_VOXELS = 100_000
 
@@ -67,11 +67,11 @@ def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float
     box = tight_box(is_covered & ~np.isin(values, _border_values(values)), margin=0)
     inside = values[box][is_covered[box]]
     # In a drawing of a few flat shades, the border is one of them.
-    if _count_levels(inside) < _MIN_LEVELS:
+    if _count_levels(inside) < MIN_GREY_LEVELS:
         inside = values[is_covered]
     inside = _ascending(inside)
     low, high = (sorted_percentile(inside, percent) for percent in SCALING_PERCENTILES)
-    return low, inside[inside >= low + _BACKGROUND_SHARE * (high - low)]
+    return low, inside[inside >= low + BACKGROUND_SHARE * (high - low)]
 
 
 def sorted_percentile(ascending: Array, percent: float) -> float:
@@ -86,7 +86,7 @@ def loses_values(read: Array, stored: Array, is_segmented: BoolArray) -> bool:
     if stored.dtype.kind == "f" or read.dtype == np.uint8:
         return False
     num_levels = _count_levels(stored)
-    if num_levels < _MIN_LEVELS and 2 * num_levels < _count_levels(read):
+    if num_levels < MIN_GREY_LEVELS and 2 * num_levels < _count_levels(read):
         return True
     clipped = read[is_segmented & (stored == np.iinfo(stored.dtype).max)]
     return bool(clipped.size > _MAX_CLIPPED_SHARE * is_segmented.sum() and np.ptp(clipped) > 0)

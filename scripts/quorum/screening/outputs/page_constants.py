@@ -8,7 +8,7 @@ from pydantic.alias_generators import to_camel
 
 from quorum.chest import lungs as lung_masks
 from quorum.chest import mass_components, nodule_masks, ordinal, peaks, rating_scales
-from quorum.images import padding, resampling, sliding_windows
+from quorum.images import intensities, padding, resampling, sliding_windows
 from quorum.screening.candidates import aorta, masses
 from quorum.screening.caveats import TOO_MANY_CANDIDATES
 from quorum.screening.guidelines import ordering
@@ -26,6 +26,8 @@ def shared_constants() -> dict[str, object]:
         # Images
         "PADDING_BELOW_HU": padding.PADDING_BELOW_HU,
         "ROUNDING_TOLERANCE_HU": resampling.ROUNDING_HU,
+        "BACKGROUND_FRACTION": intensities.BACKGROUND_SHARE,
+        "MIN_GREY_LEVELS": intensities.MIN_GREY_LEVELS,
         # Lungs
         "AIR_BELOW_HU": lung_masks.AIR_HU,
         "SOFT_TISSUE_ABOVE_HU": lung_masks.SOFT_HU,

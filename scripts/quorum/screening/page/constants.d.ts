@@ -158,6 +158,10 @@ export const SPINE_RANGE: [number, number];
 export const PADDING_BELOW_HU: number;
 /** Added before rounding, so that halves round up on every machine. */
 export const ROUNDING_TOLERANCE_HU: number;
+/** In an image without a unit, this darkest part of the range is background, such as air. */
+export const BACKGROUND_FRACTION: number;
+/** With fewer distinct values inside its border, an image is scaled as a whole. */
+export const MIN_GREY_LEVELS: number;
 
 // Lungs
 

@@ -52,13 +52,14 @@ export async function readWholeSlices(slices, assets) {
  * @param {Assets} assets
  */
 export async function readNormalizedSlices(slices, assets) {
-  const values = new Float32Array(slices.length * product(slices[0].shape));
+  const shape = [slices.length, ...slices[0].shape];
+  const values = new Float32Array(product(shape));
   let offset = 0;
   for await (const { header, stored } of readStored(slices, assets)) {
     const { slope, intercept } = rescaleOf(header);
     for (const value of stored) values[offset++] = value * slope + intercept;
   }
-  return normalizeValues(values);
+  return normalizeValues(values, shape);
 }
 
 /**

@@ -1,5 +1,14 @@
 // Turn a file's values into those of a scan: whole HU, or a common scale for images without a unit.
-import { MODELS, OUTSIDE_HU, PADDING_BELOW_HU } from "./constants.js";
+/** @import { Zyx } from "./types.js" */
+import { crop, maskWhere, take } from "./arrays.js";
+import {
+  BACKGROUND_FRACTION,
+  MIN_GREY_LEVELS,
+  MODELS,
+  OUTSIDE_HU,
+  PADDING_BELOW_HU,
+} from "./constants.js";
+import { boundingBox } from "./masks.js";
 import { clamp } from "./numbers.js";
 
 const MAX_INT16 = 32767;
@@ -19,25 +28,79 @@ export function writeWholeHu(stored, { slope, intercept }, target) {
 }
 
 /**
- * Scale values without a unit, such as MR, to integers, as quorum.data.datasets.folder does: the lower
- * of the model's `scalingPercentiles` becomes 0, and the upper one `fullScale`.
+ * Scale values without a unit, such as MR, to integers, as quorum.images.intensities does. The lower
+ * of the model's `scalingPercentiles` becomes 0, and the upper one, of the body, `fullScale`.
  * @param {Float32Array} values
+ * @param {Zyx} shape
  */
-export function normalizeValues(values) {
+export function normalizeValues(values, shape) {
   if (!MODELS.wholeImage) throw new Error("this page reads only CT");
   const { scalingPercentiles, fullScale } = MODELS.wholeImage;
-  const sorted = values.filter(Number.isFinite).sort();
-  const last = sorted.length - 1;
-  const hasContrast = sorted[last] > sorted[0];
-  if (!hasContrast) throw new Error("all of its values are equal");
+  const all = sortedFinite(values);
+  if (countLevels(all) < 2) throw new Error("all of its values are equal");
+  const filled = values.map((value) => (Number.isFinite(value) ? value : all[0]));
 
-  const ranks = scalingPercentiles.map((percent) => Math.round((percent / 100) * last));
-  const [low, high] = ranks.map((rank) => sorted[rank]);
-  const span = Math.max(high - low, 1e-9);
-  const rescaled = values.map((value) => {
-    const finite = Number.isFinite(value) ? value : sorted[0];
-    const rounded = Math.round(((finite - low) * fullScale) / span);
+  let inside = sortedFinite(withoutBorder(values, shape, borderValues(filled, shape)));
+  // In a drawing of a few flat shades, the border is one of them.
+  if (countLevels(inside) < MIN_GREY_LEVELS) inside = all;
+  const [low, high] = scalingPercentiles.map((percent) => percentile(inside, percent));
+  const body = inside.filter((value) => value >= low + BACKGROUND_FRACTION * (high - low));
+  const span = Math.max(percentile(body, scalingPercentiles[1]) - low, 1e-9);
+
+  const rescaled = filled.map((value) => {
+    const rounded = Math.round(((value - low) * fullScale) / span);
     return clamp(rounded, -MAX_INT16 - 1, MAX_INT16);
   });
   return new Int16Array(rescaled);
+}
+
+/**
+ * Return the values that may fill a side of an image: those in at least half of its corners.
+ * @param {Float32Array} values
+ * @param {Zyx} shape
+ */
+function borderValues(values, shape) {
+  const ends = shape.map((side) => [0, side - 1]);
+  const corners = take(values, shape, ends);
+  return corners.filter((value) => {
+    const equal = corners.filter((other) => other === value);
+    return 2 * equal.length >= corners.length;
+  });
+}
+
+/**
+ * Return the values in the box around all voxels that are finite and differ from the border.
+ * @param {Float32Array} values
+ * @param {Zyx} shape
+ * @param {Float32Array} border From `borderValues`.
+ */
+function withoutBorder(values, shape, border) {
+  const isContent = maskWhere(values, (value) => Number.isFinite(value) && !border.includes(value));
+  const box = boundingBox(isContent, shape);
+  return box ? crop(values, shape, box) : values;
+}
+
+/** @param {Float32Array} values */
+function sortedFinite(values) {
+  return values.filter(Number.isFinite).sort();
+}
+
+/**
+ * Return the number of distinct values.
+ * @param {Float32Array} sorted
+ */
+function countLevels(sorted) {
+  return sorted.reduce((count, value, i) => count + Number(value !== sorted[i - 1]), 0);
+}
+
+/**
+ * Return a percentile, interpolated linearly as in NumPy.
+ * @param {Float32Array} sorted
+ * @param {number} percent
+ */
+function percentile(sorted, percent) {
+  const rank = (percent / 100) * (sorted.length - 1);
+  const below = sorted[Math.floor(rank)];
+  const above = sorted[Math.ceil(rank)];
+  return below + (rank % 1) * (above - below);
 }

@@ -137,7 +137,8 @@ function readValues({ shape, bytes, type, isLittleEndian, slope, intercept }, is
   if (bytes.length < numBytes) throw new Error("the file is incomplete");
   const stored = readNumbers(bytes.subarray(0, numBytes), type, isLittleEndian);
   if (!isHu && type !== Uint8Array) {
-    return normalizeValues(Float32Array.from(stored).map((value) => value * slope + intercept));
+    const values = Float32Array.from(stored).map((value) => value * slope + intercept);
+    return normalizeValues(values, shape);
   }
   const hu = new Int16Array(stored.length);
   writeWholeHu(stored, { slope, intercept }, hu);
