@@ -2,14 +2,15 @@
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import NamedTuple, Self, TypeAlias
 
 from quorum.folders.label_files import looks_like_mask
 from quorum.folders.name_patterns import literal
 from quorum.folders.names import PART_NAME
+from quorum.folders.patterns import PatternEntry
 
 _PART = "{part}"
 _VARYING = "{folder}"
@@ -24,6 +25,9 @@ class TreeFile(NamedTuple):
     """The only folder that tells it from others, apart from a part of the split; or empty."""
     stem: str
     extension: str
+
+
+FileGroups: TypeAlias = Mapping[str, list[TreeFile]]
 
 
 @dataclass(frozen=True)
@@ -69,9 +73,34 @@ class FileTree:
         folders = [folder if level == _VARYING else level for level in self.levels]
         return "/".join([*folders, stem + extension])
 
+    def mask_patterns(
+        self, folder: str, stems: Sequence[str], files: Sequence[TreeFile]
+    ) -> list[PatternEntry]:
+        """Return a `pattern` for each of `mask_stem_patterns`; x_mask_1 is merged into x_mask."""
+        first, *others = (self.pattern(folder, stem, files) for stem in stems)
+        merged: list[PatternEntry] = [{"pattern": pattern, "merge": True} for pattern in others]
+        return [first, *merged]
+
+    def group_by(self, key: Callable[[TreeFile], str]) -> FileGroups:
+        """Return all files in groups of the same key."""
+        groups = defaultdict(list)
+        for file in self.files:
+            groups[key(file)].append(file)
+        return groups
+
     def are_masks(self, files: Sequence[TreeFile]) -> bool:
-        """Return `are_masks` of some of its files."""
+        """Return whether similar files are masks, by the pixel values of one, which it reads."""
         return are_masks(self.root, [file.path for file in files])
+
+
+def files_in(groups: FileGroups, names: Iterable[str]) -> list[TreeFile]:
+    """Return the files of some groups."""
+    return [file for name in names for file in groups[name]]
+
+
+def stems_of(files: Iterable[TreeFile]) -> set[str]:
+    """Return the files' distinct names, without extensions."""
+    return {file.stem for file in files}
 
 
 def are_masks(root: Path, paths: Sequence[str]) -> bool:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from quorum.folders.names import SEPARATORS, is_mask_name
 
-LAST_WORD = re.compile(rf"(?P<start>.+)(?P<ending>[{SEPARATORS}][^{SEPARATORS}]+)")
+LAST_WORD = re.compile(rf"(?P<start>.+)(?P<suffix>[{SEPARATORS}][^{SEPARATORS}]+)")
 """Splits `case_1_mask` into `case_1` and `_mask`."""
 
 
@@ -43,38 +43,38 @@ def split_affixes(names: Collection[str]) -> tuple[str, str]:
     return _common_affixes(names, unbroken=r"[^\W_]*")
 
 
-def added_ending(stem: str, stems: Collection[str]) -> str:
+def added_suffix(stem: str, stems: Collection[str]) -> str:
     """Return what a stem adds to one of some others, if anything.
 
-    That is the shortest ending, unless a longer one starts with a word for masks. So `x_mask_1`
+    That is the shortest suffix, unless a longer one starts with a word for masks. So `x_mask_1`
     adds `_mask_1` to `x`, even if there is an `x_mask`.
     """
-    ending = ""
+    suffix = ""
     start = stem
     while words := LAST_WORD.fullmatch(start):
         start = words["start"]
-        if start in stems and (not ending or is_mask_name(words["ending"])):
-            ending = stem.removeprefix(start)
-    return ending
+        if start in stems and (not suffix or is_mask_name(words["suffix"])):
+            suffix = stem.removeprefix(start)
+    return suffix
 
 
-def mask_stem_patterns(endings: Collection[str]) -> list[str]:
-    """Return the pattern of the masks' stems, given their `added_ending`; none if it is unclear.
+def mask_stem_patterns(suffixes: Collection[str]) -> list[str]:
+    """Return the pattern of the masks' stems, given their `added_suffix`; none if it is unclear.
 
     A second pattern is that of further files of the same mask, such as `x_mask_1`.
     """
-    shortest = min(endings, key=len, default="")
-    if len(endings) == 1:
+    shortest = min(suffixes, key=len, default="")
+    if len(suffixes) == 1:
         return ["{case}" + literal(shortest)]
     if not shortest:
         return []
-    others = [ending for ending in endings if ending != shortest]
-    if all(re.fullmatch(rf"{re.escape(shortest)}_\d+", ending) for ending in others):
+    others = [suffix for suffix in suffixes if suffix != shortest]
+    if all(re.fullmatch(rf"{re.escape(shortest)}_\d+", suffix) for suffix in others):
         return ["{case}" + shortest, "{case}" + shortest + "_*"]
     # _mask_old is no other reader than _mask, but _reader10 is another than _reader1.
-    if any(ending.startswith(shortest) for ending in others) and not shortest[-1].isdigit():
+    if any(suffix.startswith(shortest) for suffix in others) and not shortest[-1].isdigit():
         return []
-    return ["{case}" + with_wildcard("reader", endings, lists_values=True)]
+    return ["{case}" + with_wildcard("reader", suffixes, lists_values=True)]
 
 
 def pair_stems(image_stems: set[str], mask_stems: set[str]) -> StemPatterns | None:
@@ -82,17 +82,17 @@ def pair_stems(image_stems: set[str], mask_stems: set[str]) -> StemPatterns | No
     if len(image_stems) == len(mask_stems) == 1 and image_stems != mask_stems:
         return StemPatterns(literal(min(image_stems)), [literal(min(mask_stems))])
 
-    endings: Counter[str] = Counter()
+    suffixes: Counter[str] = Counter()
     for stem in sorted(mask_stems):
         if stem in image_stems:
-            endings[""] += 1
-        elif ending := added_ending(stem, image_stems):
-            endings[ending] += 1
-    if endings.total() < len(mask_stems) / 2:
+            suffixes[""] += 1
+        elif suffix := added_suffix(stem, image_stems):
+            suffixes[suffix] += 1
+    if suffixes.total() < len(mask_stems) / 2:
         return _pair_by_middles(image_stems, mask_stems)
-    # Next to equal stems, a rare ending is that of a mask whose image is missing.
-    are_mostly_equal = endings[""] > endings.total() / 2
-    masks = ["{case}"] if are_mostly_equal else mask_stem_patterns(endings)
+    # Next to equal stems, a rare suffix is that of a mask whose image is missing.
+    are_mostly_equal = suffixes[""] > suffixes.total() / 2
+    masks = ["{case}"] if are_mostly_equal else mask_stem_patterns(suffixes)
     return StemPatterns("{case}", masks) if masks else None
 
 
