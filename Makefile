@@ -47,24 +47,24 @@ env: $(VENV)/.installed  ## create .venv and install the pinned packages; TORCH=
 run: env  ## run the pipeline and print the report's path; DATA=folder for your own images
 	@$(QUORUM) train $(OWN) $(ARGS)
 
-test: test-env  ## run the quick tests, with a whole tiny study
+test: test-env  ## run the quick tests, with one end-to-end run on a few simulated scans
 	$(PYTEST) -m "not (slow or integration or release)" --no-integration-files \
 	  $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
 
-test-integration: test-env  ## run the rest of test-full: whole runs, servers, browsers and real data
+test-integration: test-env  ## run the slow tests: end-to-end runs, servers, browsers and real data
 	$(PYTEST) -m "(slow or integration) and not (side_topic or release)" $(WORKERS) $(ARGS)
 
 test-full: test-env  ## run all tests that CI runs: those of test and of test-integration
 	$(PYTEST) -m "not (side_topic or release)" $(WORKERS) $(ARGS)
 
-test-side-topics: test-env  ## run the integration tests of the CT reader, its page and the extensions that CI leaves out
+test-side-topics: test-env  ## run the slow tests of `quorum read`, its browser version and the extensions, which CI leaves out
 	$(PYTEST) -m "side_topic and not release" $(WORKERS) $(ARGS)
 
 test-data: test-env  ## download public files for the tests on real data (1.5 GB)
 	PYTHONPATH=scripts:tests/helpers $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 # With CI set, a test whose requirement is missing fails instead of being skipped.
-release-check: test-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all environments, run the tests that CI leaves out, and the rehearsal
+release-check: test-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all environments, run the tests that CI leaves out, and then `make rehearsal`
 	CI=true $(PYTEST) -m "side_topic or release" $(WORKERS) --timeout 3600 --durations 25
 	@$(REHEARSE)
 
@@ -95,7 +95,7 @@ plan: env  ## show the jobs, memory, downloads and disk space of a run
 status: env  ## show progress, failures and time left of a run
 	@$(QUORUM) status $(ARGS)
 
-lint: lint-types lint-workflow lint-js  ## check style, types and layers: ruff, mypy, import-linter, snakefmt, snakemake --lint
+lint: lint-types lint-workflow lint-js  ## check style, types and imports: ruff, mypy, import-linter, snakefmt, snakemake --lint
 
 # This takes a second, so the slow linters wait for it.
 lint-style: test-env
@@ -113,7 +113,7 @@ lint-workflow: lint-style
 lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats it
 	$(BIN)/python tests/lint_js.py $(ARGS)
 
-viewer: env  ## download the viewers, if `make env` couldn't
+viewer: env  ## download the image viewers for HTML reports, if `make env` couldn't
 	@$(FETCH)
 
 docs: test-env  ## write the reference pages, and build the site in build/site
@@ -186,7 +186,7 @@ $(NNUNET)/.installed: envs/requirements-nnunet.txt $(PINS)
 	  --no-deps -r envs/requirements-nnunet.txt -c $(PINS)
 	@touch $@
 
-env-export: $(VENV)/.installed-export  ## install packages for exports
+env-export: $(VENV)/.installed-export  ## install the packages that `quorum export` needs
 
 env-extensions: $(VENV)/.installed-extensions  ## install the packages that only extensions need
 

@@ -2,27 +2,28 @@
 #
 #   1. filter     read_annotations, group_annotations, select_nodules
 #                 Keeps the 897 nodules that all four readers marked; it needs no image.
-#                 select_cohort in scripts/quorum/data/splits/criteria.py
+#                 Code: select_cohort() in scripts/quorum/data/splits/criteria.py
 #   2. download   download_images, check_images
-#                 The CT series that have a selected nodule, in batches (shards).
+#                 The CT series that have a selected nodule, in batches.
 #   3. samples    make_samples, check_samples
 #                 One job does three things, so that its CTs can be deleted at once:
 #                 - Consensus. It keeps each reader's mask as one bit of an array, and adds their
 #                   STAPLE consensus. From these bits, train_model computes its training target
 #                   (the setting `train_model.target`), and score_segmentations its reference mask
 #                   (the setting `consensus`).
-#                   consensus_mask in scripts/quorum/agreement/consensus.py
-#                   make_targets in scripts/quorum/learning/tasks/segmentation/targets.py
-#                 - 1 mm cubes. It resamples the image and the masks to a cube around each nodule.
-#                   cut_cube in scripts/quorum/data/samples/cubes.py
-#                 - Shards. It writes the cubes to HDF5 files.
+#                   Code: consensus_mask() in scripts/quorum/agreement/consensus.py
+#                   Code: make_targets() in scripts/quorum/learning/tasks/segmentation/targets.py
+#                 - Cubes. It crops the image and the masks around each nodule, with 1 mm voxels.
+#                   Code: cut_cube() in scripts/quorum/data/samples/cubes.py
+#                 - Shards. It writes each batch's cubes to one HDF5 file.
 #   4. train      split_patients, plan_experiment, train_model
 #   5. evaluate   predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
 #   6. report     write_report
 #
-# Each stage has its rules and scripts, as in workflow/rules/train.smk and scripts/train. The settings
-# are in config/studies/lidc.yaml. Other images, such as your own, go through the same rules from
-# make_samples on. This file has the targets; workflow/rules/common.smk defines their constants.
+# Each stage has its rules and scripts, as in workflow/rules/train.smk and scripts/train. By default,
+# they run on simulated scans; for the real ones, add `--configfile config/studies/lidc.yaml`. Other
+# images, such as your own, go through the same rules from make_samples on. This file has the targets;
+# workflow/rules/common.smk defines their constants.
 import copy
 import sys
 from pathlib import Path
@@ -75,9 +76,10 @@ onsuccess:
 
 
 rule all:
-    """Train, evaluate and report the study's experiments; or read its scans, or compare its masks."""
+    """Train, evaluate and report the study's experiments."""
     default_target: True
     input:
+        # A study that lists scans only finds their nodules; one that lists masks only compares them.
         branch(
             CONFIG.list_scans.has_scans,
             "<results>/write_worklist/page",
@@ -85,8 +87,10 @@ rule all:
                 CONFIG.list_masks.has_masks, "<results>/write_comparison", "<results>/write_report"
             ),
         ),
+        # Without a held-out fold there is no score, so the predicted masks are shown.
         branch(RUNS.previewed_models() and not CONFIG.run_folds, "<results>/preview_masks"),
         FINAL_MODELS,
+        # A study that builds on another one packages its final models as pretrained models.
         branch(STUDY.needed and FINAL_MODELS, "<results>/export_pretrained"),
 
 

@@ -543,7 +543,7 @@ def test_webgpu_gives_the_findings_of_read_scan(page, chest_file, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", REAL_SCANS)
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_a_real_scan_gives_what_read_scan_gives(page, real_data, tmp_path, name):
     """One scan arrives as a zip, and the other as a folder."""
     path = real_data / name

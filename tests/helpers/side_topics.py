@@ -24,9 +24,9 @@ _NAMES_IN_EXTENSIONS = [
 
 
 def is_side_topic(test: pytest.Item) -> bool:
-    """Return whether CI leaves a test out. It keeps all quick tests, and each `whole_case`."""
+    """Return whether CI leaves a test out. It keeps all quick tests, and each `keep_in_ci`."""
     marks = {mark.name for mark in test.iter_markers()}
-    if "whole_case" in marks or not marks & {"slow", "integration"}:
+    if "keep_in_ci" in marks or not marks & {"slow", "integration"}:
         return False
     if hasattr(test, "callspec") and test.callspec.params.get("name") in _NAMES_IN_EXTENSIONS:
         return True

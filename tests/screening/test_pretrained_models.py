@@ -153,7 +153,7 @@ def test_another_architecture_gets_the_segmenters_encoder_and_can_train_it(
     assert weight.grad.any()
 
 
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_a_real_scan_is_read_with_one_command_and_few_imports(real_data, tmp_path):
     """The final detector has learned from this scan: this shows that all parts work together."""
     image = real_data / "lidc-dicom" / "LIDC-IDRI-0001"

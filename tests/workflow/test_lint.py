@@ -17,8 +17,8 @@ def test_the_core_imports_no_extension():
     assert [path for path in files if any(name in path.read_text() for name in packages)] == []
 
 
-def test_ci_runs_a_whole_case_of_the_ct_reader_its_page_and_every_extension():
+def test_ci_keeps_a_test_of_the_ct_reader_its_page_and_every_extension():
     extensions = [readme.parent for readme in ROOT.glob("workflow/extensions/*/README.md")]
     for folder in [ROOT / "tests/screening", ROOT / "tests/browser", *extensions]:
         tests = "".join(path.read_text() for path in folder.rglob("test_*.py"))
-        assert "@pytest.mark.whole_case" in tests, folder
+        assert "@pytest.mark.keep_in_ci" in tests, folder

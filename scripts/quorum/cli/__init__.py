@@ -63,14 +63,14 @@ SUBCOMMANDS = {
         first_flag="--folder",
     ),
     "read": Subcommand(
-        "find, segment and rate the nodules in a chest CT",
+        "find and segment the nodules in a chest CT, and rate their malignancy",
         "quorum.cli.read_scan",
         "read_scan",
         extra="public",
         first_flag="--image",
     ),
     "cohort": Subcommand(
-        "read the CTs of many patients: tables, timelines and a worklist",
+        "find nodules in many patients' CTs, track them, and rank the patients",
         "quorum.cli.cohort",
         "read_cohort",
         extra="train",
@@ -163,7 +163,7 @@ SUBCOMMANDS = {
         "clean_dicom",
     ),
     "export benchmark": Subcommand(
-        "write the benchmark's nodules in nnU-Net's format",
+        "write the LIDC-IDRI benchmark's nodules in nnU-Net's format",
         "quorum.cli.export_benchmark",
         "export_benchmark",
         extra="train",
@@ -180,7 +180,7 @@ SUBCOMMANDS = {
         "score_detections",
     ),
     "fetch": Subcommand(
-        "download the viewers that reports and pages embed",
+        "download the JavaScript image viewers for HTML reports",
         "quorum.cli.fetch_viewer",
         "fetch_viewer",
     ),

@@ -83,7 +83,7 @@ def test_only_a_kernel_longer_than_its_input_falls_back_to_fp32(side, dtype):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["prob_unet", "unetr"])
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_an_experiment_with_an_unusual_network_trains_and_predicts(cohort, tmp_path, name):
     """One has a loss of its own, and the other is built for a single size of crop."""
     # Processors without instructions for bf16 emulate it, which takes a hundred times as long.

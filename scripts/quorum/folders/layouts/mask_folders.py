@@ -2,7 +2,7 @@
 
 Examples:
     images/x.png  masks/x.png
-    images/x.png  masks_ann/x.png  masks_bob/x.png
+    images/x.png  masks_alice/x.png  masks_bob/x.png
     ct/img_01.nii  liver/mask_01.nii
 """
 
@@ -33,7 +33,7 @@ def propose(tree: FileTree) -> FolderSettings | None:
     if stems is None:
         return None
 
-    # In masks_ann/x_bob.png, either name could be the reader's.
+    # In masks_alice/x_bob.png, either name could be the reader's.
     folders_name_readers = len(mask_folders) > 1
     stems_name_readers = "{reader" in stems.masks[0]
     if folders_name_readers and stems_name_readers:

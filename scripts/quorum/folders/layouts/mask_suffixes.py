@@ -2,7 +2,7 @@
 
 Examples:
     x.png  x_mask.png
-    x.png  x_ann.png  x_bob.png
+    x.png  x_alice.png  x_bob.png
     benign/x.png  benign/x_mask.png  malignant/y.png  malignant/y_mask.png
 """
 

@@ -1,8 +1,8 @@
 """Masks without images, which are enough to compare readers.
 
 Examples:
-    ann/case1.png  bob/case1.png
-    case1_ann.png  case1_bob.png
+    alice/case1.png  bob/case1.png
+    case1_alice.png  case1_bob.png
     case1/liver.nii  case1/spleen.nii
     case1.png  case2.png
 """
@@ -32,7 +32,7 @@ def propose(tree: FileTree) -> FolderSettings | None:
 
 
 def _folder_per_reader(tree: FileTree) -> str | None:
-    """Return the pattern of ann/case1.png and bob/case1.png."""
+    """Return the pattern of alice/case1.png and bob/case1.png."""
     stems = stems_of(tree.files)
     a_case_recurs = are_case_ids(stems) and len(stems) < len(tree.files)
     if a_case_recurs or are_readers(tree.by_folder):
@@ -41,7 +41,7 @@ def _folder_per_reader(tree: FileTree) -> str | None:
 
 
 def _several_masks_per_case(tree: FileTree) -> str | None:
-    """Return the pattern of case1_ann.png, case1/rater1.png or case1/liver.png."""
+    """Return the pattern of case1_alice.png, case1/rater1.png or case1/liver.png."""
     templates = list(group_by_template(tree))
     names = without_case(templates)
     if are_readers(names):
@@ -53,7 +53,7 @@ def _several_masks_per_case(tree: FileTree) -> str | None:
     # A name such as slice3 is neither a reader nor a structure.
     if any(_NUMBERED_NAME.fullmatch(name) and not are_readers([name]) for name in names):
         return None
-    # By convention, case1/liver.png names a structure, and case1_ann.png a reader.
+    # By convention, case1/liver.png names a structure, and case1_alice.png a reader.
     wildcard = "structure" if tree.has_folders else "reader"
     return tree.pattern("{case}", with_wildcard(wildcard, templates), tree.files)
 

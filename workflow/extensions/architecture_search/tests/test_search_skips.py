@@ -103,7 +103,7 @@ def test_evolution_finds_what_is_rewarded_and_keeps_to_the_candidates():
     assert trials[0].skips == set(candidates)
 
 
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_the_search_writes_an_experiment_that_can_be_planned(tmp_path):
     cohort = make_cohort(tmp_path)
     experiment = cohort.write_experiment("bixnas", network=NETWORK)

@@ -46,7 +46,7 @@ def test_one_site_equals_central_training_to_the_last_digit(cohort, tmp_path):
     assert one_site.calibration == central.calibration
 
 
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_each_site_trains_on_its_own_samples_for_its_share_of_the_steps(train_two_sites):
     # Also covers loading by worker processes, of which each site has its own.
     out = train_two_sites("run", hardware=Hardware(loading="workers"))

@@ -65,7 +65,7 @@ def gan(cohort, tmp_path_factory):
 
 
 @pytest.mark.slow
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_a_generated_nodule_has_the_diameter_that_was_asked_for(flow_tables):
     """The diameter is the first number of a description, both as `said` and as `measured`."""
     generated = flow_tables["generated_nodules"].query("subject == 'generated'")

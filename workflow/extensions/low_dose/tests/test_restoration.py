@@ -58,7 +58,7 @@ def test_the_share_given_back_counts_nodules():
     assert (row["suspicion"], row["suspicion_error"]) == (2.5, 0.5)
 
 
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_a_detector_of_the_same_fold_reads_each_version_of_a_scan(tmp_path):
     """The low dose is 70 HU too bright, and the network knows it."""
     network = {"name": "centre_map", "channels": [4, 4]}

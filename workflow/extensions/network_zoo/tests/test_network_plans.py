@@ -7,7 +7,7 @@ from quorum.core.yaml_files import load_yaml
 
 
 @pytest.mark.slow
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     study = study_file(project, "networks")
     flags = ("-n", "--configfile", study, "--config")

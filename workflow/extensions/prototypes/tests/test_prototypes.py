@@ -63,7 +63,7 @@ def test_a_prototypes_weight_has_the_sign_of_its_class_or_is_zero():
     assert weights[2] > 0.3
 
 
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_a_run_is_scored_like_any_classifier(runs, tmp_path):
     scores = runs.score(tmp_path / "tables")["classifier_scores"]
     assert scores["probability"].between(0, 1).all()

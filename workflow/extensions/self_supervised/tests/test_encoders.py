@@ -147,7 +147,7 @@ def assert_probed_on_pairs_of_similar_volume(probes: pd.DataFrame) -> None:
     assert probes["value"].isna().all(), "suspicion depends on size, so no pair has similar volumes"
 
 
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_an_encoder_is_probed_for_suspicion_and_a_rating_network_starts_from_it(tmp_path):
     cohort = make_sized_cohort(tmp_path)
     shared = {"crop_vox": CROP, "batch_size": 4, "has_validation_fold": False}

@@ -81,7 +81,7 @@ def score_test_set(runs, folder):
 
 
 @pytest.mark.slow
-@pytest.mark.whole_case
+@pytest.mark.keep_in_ci
 def test_features_are_learned_without_labels_and_probed_with_few(autoencoder, tmp_path):
     probes = autoencoder.score(tmp_path / "tables")["probe_summary"]
     # The fixture asks for 50 labels and for all: two of the three folds of 400 digits.
