@@ -41,7 +41,7 @@ class FileTree:
 
     @classmethod
     def of(cls, root: Path, paths: Sequence[str]) -> Self | None:
-        """Return the tree of some relative paths; None if several levels of folders vary."""
+        """Return the tree of relative paths; None if two levels vary, apart from the split's."""
         depths = Counter(path.count("/") for path in paths)
         usual_depth = max(depths, key=lambda depth: (depths[depth], depth))
         names_of = {path: path.split("/") for path in paths if path.count("/") == usual_depth}

@@ -2,11 +2,12 @@
 
 Each layout has a module, which starts with examples. Its function `propose` returns path patterns
 such as `images/{case}.png`, or None if the files aren't clearly in that layout. The first proposal
-that matches nearly all files is used. The guide own-images.md lists the same layouts. Anything else
-is left to the user; offers.py suggests patterns.
+that matches nearly all files is used. Any other layout is left to the user, for whom
+offers.py suggests patterns.
 """
 
 from collections.abc import Callable, Iterable
+from pathlib import Path
 from typing import TypeAlias
 
 from quorum.folders.declarations import read_dataset_json
@@ -21,7 +22,7 @@ from quorum.folders.layouts import (
 )
 from quorum.folders.settings import FolderSettings
 
-# ASSUME: a layout fits if it leaves at most one in ten image files unmatched (choice).
+# ASSUME: a layout fits if it leaves at most one file unmatched, or one per ten matched (choice).
 _MAX_UNMATCHED_SHARE = 0.1
 
 _Layout: TypeAlias = Callable[[FileTree], FolderSettings | None]
@@ -41,6 +42,7 @@ def list_masks_or_classes(query: FolderQuery) -> FileTable | None:
 
 
 def _first_that_fits(layouts: Iterable[_Layout], query: FolderQuery) -> FileTable | None:
+    """Return the files as the first layout reads them whose patterns match nearly all."""
     tree = FileTree.of(query.root, query.image_paths) if query.image_paths else None
     if tree is None:
         return None
@@ -51,7 +53,11 @@ def _first_that_fits(layouts: Iterable[_Layout], query: FolderQuery) -> FileTabl
         rows = match_patterns(query, patterns, strict=False)
         num_unmatched = len(query.image_paths) - len(rows)
         if num_unmatched <= max(1, _MAX_UNMATCHED_SHARE * len(rows)):
-            # Only the CT reader's page writes this key, and the layout of its exports is known.
-            is_page_export = "start_from" in read_dataset_json(query.root)
-            return FileTable(rows, "proposed patterns", patterns, is_guessed=not is_page_export)
+            is_guessed = not _is_page_export(query.root)
+            return FileTable(rows, "proposed patterns", patterns, is_guessed=is_guessed)
     return None
+
+
+def _is_page_export(root: Path) -> bool:
+    """Return whether Quorum's browser page wrote a folder, so that its layout is no guess."""
+    return "start_from" in read_dataset_json(root)

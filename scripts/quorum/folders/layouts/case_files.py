@@ -4,9 +4,10 @@ Files of different cases correspond if they have the same *template*, which is t
 `{case}` in place of the case's ID: `t1` for p1/t1.nii, and `{case}_t1` for p1_t1.nii.
 
 Examples:
-    p1/t1.nii  p1/t2.nii  p1/seg.nii
-    p1/ct.nii  p1/liver.nii  p1/spleen.nii
-    p1_t1.nii  p1_seg.nii
+    p1/t1.nii  p1/t2.nii  p1/seg.nii  p2/...
+    p1/ct.nii  p1/liver.nii  p1/spleen.nii  p2/...
+    p1_t1.nii  p1_seg.nii  p2_t1.nii  p2_seg.nii
+    ct.nii  liver.nii
 """
 
 from collections.abc import Iterable
@@ -49,10 +50,10 @@ def propose(tree: FileTree) -> FolderSettings | None:
 def group_by_template(tree: FileTree) -> FileGroups:
     """Return groups such as `{"{case}_t1": [p1_t1.nii, p2_t1.nii], "{case}_seg": [...]}`."""
     by_template = tree.group_by(_template)
-    is_one_pair = len(tree.files) == 2
-    no_template_recurs = len(by_template) == len(tree.files)
+    is_one_pair = len(tree.files) == 2  # ct_1.nii and seg_1.nii
+    no_template_recurs = len(by_template) == len(tree.files)  # ct.nii, liver.nii and left_lung.nii
     if not tree.has_folders and (is_one_pair or no_template_recurs):
-        # A single case, such as ct.nii and left_lung.nii, has no ID in its names.
+        # These are the files of a single case, so no part of their names is an ID.
         return {literal(file.stem): [file] for file in tree.files}
     return by_template
 
@@ -75,7 +76,10 @@ def _template(file: TreeFile) -> str:
 
 
 def _channel_templates(tree: FileTree, by_template: FileGroups, num_cases: int) -> list[str]:
-    """Return the templates that aren't masks; none if any of them may not be a channel."""
+    """Return the templates of the images, or an empty list if they aren't clearly channels.
+
+    It gives up at the first doubt, because each `are_masks` reads a file.
+    """
     channels: list[str] = []
     for template, files in by_template.items():
         if is_mask_name(template) or tree.are_masks(files):

@@ -33,7 +33,7 @@ def propose(tree: FileTree) -> FolderSettings | None:
     if stems is None:
         return None
 
-    # In masks_alice/x_bob.png, either name could be the reader's.
+    # With masks_a/x_left.png and masks_b/x_right.png, it is unclear which part names the reader.
     folders_name_readers = len(mask_folders) > 1
     stems_name_readers = "{reader" in stems.masks[0]
     if folders_name_readers and stems_name_readers:

@@ -70,7 +70,7 @@ def _may_include_masks(
         # y_mask.png without y.png is harmless: the masks' pattern matches it. y_seg.png is not.
         if is_mask_name(stem) and not stem.endswith(tuple(mask_suffixes)):
             return True
-    # A suffix such as _mask shows that x.png is an image. Beside x_bob.png, only its pixels can.
+    # Beside x_mask.png, x.png is an image. Beside x_bob.png, it may be a mask too, so it is read.
     if any(is_mask_name(suffix) for suffix in mask_suffixes):
         return False
     return tree.are_masks(images)

@@ -2,8 +2,8 @@
 
 Examples:
     alice/case1.png  bob/case1.png
-    case1_alice.png  case1_bob.png
-    case1/liver.nii  case1/spleen.nii
+    case1_alice.png  case1_bob.png  case2_alice.png  case2_bob.png
+    case1/liver.nii  case1/spleen.nii  case2/...
     case1.png  case2.png
 """
 
@@ -47,15 +47,20 @@ def _several_masks_per_case(tree: FileTree) -> str | None:
     if are_readers(names):
         return tree.pattern("{case}", with_wildcard("reader", templates), tree.files)
 
+    # Other names only stand for readers or structures if several cases have them.
     a_template_recurs = len(templates) < len(tree.files)
     if len(templates) == 1 or not a_template_recurs:
         return None
-    # A name such as slice3 is neither a reader nor a structure.
-    if any(_NUMBERED_NAME.fullmatch(name) and not are_readers([name]) for name in names):
+    if any(_is_numbered_part(name) for name in names):
         return None
     # By convention, case1/liver.png names a structure, and case1_alice.png a reader.
     wildcard = "structure" if tree.has_folders else "reader"
     return tree.pattern("{case}", with_wildcard(wildcard, templates), tree.files)
+
+
+def _is_numbered_part(name: str) -> bool:
+    """Return whether a name is like `slice3`, and unlike `rater3` or `liver`."""
+    return bool(_NUMBERED_NAME.fullmatch(name)) and not are_readers([name])
 
 
 def _one_mask_per_case(tree: FileTree) -> str | None:
