@@ -1,5 +1,6 @@
 # The environment of every rule, for `snakemake --sdm conda`: what requirements-read.txt and
-# requirements.txt name and all that they need, in the versions of constraints.txt (a test holds the three together).
+# requirements.txt name and all that they need, in the versions of constraints.txt (a test holds them together).
+# It also has requirements-extensions.txt: extensions train in the core's rules, and nothing can be added to it later.
 channels:
   - conda-forge
 dependencies:

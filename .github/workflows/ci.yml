@@ -26,8 +26,5 @@ jobs:
       - run: make lint
       - run: make docs
       # Without CI, tests that need real images are skipped instead of failing.
-      - run: env -u CI make coverage ARGS="--durations 50"
-      - uses: actions/upload-artifact@v4
-        with:
-          name: coverage-${{ matrix.python }}
-          path: build/coverage
+      - run: env -u CI make test
+      - run: env -u CI make test-integration ARGS="--durations 50"

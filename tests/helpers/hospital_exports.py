@@ -809,6 +809,25 @@ def signed_lossless_jpeg(folder):
     _write_recoded(folder, uid.JPEGLosslessSV1, RescaleIntercept=0)
 
 
+def _truncate_frame(path: Path) -> None:
+    """Compress a slice as lossless JPEG without its last samples, but with its end marker."""
+    recode(path, uid.JPEGLosslessSV1)
+    (frame,) = generate_frames(pydicom.dcmread(path).PixelData, number_of_frames=1)
+    edit(path, PixelData=encapsulate([frame[:-40] + b"\xff\xd9"]))
+
+
+@refused("truncated")
+def truncated_lossless_jpeg(folder):
+    _truncate_frame(write_slices(folder)[20])
+
+
+@read("one of its slices is damaged")
+def second_series_with_a_damaged_slice(folder):
+    write_slices(folder, 2)
+    # The choice between series looks at twelve slices of each, the second among them.
+    _truncate_frame(write_slices(folder, 1)[1])
+
+
 @read()
 def run_length_encoding(folder):
     _write_recoded(folder, uid.RLELossless)

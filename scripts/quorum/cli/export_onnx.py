@@ -55,6 +55,8 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
                 if reason:
                     if is_for_ct_reader(model):
                         LOG.warning("warning: quorum read can't use %s: it %s", path, reason)
+                    else:
+                        LOG.info("skipped %s for quorum page: it %s", path, reason)
                     continue
             role = metadata_class(model).role
             if role not in by_role:

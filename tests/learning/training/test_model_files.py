@@ -1,5 +1,6 @@
 """A model.pt from elsewhere is read, or refused in one line."""
 
+import dataclasses
 import math
 import os
 
@@ -8,6 +9,8 @@ import torch
 from model_factory import tiny_experiment, tiny_task
 
 from quorum.core.errors import InputError
+from quorum.images.legend import Channel, Legend
+from quorum.images.orientation import STANDARD_PLANES
 from quorum.learning.tasks.segmentation.calibration import (
     NoduleCalibration,
     OperatingPoint,
@@ -62,6 +65,19 @@ def load_for_reading(path) -> None:
     model = load_model(path)
     require_suitable(model)
     model.load_network()
+
+
+@pytest.mark.parametrize(
+    ("legend", "reason"),
+    [
+        (Legend(channels=(Channel("PET", "SUV"),)), "physical unit"),
+        (Legend(planes=(STANDARD_PLANES["sagittal"],)), "aren't axial"),
+    ],
+)
+def test_a_model_whose_images_the_page_would_misread_is_refused(model, legend, reason):
+    changed = dataclasses.replace(model, run=model.run.replace(legend=legend))
+    with pytest.raises(InputError, match=reason):
+        require_suitable(changed, is_whole=True)
 
 
 def test_a_model_is_read_as_it_was_saved(model, path):

@@ -15,6 +15,8 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.images.intensities import FULL_SCALE, SCALING_PERCENTILES
+from quorum.images.legend import RELATIVE
+from quorum.images.orientation import plane_name
 from quorum.images.sample_grid import SPACING_TOLERANCE
 from quorum.learning.networks.local_detector import LocalDetectorConfig
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
@@ -124,6 +126,10 @@ def why_unsuitable(model: TrainedModel, *, is_whole: bool = False) -> str | None
         return "uses clinical data"
     if settings.network.dimensions == 2:
         return "uses 2D images"
+    if any(channel.is_physical for channel in run.legend.channels):
+        return "uses a physical unit other than HU"
+    if any(plane_name(normal) != "axial" for normal, _, _ in run.legend.planes):
+        return "has learned from slices that aren't axial"
     if run.structures and not is_whole and settings.task.name not in _SEARCHING_TASKS:
         return "has learned other structures than nodules"
     return None
@@ -283,12 +289,13 @@ def _postprocessing_fields(model: TrainedModel) -> dict[str, object]:
 
 def _whole_image_fields(model: TrainedModel) -> dict[str, object]:
     calibration = model.calibration_as(WholeImageCalibration)
+    channels = model.run.legend.channels
     return {
         "spacing_tolerance": SPACING_TOLERANCE,
         "structures": model.run.structures,
         "thresholds": calibration.thresholds,
         "largest_component": calibration.largest_component,
-        "is_hu": model.run.image_unit == "HU",
+        "unit": channels[0].unit if channels else model.run.image_unit or RELATIVE,
         "window": model.settings.intensity_window,
         "scaling_percentiles": SCALING_PERCENTILES,
         "full_scale": FULL_SCALE,

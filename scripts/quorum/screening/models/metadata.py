@@ -125,8 +125,8 @@ class WholeImageMetadata(Metadata):
     """For each structure, the lowest probability of a voxel in its mask; None after a softmax."""
     largest_component: tuple[str, ...] = ()
     """The structures of which only the largest connected component is kept."""
-    is_hu: bool
-    """Whether it reads CT; otherwise MR or PET."""
+    unit: Literal["HU", "8-bit", "relative"]
+    """That of its training images; see `quorum.images.legend`."""
     window: tuple[float, float]
     """The range of values that it distinguishes."""
     scaling_percentiles: tuple[float, float]

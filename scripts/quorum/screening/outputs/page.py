@@ -253,7 +253,7 @@ def _display_windows(whole_image_model: WholeImageMetadata | None) -> list[_Disp
 
     black, white = whole_image_model.window
     training_window = _DisplayWindow("the network’s", black, white)
-    if whole_image_model.is_hu:
+    if whole_image_model.unit == "HU":
         return [*ct_windows, training_window]
     # Without a unit, 8-bit images keep their values, and all others were scaled to `full_scale`.
     # The upper end of the network's window tells which of the two it was trained on.

@@ -19,6 +19,7 @@ from quorum.screening.series import (
     files,
     opening,
     plausibility,
+    survey,
 )
 
 
@@ -37,6 +38,7 @@ def input_constants() -> dict[str, object]:
         "MAX_REPEAT_STEPS": acquisitions.MAX_REPEAT_STEPS,
         "MAX_STEP_CHANGE": acquisitions.MAX_STEP_CHANGE,
         "MAX_LISTED_SERIES": opening.MAX_LISTED_SERIES,
+        "DAMAGED_SLICE": survey.DAMAGED_SLICE,
         "SERIES_WORDS": {
             "projection": image_kinds.PROJECTION_WORDS,
             "projectionType": image_kinds.PROJECTION_TYPES,

@@ -50,8 +50,8 @@ export interface WholeImageModel extends Model {
   thresholds: number[] | null;
   /** The structures of which only the largest connected component is kept. */
   largestComponent: string[];
-  /** Whether it reads CT; otherwise MR or PET. */
-  isHu: boolean;
+  /** Of its training images. Only relative values, such as MR's, are scaled. */
+  unit: "HU" | "8-bit" | "relative";
   /** Spacings that differ by at most this fraction are the same. */
   spacingTolerance: number;
   /** In images without a unit, these two percentiles become 0 and `fullScale`. */
@@ -79,6 +79,8 @@ export const OUTSIDE_HU: number;
 export const MAX_VOLUME_VALUES: number;
 export const MAX_ARCHIVE_DEPTH: number;
 export const MAX_LISTED_SERIES: number;
+/** Why a series whose pixels can't be decoded isn't read. */
+export const DAMAGED_SLICE: string;
 /** Regular expressions for what headers call a series. */
 export const SERIES_WORDS: Record<
   | "projection"

@@ -5,7 +5,7 @@
 import { OUTSIDE_HU } from "./constants.js";
 import { askWorker, startWorker } from "./messages.js";
 import { product } from "./numbers.js";
-import { normalizeValues, writeWholeHu } from "./values.js";
+import { toNetworkScale, writeWholeHu } from "./values.js";
 import { NUMBER_TYPES, readNumbers } from "./volume_files.js";
 
 /** So many slices are decoded at a time, which bounds the decoder's memory. */
@@ -59,7 +59,7 @@ export async function readNormalizedSlices(slices, assets) {
     const { slope, intercept } = rescaleOf(header);
     for (const value of stored) values[offset++] = value * slope + intercept;
   }
-  return normalizeValues(values, shape);
+  return toNetworkScale(values, shape);
 }
 
 /**

@@ -5,6 +5,7 @@
 /** @import { Dcm2niix, MemoryFileSystem } from "./libraries.js" */
 /** @import { Assets, Bytes } from "./types.js" */
 import { newUid, writeCompressedDicom } from "./dicom.js";
+import { isTruncatedLosslessJpeg } from "./lossless_jpeg.js";
 import { errorMessage } from "./messages.js";
 import { readNifti } from "./nifti.js";
 import { product } from "./numbers.js";
@@ -34,6 +35,9 @@ const DCM2NIIX_ARGUMENTS = [
  * @param {Request} request
  */
 async function decodeFrames({ frames, assets }) {
+  if (frames.some(({ codestream, shape }) => isTruncatedLosslessJpeg(codestream, product(shape)))) {
+    throw new Error("a slice is damaged or truncated; export the series again");
+  }
   /** @type {Dcm2niix} */
   const dcm2niix = await import(URL.createObjectURL(assets["dicom.mjs"]));
   const { FS: fileSystem, callMain } = await dcm2niix.default({

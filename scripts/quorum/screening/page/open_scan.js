@@ -31,13 +31,14 @@ import {
   describeChoice,
   isUsable,
   listReasons,
+  measureLungs,
   surveyDicom,
 } from "./survey.js";
 import { unpackAll } from "./unpack.js";
 import { checkVolumeFile, readVolumeStack } from "./volume_files.js";
 
 const VOLUME_SUFFIX = /\.(nii|nii\.gz|nrrd|nhdr|mha|mhd)$/i;
-const EXPECTS_HU = MODELS.wholeImage?.isHu ?? true;
+const EXPECTS_HU = (MODELS.wholeImage?.unit ?? "HU") === "HU";
 const IS_FOR_CHEST = !MODELS.wholeImage;
 
 /**
@@ -65,7 +66,8 @@ export async function openScan(chosenFiles, assets) {
   if (sessions.length > 0 && volumes.length > 0) return openSaved(volumes, sessions);
 
   const otherFiles = files.filter((file) => !volumes.includes(file));
-  const { series, numDamaged } = await surveyDicom(otherFiles, EXPECTS_HU, assets);
+  const survey = await surveyDicom(otherFiles, EXPECTS_HU, assets);
+  const series = IS_FOR_CHEST ? await measureLungs(survey.series, assets) : survey.series;
   let opened;
   if (series.some(isUsable)) {
     opened = await openBestSeries(series, assets);
@@ -73,7 +75,7 @@ export async function openScan(chosenFiles, assets) {
   } else if (volumes.length > 0) opened = await openOnlyVolume(volumes, files);
   else throw new Error(whyNothingUsable(series, files));
 
-  const numSkipped = numDamaged + damage.length;
+  const numSkipped = survey.numDamaged + damage.length;
   if (numSkipped > 0) opened.remarks.push(`Unreadable files were skipped: ${numSkipped}.`);
   return opened;
 }
@@ -142,7 +144,7 @@ async function openBestSeries(allSeries, assets) {
   const usable = allSeries.filter(isUsable);
   const unusable = allSeries.filter((series) => !isUsable(series));
   const [chosen, ...others] = IS_FOR_CHEST
-    ? await chooseChestSeries(usable, assets)
+    ? chooseChestSeries(usable)
     : chooseLargestSeries(usable);
   const opened = await openSeries(chosen, assets);
   opened.remarks.push(...describeChoice(chosen, [...others, ...unusable]));

@@ -78,6 +78,7 @@ function resampleToSpacing(scan, { spacingMm, spacingTolerance }) {
     const zoom = scan.spacingMm[axis] / spacingMm[axis];
     return Math.abs(zoom - 1) <= spacingTolerance ? 1 : zoom;
   });
+  if (zooms.every((zoom) => zoom === 1)) return scan;
   // The first new voxel's centre, as the scan's index: half a new voxel from the corner at -0.5.
   const firstCenter = AXES.map((axis) => (spacingMm[axis] / scan.spacingMm[axis] - 1) / 2);
   const grid = {
@@ -86,7 +87,6 @@ function resampleToSpacing(scan, { spacingMm, spacingTolerance }) {
     originLpsMm: indexToLps(scan, firstCenter),
     axes: scan.axes,
   };
-  if (zooms.every((zoom) => zoom === 1)) return { ...grid, data: scan.data };
   return { ...grid, data: interpolate(scan, grid).map(Math.round) };
 }
 

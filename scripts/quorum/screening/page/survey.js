@@ -2,7 +2,7 @@
 /** @import { SliceHeader } from "./dicom_slices.js" */
 /** @import { SliceSelection } from "./slice_selection.js" */
 /** @import { Assets } from "./types.js" */
-import { MAX_LISTED_SERIES } from "./constants.js";
+import { DAMAGED_SLICE, MAX_LISTED_SERIES } from "./constants.js";
 import { readSliceHeaders } from "./dicom_slices.js";
 import { errorMessage } from "./messages.js";
 import { groupBy, product, roundTo, sortedByKeys } from "./numbers.js";
@@ -150,27 +150,42 @@ export function isUsable(series) {
 }
 
 /**
- * Return the best series of the newest study that shows the lungs, and then the others.
- * @param {UsableSeries[]} usable At least one.
+ * Return the series with their `lungMl`, if there is a choice. One that can't be decoded becomes
+ * unusable.
+ * @param {Series[]} allSeries
  * @param {Assets} assets
- * @returns {Promise<UsableSeries[]>} Each with its reason.
- * @throws If they are of several patients, or the newest study is unknown.
+ * @returns {Promise<Series[]>}
+ * @throws If the usable ones are of several patients.
  */
-export async function chooseChestSeries(usable, assets) {
+export async function measureLungs(allSeries, assets) {
+  const usable = allSeries.filter(isUsable);
   const numPatients = groupBy(usable, ({ patient, info }) =>
     [patient, info.patientId || info.studyUid].join(),
   ).length;
   if (numPatients > 1) {
     throw new Error(`it contains scans of ${numPatients} patients; choose those of one`);
   }
-  const measured = [];
-  for (const series of usable) {
-    const hasChoice = usable.length > 1;
-    const lungMl = hasChoice ? await estimateLungMl(series.selection, assets).catch(() => 0) : 0;
-    measured.push({ ...series, lungMl });
-  }
+  if (usable.length < 2) return allSeries;
 
-  const byStudy = groupBy(inListingOrder(measured), visitOf);
+  const measured = allSeries.filter((series) => !isUsable(series));
+  for (const series of usable) {
+    try {
+      measured.push({ ...series, lungMl: await estimateLungMl(series.selection, assets) });
+    } catch {
+      measured.push({ ...series, selection: undefined, reason: DAMAGED_SLICE });
+    }
+  }
+  return measured;
+}
+
+/**
+ * Return the best series of the newest study that shows the lungs, and then the others.
+ * @param {UsableSeries[]} usable At least one, from `measureLungs`.
+ * @returns {UsableSeries[]} Each with its reason.
+ * @throws If the newest study is unknown.
+ */
+export function chooseChestSeries(usable) {
+  const byStudy = groupBy(inListingOrder(usable), visitOf);
   const studies = byStudy.map(rankSeries);
   const bestOfStudies = studies.map(([best]) => best);
   const mostLungMl = Math.max(...bestOfStudies.map(({ lungMl }) => lungMl));

@@ -1,4 +1,5 @@
 // Turn a file's values into those of a scan: whole HU, or a common scale for images without a unit.
+/** @import { WholeImageModel } from "./constants.js" */
 /** @import { Zyx } from "./types.js" */
 import { crop, maskWhere, take } from "./arrays.js";
 import {
@@ -11,6 +12,7 @@ import {
 import { boundingBox } from "./masks.js";
 import { clamp } from "./numbers.js";
 
+const MAX_UINT8 = 255;
 const MAX_INT16 = 32767;
 
 /**
@@ -28,14 +30,30 @@ export function writeWholeHu(stored, { slope, intercept }, target) {
 }
 
 /**
- * Scale values without a unit, such as MR, to integers, as quorum.images.intensities does. The lower
- * of the model's `scalingPercentiles` becomes 0, and the upper one, of the body, `fullScale`.
+ * Return the values of an image that is no CT as its model expects them, as
+ * quorum.images.intensities does.
  * @param {Float32Array} values
  * @param {Zyx} shape
+ * @throws If they can't have the unit of the model's training images.
  */
-export function normalizeValues(values, shape) {
-  if (!MODELS.wholeImage) throw new Error("this page reads only CT");
-  const { scalingPercentiles, fullScale } = MODELS.wholeImage;
+export function toNetworkScale(values, shape) {
+  const model = MODELS.wholeImage;
+  if (!model) throw new Error("this page reads only CT");
+  if (model.unit === "relative") return scaleByBody(values, shape, model);
+  if (!values.every((value) => Number.isInteger(value) && value >= 0 && value <= MAX_UINT8)) {
+    throw new Error("the model was trained on 8-bit images, but this one has other values");
+  }
+  return new Int16Array(values);
+}
+
+/**
+ * Scale values without a unit, such as MR, to integers. The lower of the `scalingPercentiles`
+ * becomes 0, and the upper one, of the body, `fullScale`.
+ * @param {Float32Array} values
+ * @param {Zyx} shape
+ * @param {WholeImageModel} model
+ */
+function scaleByBody(values, shape, { scalingPercentiles, fullScale }) {
   const all = sortedFinite(values);
   if (countLevels(all) < 2) throw new Error("all of its values are equal");
   const filled = values.map((value) => (Number.isFinite(value) ? value : all[0]));

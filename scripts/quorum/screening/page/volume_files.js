@@ -4,7 +4,7 @@
 import { ORTHONORMAL_TOLERANCE } from "./constants.js";
 import { cross, dot, moved, normalized, product, range } from "./numbers.js";
 import { perpendicularDirections } from "./regular_volume.js";
-import { normalizeValues, writeWholeHu } from "./values.js";
+import { toNetworkScale, writeWholeHu } from "./values.js";
 
 export const NUMBER_TYPES = {
   int8: Int8Array,
@@ -128,7 +128,7 @@ export function readVolumeStack(file, isHu) {
 
 /**
  * Return the first volume's values as int16, with slope and intercept applied. If no CT is wanted,
- * they are also normalized by their percentiles, unless they are stored as uint8.
+ * they are also brought to the network's scale.
  * @param {VolumeFile} file
  * @param {boolean} isHu
  */
@@ -136,9 +136,9 @@ function readValues({ shape, bytes, type, isLittleEndian, slope, intercept }, is
   const numBytes = product(shape) * type.BYTES_PER_ELEMENT;
   if (bytes.length < numBytes) throw new Error("the file is incomplete");
   const stored = readNumbers(bytes.subarray(0, numBytes), type, isLittleEndian);
-  if (!isHu && type !== Uint8Array) {
+  if (!isHu) {
     const values = Float32Array.from(stored).map((value) => value * slope + intercept);
-    return normalizeValues(values, shape);
+    return toNetworkScale(values, shape);
   }
   const hu = new Int16Array(stored.length);
   writeWholeHu(stored, { slope, intercept }, hu);
