@@ -121,6 +121,16 @@ def test_the_page_opens_an_export_as_python_does(opener, tmp_path, name):
     assert opened["remarks"] == list(scan.remarks)
 
 
+def test_the_page_refuses_a_truncated_rle_frame(opener, tmp_path):
+    path = write_slices(tmp_path / "CT")[20]
+    dataset = pydicom.dcmread(path)
+    dataset.compress(pydicom.uid.RLELossless)
+    (frame,) = pydicom.encaps.generate_frames(dataset.PixelData, number_of_frames=1)
+    dataset.PixelData = pydicom.encaps.encapsulate([frame[:-4]])
+    dataset.save_as(path)
+    assert "truncated" in open_in_page(opener, tmp_path / "CT")["error"]
+
+
 def test_archives_inside_an_archive_share_its_budget(opener, tmp_path):
     with zipfile.ZipFile(tmp_path / "export.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for path in write_slices(tmp_path / "CT"):

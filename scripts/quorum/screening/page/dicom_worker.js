@@ -9,6 +9,7 @@ import { isTruncatedLosslessJpeg } from "./lossless_jpeg.js";
 import { errorMessage } from "./messages.js";
 import { readNifti } from "./nifti.js";
 import { product } from "./numbers.js";
+import { isTruncatedRle } from "./run_length.js";
 import { readNumbers } from "./volume_files.js";
 
 /**
@@ -22,6 +23,7 @@ import { readNumbers } from "./volume_files.js";
 /** @typedef {{frames: CompressedFrame[], assets: Assets}} Request */
 
 const CT_IMAGE_STORAGE = "1.2.840.10008.5.1.4.1.1.2";
+const RLE_LOSSLESS = "1.2.840.10008.1.2.5";
 const DCM2NIIX_ARGUMENTS = [
   ["-f", "%s"], // name the files by their series' number
   ["-z", "n"], // don't compress them
@@ -35,7 +37,7 @@ const DCM2NIIX_ARGUMENTS = [
  * @param {Request} request
  */
 async function decodeFrames({ frames, assets }) {
-  if (frames.some(({ codestream, shape }) => isTruncatedLosslessJpeg(codestream, product(shape)))) {
+  if (frames.some(isTruncated)) {
     throw new Error("a slice is damaged or truncated; export the series again");
   }
   /** @type {Dcm2niix} */
@@ -57,6 +59,15 @@ async function decodeFrames({ frames, assets }) {
     // It throws if it can't decode a frame. That frame's result is then missing.
   }
   return frames.map((frame, i) => readResult(fileSystem, frame, i + 1));
+}
+
+/**
+ * Return whether a frame is truncated, in the formats in which dcm2niix doesn't notice that.
+ * @param {CompressedFrame} frame
+ */
+function isTruncated({ codestream, transferSyntax, shape }) {
+  if (transferSyntax === RLE_LOSSLESS) return isTruncatedRle(codestream, product(shape));
+  return isTruncatedLosslessJpeg(codestream, product(shape));
 }
 
 /**
