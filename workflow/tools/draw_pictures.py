@@ -98,7 +98,7 @@ _SCREENSHOTS = {
     "compare": _Screenshot("agreement", height_px=935),
     "inspect": _Screenshot("inspection", height_px=1330),
     "reading": _Screenshot("reading", "report.html", 600),
-    "follow_up": _Screenshot("follow_up", "report.html", 630),
+    "follow_up": _Screenshot("follow_up", "report.html", 580),
     "worklist": _Screenshot("results/cohort", "write_worklist/page/index.html", 700),
     "page": _Screenshot("page", height_px=800),
 }
