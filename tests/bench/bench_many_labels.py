@@ -24,9 +24,10 @@ from quorum.learning.tasks.segmentation.loss import categorical_loss  # noqa: E4
 from quorum.learning.tasks.segmentation.softmax import ClassLabels  # noqa: E402
 
 NUMS_STRUCTURES = (1, 4, 13, 50)
-CHANNELS = (24, 48, 64, 96)
-BATCH_SHAPE = (2, 1, 32, 48, 48)
-LOSSES = {"dice": 1.0, "cross_entropy": 1.0}
+# As planned for BTCV.
+CHANNELS = (24, 48, 64)
+BATCH_SHAPE = (2, 1, 40, 40, 40)
+LOSSES = {"batch_dice": 1.0, "cross_entropy": 1.0}
 NUM_REPEATS = 8
 
 
