@@ -75,7 +75,7 @@ def list_facts(description: FolderDescription, *, checks_labels: bool = True) ->
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
     facts += _unused_facts(description.files.with_role("unused"))
-    facts += [Fact("warning", text, "check the roles") for text in description.warnings]
+    facts += [Fact("warning", text, "check how each file is used") for text in description.warnings]
     facts += [Fact("warning", text, _CHECK_OUTSIDE) for text in description.outside_warnings]
     if checks_labels:
         facts += [*_shortcut_facts(description), *label_warnings(description)]
