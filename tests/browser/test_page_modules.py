@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 import imagecodecs
+import nibabel
 import numpy as np
 import pytest
 from browsers import chromium_page
@@ -17,6 +18,10 @@ from quorum.screening.outputs.page_constants import shared_constants
 
 SCALE = """([values, shape]) =>
     [...modules.values.toNetworkScale(new Float32Array(values), shape)]"""
+READ_NIFTI = """(bytes) => {
+    const file = modules.nifti.readNifti(new Uint8Array(bytes).buffer);
+    return [...modules.volume_files.readVolumeStack(file, false).data];
+}"""
 IS_TRUNCATED = """([bytes, numSamples]) =>
     modules.lossless_jpeg.isTruncatedLosslessJpeg(new Uint8Array(bytes), numSamples)"""
 # The network's logits are its input.
@@ -40,6 +45,7 @@ def load_module(page: Page, name: str, unit: str = RELATIVE) -> None:
     """Load a module into an empty tab, as on the page of a model with this unit."""
     model = {"unit": unit, "scalingPercentiles": SCALING_PERCENTILES, "fullScale": FULL_SCALE}
     constants = shared_constants() | {"MODELS": {"wholeImage": model}}
+    constants["IS_TRAINED_ON_SIMULATIONS"] = False
     page.goto("about:blank")
     page.add_script_tag(content=bundle_script(name, constants))
 
@@ -66,6 +72,14 @@ def test_the_page_scales_an_image_without_a_unit_as_python_does(page, name):
     on_page = page.evaluate(SCALE, [image.ravel().tolist(), list(image.shape)])
     # Halves may be rounded otherwise.
     np.testing.assert_allclose(on_page, expected.ravel(), atol=1)
+
+
+def test_a_file_of_bytes_is_scaled_too_if_the_models_images_were(page):
+    load_module(page, "open_scan")
+    image = np.random.default_rng(0).integers(0, 256, (5, 6, 7), np.uint8)
+    expected = to_network_scale(image[None], np.isfinite(image), [Channel("T1", RELATIVE)])
+    content = nibabel.Nifti1Image(image.T, np.eye(4)).to_bytes()
+    np.testing.assert_allclose(page.evaluate(READ_NIFTI, list(content)), expected.ravel(), atol=1)
 
 
 def test_a_model_of_8_bit_images_gets_them_unscaled_and_no_others(page):
@@ -109,3 +123,15 @@ def test_a_lossless_jpeg_is_truncated_if_it_lacks_even_its_last_sample(page, dty
     assert page.evaluate(IS_TRUNCATED, [frame, pixels.size + 1])
     for truncated in (data[:-2] + end_marker, data[:400], data[:40]):
         assert page.evaluate(IS_TRUNCATED, [truncated, pixels.size])
+
+
+def test_the_samples_of_all_restart_intervals_are_counted(page):
+    load_module(page, "lossless_jpeg")
+    pixels = np.random.default_rng(0).integers(0, 256, (5, 7), np.uint8)
+    frame = bytes(imagecodecs.jpeg8_encode(pixels, lossless=True))
+    # The header of a scan of one component has 10 bytes.
+    scan_start = frame.index(b"\xff\xda") + 10
+    restart_marker = b"\xff\xd0"
+    twice = list(frame[:-2] + restart_marker + frame[scan_start:])
+    assert not page.evaluate(IS_TRUNCATED, [twice, 2 * pixels.size])
+    assert page.evaluate(IS_TRUNCATED, [twice, 2 * pixels.size + 1])
