@@ -44,7 +44,7 @@ def split_affixes(names: Collection[str]) -> tuple[str, str]:
 
 
 def added_suffix(stem: str, stems: Collection[str]) -> str:
-    """Return what a stem adds to one of some others, if anything.
+    """Return the suffix that turns one of `stems` into `stem`; empty if there is none.
 
     That is the shortest suffix, unless a longer one starts with a word for masks. So `x_mask_1`
     adds `_mask_1` to `x`, even if there is an `x_mask`.

@@ -289,17 +289,23 @@ def _postprocessing_fields(model: TrainedModel) -> dict[str, object]:
 
 def _whole_image_fields(model: TrainedModel) -> dict[str, object]:
     calibration = model.calibration_as(WholeImageCalibration)
-    channels = model.run.legend.channels
     return {
         "spacing_tolerance": SPACING_TOLERANCE,
         "structures": model.run.structures,
         "thresholds": calibration.thresholds,
         "largest_component": calibration.largest_component,
-        "unit": channels[0].unit if channels else model.run.image_unit or RELATIVE,
+        "unit": _image_unit(model),
         "window": model.settings.intensity_window,
         "scaling_percentiles": SCALING_PERCENTILES,
         "full_scale": FULL_SCALE,
     }
+
+
+def _image_unit(model: TrainedModel) -> str:
+    if channels := model.run.legend.channels:
+        return channels[0].unit
+    # A data set that doesn't describe its channels only says whether it is CT.
+    return model.run.image_unit or RELATIVE
 
 
 def _is_close(output: FloatArray, expected: FloatArray) -> bool:

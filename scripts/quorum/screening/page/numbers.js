@@ -95,8 +95,19 @@ export function differences(values) {
 /** @param {number[]} values */
 export function median(values) {
   const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  return (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2;
+  return percentile(sorted, 50);
+}
+
+/**
+ * Return a percentile, interpolated linearly as in NumPy.
+ * @param {ArrayLike<number>} sorted
+ * @param {number} percent
+ */
+export function percentile(sorted, percent) {
+  const rank = (percent / 100) * (sorted.length - 1);
+  const below = sorted[Math.floor(rank)];
+  const above = sorted[Math.ceil(rank)];
+  return below + (rank % 1) * (above - below);
 }
 
 /**

@@ -10,7 +10,7 @@ import {
   PADDING_BELOW_HU,
 } from "./constants.js";
 import { boundingBox } from "./masks.js";
-import { clamp } from "./numbers.js";
+import { clamp, percentile } from "./numbers.js";
 
 const MAX_UINT8 = 255;
 const MAX_INT16 = 32767;
@@ -109,16 +109,4 @@ function sortedFinite(values) {
  */
 function countLevels(sorted) {
   return sorted.reduce((count, value, i) => count + Number(value !== sorted[i - 1]), 0);
-}
-
-/**
- * Return a percentile, interpolated linearly as in NumPy.
- * @param {Float32Array} sorted
- * @param {number} percent
- */
-function percentile(sorted, percent) {
-  const rank = (percent / 100) * (sorted.length - 1);
-  const below = sorted[Math.floor(rank)];
-  const above = sorted[Math.ceil(rank)];
-  return below + (rank % 1) * (above - below);
 }
