@@ -1,5 +1,6 @@
 """The phantom scanner: geometry, labels, true surfaces, noise, and the limits of a threshold."""
 
+import dataclasses
 import shutil
 import subprocess
 from pathlib import Path
@@ -27,7 +28,7 @@ from quorum.data.datasets.phantom.nodules import (
     slice_cells,
     to_sub_planes,
 )
-from quorum.data.datasets.phantom.patient import needed_slices
+from quorum.data.datasets.phantom.patient import make_patient, needed_slices, scan_patient
 from quorum.data.datasets.phantom.scanner import interpolate_nodes, noise_slices, render_slices
 from quorum.data.datasets.phantom.series import RealSeries, simulate_series
 from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, Slab
@@ -190,6 +191,23 @@ def test_same_seed_same_pixels_whatever_else_is_in_the_shard(
     assert (file.sop_instance_uid in set(series_files["sop_instance_uid"])) is is_same_nodule
 
 
+@pytest.mark.parametrize("other_column", [120, 275, 300], ids=["apart", "adjacent", "overlapping"])
+def test_two_cubes_have_the_pixels_of_the_whole_slices(files, inputs, other_column):
+    _, slices, nodule = of_patient(files, inputs, THICK)
+    z_mm = np.array([float(dataset.SliceLocation) for dataset in slices])
+    slab = Slab(z_mm, float(slices[0].PixelSpacing[0]), float(slices[0].SliceThickness))
+    patient = make_patient([nodule], slab, (z_mm[0] - 100, z_mm[-1] + 100), seed=0)
+    nodules = [nodule, dataclasses.replace(nodule, center_column_px=other_column)]
+    whole, cubes = (
+        np.stack(list(scan_patient(patient, nodules, cube_mm, 25.0, np.random.default_rng(0))))
+        for cube_mm in (None, (40.0, 80.0, 80.0))
+    )
+    assert cubes.size < whole.size
+    for column in (390, other_column):
+        cube = np.s_[:, 200:300, column - 50 : column + 50]
+        np.testing.assert_array_equal(cubes[cube], whole[cube])
+
+
 @pytest.mark.parametrize("patient_id", [ROTATED, THICK, UNEVEN])
 def test_the_true_mask_is_on_the_series_grid_and_matches_the_readers_majority(
     files, inputs, patient_id
@@ -298,9 +316,8 @@ def test_a_threshold_fails_where_a_nodule_is_attached(attachment, limit):
 @pytest.mark.parametrize("correlation", [0.0, 0.5])
 def test_noise_has_the_stated_size_and_correlations(correlation):
     rng = np.random.default_rng(0)
-    noise = noise_slices(
-        num_slices=8, sigma_hu=25.0, correlation=correlation, previous=None, rng=rng
-    )
+    planes = noise_slices((512, 512), sigma_hu=25.0, correlation=correlation, rng=rng)
+    noise = np.stack([next(planes) for _ in range(8)])
     np.testing.assert_allclose(noise.std(axis=(1, 2)), 25.0, rtol=0.02)
     assert abs(noise.mean()) < 0.5
     along_z = np.corrcoef(noise[2].ravel(), noise[3].ravel())[0, 1]

@@ -13,7 +13,7 @@ from pydicom.filewriter import write_data_element, write_file_meta_info
 from pydicom.uid import UID, CTImageStorage, ExplicitVRLittleEndian
 from pydicom.valuerep import format_number_as_ds
 
-from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, Slab
+from quorum.data.datasets.phantom.slab import Slab
 
 _PHANTOM_NAME = "QUORUM PHANTOM"
 _INTERCEPT_HU = -1024
@@ -35,12 +35,18 @@ class SliceFile(NamedTuple):
 
 
 def series_header(
-    slab: Slab, *, series_uid: str, study_uid: str, patient_id: str, seed: int
+    slab: Slab,
+    shape: tuple[int, int],
+    *,
+    series_uid: str,
+    study_uid: str,
+    patient_id: str,
+    seed: int,
 ) -> Dataset:
     """Return the elements that all slices of a phantom series share.
 
-    The ids are those of the annotated series. The seed is part of every UID, so that phantoms with
-    different seeds are different series.
+    `shape` is the slices' numbers of rows and columns. The ids are those of the annotated series.
+    The seed is part of every UID, so that phantoms with different seeds are different series.
     """
     header = Dataset()
     header.file_meta = FileMetaDataset()
@@ -56,6 +62,7 @@ def series_header(
     _add_study(header)
     _add_acquisition(header, slab)
     _add_pixel_format(header, slab)
+    header.Rows, header.Columns = shape
     return header
 
 
@@ -178,8 +185,6 @@ def _add_pixel_format(header: Dataset, slab: Slab) -> None:
     header.PixelSpacing = [_decimal_string(slab.pixel_mm), _decimal_string(slab.pixel_mm)]
     header.SamplesPerPixel = 1
     header.PhotometricInterpretation = "MONOCHROME2"
-    header.Rows = AXIAL_PIXELS
-    header.Columns = AXIAL_PIXELS
     header.BitsAllocated = 16
     header.BitsStored = 16
     header.HighBit = 15

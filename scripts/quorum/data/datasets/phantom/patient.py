@@ -6,14 +6,14 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from quorum.core.arrays import FloatArray, paste
+from quorum.core.arrays import FloatArray
 from quorum.core.seeding import seeded_rng
 from quorum.data.datasets.lidc.latent import Latent
 from quorum.data.datasets.lidc.nodules import Nodule
 from quorum.data.datasets.phantom import scanner
 from quorum.data.datasets.phantom.chest import Chest, fit_chest, make_chest
 from quorum.data.datasets.phantom.nodules import Body, Tissue, make_body, place_site, sample_latent
-from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
+from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, Slab
 from quorum.data.datasets.phantom.vessels import Tubes, grow_vessels
 
 # A cube is 40 mm high.
@@ -111,35 +111,39 @@ def scan_patient(
     """Yield each slice from the lowest up, (rows, columns) [HU].
 
     With `cube_mm`, only what cubes of this size (z, y, x) around the nodules need is rendered, and
-    the rest is air. The pixels inside the cubes don't depend on that.
+    the rest is air; see also `slice_shape`. The pixels inside the cubes don't depend on that.
     """
     slab = patient.slab
-    noise_window = _needed_window(nodules, slab.pixel_mm, cube_mm)
-    noise_corner = (noise_window[0].start or 0, noise_window[1].start or 0)
-    previous_noise = None
+    shape = slice_shape(nodules, slab.pixel_mm, cube_mm)
+    texture = scanner.lung_texture(replace(slab, z_mm=slab.z_mm[:_SLICES_PER_CHUNK]), rng)
+    noise_planes = scanner.noise_slices(
+        shape, sigma_hu=noise_hu, correlation=_noise_correlation(slab), rng=rng
+    )
     for start in range(0, len(slab.z_mm), _SLICES_PER_CHUNK):
-        chunk = replace(slab, z_mm=slab.z_mm[start : start + _SLICES_PER_CHUNK])
-        # These are sampled for every chunk, so that later ones get the same random numbers.
-        texture = scanner.lung_texture(chunk, rng)
-        noise = scanner.noise_slices(
-            len(chunk.z_mm),
-            noise_window,
-            sigma_hu=noise_hu,
-            correlation=_noise_correlation(slab),
-            previous=previous_noise,
-            rng=rng,
-        )
-        previous_noise = noise[-1]
-        image = np.full((len(noise), AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
-        if shown := _nodules_near(chunk.z_mm, nodules, cube_mm):
-            chunk = replace(chunk, window=_needed_window(shown, slab.pixel_mm, cube_mm))
+        z_mm = slab.z_mm[start : start + _SLICES_PER_CHUNK]
+        noise = [next(noise_planes) for _ in z_mm]
+        image = np.full((len(z_mm), *shape), scanner.AIR_HU, np.int16)
+        shown = _nodules_near(z_mm, nodules, cube_mm)
+        for window in _separate_windows(shown, slab.pixel_mm, cube_mm):
+            chunk = replace(slab, z_mm=z_mm, window=window)
             clean = scanner.render_slices(
                 patient.chest, chunk, patient.tubes, patient.bodies, texture, first_slice=start
             )
-            offset = (0, noise_corner[0] - chunk.rows[0], noise_corner[1] - chunk.columns[0])
-            rows, columns = chunk.window
-            image[:, rows, columns] = scanner.to_pixels(clean + paste(noise, offset, clean.shape))
+            for index, plane in enumerate(image):
+                plane[window] = scanner.to_pixels(clean[index] + noise[index][window])
         yield from image
+
+
+def slice_shape(
+    nodules: Sequence[Nodule], pixel_mm: float, cube_mm: Sequence[float] | None
+) -> tuple[int, int]:
+    """Return the numbers of rows and columns of `scan_patient`'s slices.
+
+    They end with the last cube, which nearly halves the files. They start where the real slices
+    do, since the readers' contours count pixels from there.
+    """
+    rows, columns = _needed_window(nodules, pixel_mm, cube_mm)
+    return rows.stop, columns.stop
 
 
 def _nodules_near(
@@ -156,12 +160,27 @@ def _nodules_near(
     ]
 
 
+def _separate_windows(
+    nodules: Sequence[Nodule], pixel_mm: float, cube_mm: Sequence[float] | None
+) -> list[tuple[slice, slice]]:
+    """Return windows that hold the nodules' cubes, and share no column: often one in each lung."""
+    groups: list[list[Nodule]] = []
+    stop_column = 0
+    for nodule in sorted(nodules, key=lambda nodule: nodule.center_column_px):
+        _, columns = _needed_window([nodule], pixel_mm, cube_mm)
+        if columns.start >= stop_column:
+            groups.append([])
+        groups[-1].append(nodule)
+        stop_column = columns.stop
+    return [_needed_window(group, pixel_mm, cube_mm) for group in groups]
+
+
 def _needed_window(
     nodules: Sequence[Nodule], pixel_mm: float, cube_mm: Sequence[float] | None
 ) -> tuple[slice, slice]:
     """Return the rows and the columns that the nodules' cubes need; without cubes, all."""
     if cube_mm is None:
-        return WHOLE_SLICE
+        return slice(0, AXIAL_PIXELS), slice(0, AXIAL_PIXELS)
     reach_px = (max(cube_mm[1:]) / 2 + _WINDOW_MARGIN_MM) / pixel_mm
     rows = _between_nodes([nodule.center_row_px for nodule in nodules], reach_px)
     columns = _between_nodes([nodule.center_column_px for nodule in nodules], reach_px)

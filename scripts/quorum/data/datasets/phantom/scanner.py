@@ -2,16 +2,16 @@
 
 import functools
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy import fft, ndimage
+from scipy import ndimage
 
-from quorum.core.arrays import BoolArray, FloatArray, paste
+from quorum.core.arrays import FloatArray, paste
 from quorum.data.datasets.phantom.chest import Chest, Surfaces, surfaces_at_nodes
 from quorum.data.datasets.phantom.nodules import Body
-from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
+from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, Slab
 from quorum.data.datasets.phantom.vessels import Tubes, draw_tubes
 
 AIR_HU = -1000.0
@@ -31,7 +31,6 @@ _BLUR_SIGMA_MM = 0.6
 # ASSUME: noise power rises with frequency and ends at 0.6 of the Nyquist frequency (filtered back
 # projection: ramp times a smooth apodisation)
 _NOISE_CUTOFF = 0.6
-_NOISE_PHASES = np.exp(2j * np.pi * np.arange(256) / 256).astype(np.complex64)
 _HU_RANGE = (-1024, 3071)
 
 
@@ -90,6 +89,7 @@ def lung_texture(slab: Slab, rng: np.random.Generator) -> FloatArray:
 
     Returns:
         float32 (slices, nodes, nodes), for whole slices, so that it doesn't depend on the window.
+        It is periodic along each axis.
     """
     num_nodes = slab.num_pixels // slab.node_step_px + 1
     white_noise = rng.standard_normal((len(slab.z_mm), num_nodes, num_nodes), np.float32)
@@ -99,32 +99,29 @@ def lung_texture(slab: Slab, rng: np.random.Generator) -> FloatArray:
 
 
 def noise_slices(
-    num_slices: int,
-    window: tuple[slice, slice] = WHOLE_SLICE,
-    *,
-    sigma_hu: float,
-    correlation: float,
-    previous: FloatArray | None,
-    rng: np.random.Generator,
-) -> FloatArray:
-    """Return a CT's correlated noise: float32 (slices, rows, columns) [HU].
+    shape: tuple[int, int], *, sigma_hu: float, correlation: float, rng: np.random.Generator
+) -> Iterator[FloatArray]:
+    """Yield a CT's correlated noise for one slice after another: float32 (rows, columns) [HU].
+
+    Each slice shows one periodic field at a random offset. That has the same local statistics as
+    filtering new noise for each, at a fraction of the cost.
 
     Args:
-        num_slices: How many slices.
-        window: The rows and columns to return.
+        shape: The numbers of rows and columns. The noise of a pixel doesn't depend on them.
         sigma_hu: The noise's standard deviation.
         correlation: That between neighbouring slices; overlapping thick slices share photons.
-        previous: The noise of the slice below the first one, if there is one.
         rng: The source of randomness.
     """
-    planes = []
-    for _ in range(num_slices):
-        noise = _filtered_noise(window, rng) * sigma_hu
-        if previous is not None and correlation > 0:
-            noise = correlation * previous + math.sqrt(1 - correlation**2) * noise
-        previous = noise.astype(np.float32, copy=False)
-        planes.append(previous)
-    return np.stack(planes)
+    field = np.tile(sigma_hu * _filtered_noise(rng), (2, 2))
+
+    def draw() -> FloatArray:
+        row, column = rng.integers(AXIAL_PIXELS, size=2)
+        return field[row : row + shape[0], column : column + shape[1]]
+
+    noise = draw()
+    while True:
+        yield noise
+        noise = correlation * noise + math.sqrt(1 - correlation**2) * draw()
 
 
 def to_pixels(image_hu: FloatArray) -> NDArray[np.int16]:
@@ -178,38 +175,20 @@ def _render_nodules(
             plane += share * (hu - plane)
 
 
-def _filtered_noise(window: tuple[slice, slice], rng: np.random.Generator) -> FloatArray:
-    """Return one slice's noise with unit variance: the window's (rows, columns).
-
-    Each frequency of `_noise_amplitudes` gets a random phase. A pixel is the sum of 37,000 such
-    waves, so it is normally distributed, although no costly normal numbers are drawn.
-    """
-    rows, columns = window
-    is_in_band, amplitudes = _noise_amplitudes()
-    choices = rng.integers(len(_NOISE_PHASES), size=len(amplitudes), dtype=np.uint8)
-    spectrum = np.zeros(is_in_band.shape, np.complex64)
-    spectrum[is_in_band] = amplitudes * _NOISE_PHASES.take(choices)
-    row_spectra = fft.ifft(spectrum, axis=0, norm="forward", overwrite_x=True)[rows]
-    noise: FloatArray = fft.irfft(row_spectra, AXIAL_PIXELS, norm="forward")[:, columns]
+def _filtered_noise(rng: np.random.Generator) -> FloatArray:
+    """Return one slice of periodic noise with unit variance: float32 (rows, columns)."""
+    white_noise = rng.standard_normal((AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
+    filtered = np.fft.irfft2(np.fft.rfft2(white_noise) * _noise_amplitudes())
+    noise: FloatArray = (filtered / filtered.std()).astype(np.float32)
     return noise
 
 
 @functools.cache
-def _noise_amplitudes() -> tuple[BoolArray, FloatArray]:
-    """Return the spatial frequencies that the noise has, and their amplitudes for unit variance.
-
-    The first is a mask of `rfft2`'s rows and first columns; the second has a value for each True.
-    """
+def _noise_amplitudes() -> FloatArray:
+    """Return the noise's relative amplitude at each frequency of `rfft2`."""
     # In units of the Nyquist frequency.
-    vertical = fft.fftfreq(AXIAL_PIXELS) * 2
-    horizontal = fft.rfftfreq(AXIAL_PIXELS) * 2
-    frequency = np.hypot(vertical[:, None], horizontal[horizontal < _NOISE_CUTOFF])
-    is_in_band = frequency < _NOISE_CUTOFF
+    frequency = 2 * np.hypot(np.fft.fftfreq(AXIAL_PIXELS)[:, None], np.fft.rfftfreq(AXIAL_PIXELS))
+    apodisation = np.cos(np.pi / 2 * frequency / _NOISE_CUTOFF) * (frequency < _NOISE_CUTOFF)
     # Power ~ frequency, so amplitude ~ its root; the offset leaves some low-frequency noise.
-    apodisation = np.cos(np.pi / 2 * frequency / _NOISE_CUTOFF)
-    amplitude = np.sqrt(frequency + 0.02) * apodisation * is_in_band
-    # Each column but the first stands for two frequencies, with a real and an imaginary part. The
-    # first keeps only the real part, so it is raised to have the power of one frequency.
-    variance = (amplitude[:, 0] ** 2).sum() + 2 * (amplitude[:, 1:] ** 2).sum()
-    amplitude[:, 0] *= np.sqrt(2)
-    return is_in_band, (amplitude[is_in_band] / np.sqrt(variance)).astype(np.float32)
+    amplitudes: FloatArray = (np.sqrt(frequency + 0.02) * apodisation).astype(np.float32)
+    return amplitudes

@@ -18,6 +18,7 @@ from quorum.data.datasets.phantom.patient import (
     make_patient,
     needed_slices,
     scan_patient,
+    slice_shape,
 )
 from quorum.data.datasets.phantom.slab import Slab
 
@@ -94,6 +95,7 @@ def simulate_series(
     patient = make_patient(nodules, slab, (real.z_mm[0], real.z_mm[-1]), seed)
     header = series_header(
         patient.slab,
+        slice_shape(nodules, slab.pixel_mm, cube_mm),
         series_uid=real.series_uid,
         study_uid=real.study_uid,
         patient_id=real.patient_id,

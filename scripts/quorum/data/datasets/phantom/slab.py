@@ -12,7 +12,7 @@ AXIAL_PIXELS = 512
 NODE_STEP_PX = 4
 """Smooth anatomy is evaluated only at *nodes*, this far apart, and interpolated between them."""
 
-WHOLE_SLICE = (slice(None), slice(None))
+_WHOLE_SLICE = (slice(None), slice(None))
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class Slab:
     center_mm: tuple[float, float] = (0.0, 0.0)
     num_pixels: int = AXIAL_PIXELS
     node_step_px: int = NODE_STEP_PX
-    window: tuple[slice, slice] = WHOLE_SLICE
+    window: tuple[slice, slice] = _WHOLE_SLICE
 
     @property
     def center_px(self) -> float:
