@@ -10,6 +10,7 @@ from model_factory import make_cohort
 from needs import quick_only, require
 from network_factory import names_of_kind, network_for_crop, small_crop
 
+from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.precision import Speed, has_fast_bf16
@@ -79,6 +80,18 @@ def test_only_a_kernel_longer_than_its_input_falls_back_to_fp32(side, dtype):
     Speed("cpu", "bf16", is_channels_last=True, is_compiled=False).guard_long_kernels(convolution)
     with torch.autocast("cpu", dtype=torch.bfloat16):
         assert convolution(torch.randn(1, 1, 8, 8, side)).dtype == dtype
+
+
+@pytest.mark.parametrize("side", [16, 27, 64])
+def test_a_strided_residual_block_learns_from_colour_images_in_channels_last(side):
+    """This is TransFuse's first stage. With a strided shortcut, torch 2.13 crashes on AVX2."""
+    block = Layers(2).residual_block(3, 16, stride=2).to(memory_format=torch.channels_last)
+    images = torch.randn(4, 3, side, side).contiguous(memory_format=torch.channels_last)
+    output = block(images)
+    output.sum().backward()
+    assert block.shortcut.weight.grad.isfinite().all()
+    shortcut = torch.conv2d(images, block.shortcut.weight, block.shortcut.bias, stride=2)
+    torch.testing.assert_close(output, (block.body(images) + shortcut).relu())
 
 
 @pytest.mark.slow

@@ -169,9 +169,12 @@ class _ResidualBlock(nn.Module):
         )
         self.shortcut: nn.Module = nn.Identity()
         if stride != 1 or num_in != num_out:
-            self.shortcut = layers.Conv(num_in, num_out, 1, stride=stride)
+            self.shortcut = layers.Conv(num_in, num_out, 1)
+        self._strided = [slice(None, None, stride)] * layers.dimensions
         self.activation = nn.ReLU(inplace=True)
 
     def forward(self, features: Tensor) -> Tensor:
         """Return the body's output plus the shortcut's; all are (batch, channel, z, y, x)."""
-        return self.activation(self.body(features) + self.shortcut(features))
+        # Slicing equals a stride in the 1 x 1 convolution. With such a stride, 2 to 7 input
+        # channels and channels_last, torch 2.13's backward pass in 2D corrupts memory on AVX2.
+        return self.activation(self.body(features) + self.shortcut(features[:, :, *self._strided]))
