@@ -5,6 +5,7 @@ import json
 import os
 import pwd
 import stat
+import struct
 import subprocess
 import sys
 import tempfile
@@ -17,6 +18,7 @@ from workflow_copy import call_steps, snakemake
 
 from quorum.core import cpus
 from quorum.core.errors import InputError
+from quorum.core.files import atomic_file, write_text
 from quorum.core.pseudonyms import Pseudonyms, as_private_as
 from quorum.jobs import locks
 from quorum.jobs.call import snakemake_environment
@@ -131,9 +133,23 @@ def test_a_table_of_real_ids_is_shared_with_the_key(mode, tmp_path):
     (tmp_path / "key").chmod(mode)
     table = tmp_path / "names.csv"
     with as_private_as(tmp_path / "key", table):
-        table.touch()
+        write_text(table, "real ID")
         assert stat.S_IMODE(table.stat().st_mode) == 0o600
     assert stat.S_IMODE(table.stat().st_mode) == mode
+
+
+def test_a_default_acl_does_not_expose_a_table_while_it_is_written(tmp_path):
+    # Linux's encoding of `setfacl -d -m u::rwx,g::rwx,o::rwx`.
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", tag, 7, -1) for tag in (1, 4, 32))
+    try:
+        os.setxattr(tmp_path, "system.posix_acl_default", acl)
+    except (AttributeError, OSError):
+        pytest.skip("this file system has no POSIX ACLs")
+    Pseudonyms(tmp_path / "key")
+    table = tmp_path / "names.csv"
+    with as_private_as(tmp_path / "key", table), atomic_file(table) as temporary:
+        temporary.write_text("real ID")
+        assert stat.S_IMODE(temporary.stat().st_mode) == 0o600
 
 
 @pytest.mark.slow

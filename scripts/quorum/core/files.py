@@ -11,6 +11,7 @@ import stat
 import sys
 import tempfile
 from collections.abc import Iterator
+from contextvars import ContextVar
 from pathlib import Path
 
 from quorum.core.errors import DiskError, InputError
@@ -24,6 +25,7 @@ _MAX_NAME_BYTES = 200
 _LOCK_MODE = 0o666
 # Some network file systems have no locks. There, a file's existence is the lock.
 _NO_LOCKS = (errno.ENOLCK, errno.ENOTSUP, errno.EOPNOTSUPP)
+_IS_PRIVATE = ContextVar("is_private", default=False)
 
 
 @contextlib.contextmanager
@@ -41,9 +43,22 @@ def atomic_file(path: str | Path, *, is_shared: bool = False) -> Iterator[Path]:
         InputError: If the disk is full, or the folder isn't writable.
     """
     with temporary_next_to(Path(path), is_shared=is_shared) as temporary:
+        if _IS_PRIVATE.get():
+            # A folder's default ACL overrides the umask, but not this mode.
+            temporary.touch(mode=0o600)
         yield temporary
         flush_to_disk(temporary)
         os.replace(temporary, path)
+
+
+@contextlib.contextmanager
+def private_files() -> Iterator[None]:
+    """Within the block, `atomic_file` creates files that only their owner can read."""
+    token = _IS_PRIVATE.set(True)
+    try:
+        yield
+    finally:
+        _IS_PRIVATE.reset(token)
 
 
 @contextlib.contextmanager

@@ -3,14 +3,13 @@
 import base64
 import contextlib
 import hmac
-import os
 import re
 import secrets
 from collections.abc import Iterator
 from pathlib import Path
 
 from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, copy_permissions, sha256_text
+from quorum.core.files import atomic_file, copy_permissions, private_files, sha256_text
 
 _KEY_BYTES = 32
 _KEY_ID_CHARACTERS = 5
@@ -18,7 +17,6 @@ _KEY_ID_CHARACTERS = 5
 _NUM_CHARACTERS = 10
 _PSEUDONYM = re.compile(rf"P([A-Z2-7]{{{_KEY_ID_CHARACTERS}}})-[A-Z2-7]{{{_NUM_CHARACTERS}}}")
 _UUID_BYTES = 16
-_ONLY_OWNER_UMASK = 0o077
 
 
 class Pseudonyms:
@@ -35,8 +33,7 @@ class Pseudonyms:
 
     def __init__(self, key_file: Path) -> None:
         if not key_file.is_file():
-            with atomic_file(key_file, is_shared=True) as temporary:
-                temporary.touch(mode=0o600)
+            with private_files(), atomic_file(key_file, is_shared=True) as temporary:
                 temporary.write_bytes(secrets.token_bytes(_KEY_BYTES))
         try:
             self._key = key_file.read_bytes()
@@ -71,18 +68,13 @@ class Pseudonyms:
 
 @contextlib.contextmanager
 def as_private_as(secret: Path, *tables: Path) -> Iterator[None]:
-    """Give the tables that a block writes the group and the permissions of a key.
+    """Give the tables that a block writes atomically the group and the permissions of a key.
 
     A table that links real IDs to pseudonyms is as sensitive as the key. Until the block ends,
     only their owner can read the tables. `secret` can also be another such table.
     """
-    for table in tables:
-        table.parent.mkdir(parents=True, exist_ok=True)
-    umask = os.umask(_ONLY_OWNER_UMASK)
-    try:
+    with private_files():
         yield
-    finally:
-        os.umask(umask)
     for table in tables:
         # A CSV file has its metadata beside it.
         for path in (table, table.with_name(f"{table.name}-metadata.json")):
