@@ -10,6 +10,7 @@ from labelled_folders import LABELS, SLICE, ct, photo, save
 from quorum.core.tables import read_table
 from quorum.folders.description import describe_folder
 from quorum.folders.reading import read_masks
+from quorum.inference.predictor import Predictor
 from quorum.steps.evaluate.preview_masks import preview_masks
 
 TRAINING = {"network": {"name": "compact_unet", "channels": [8, 8]}, "max_steps": 60}
@@ -28,7 +29,9 @@ LAYOUTS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_one_patients_model_shows_unlabelled_images_whose_masks_count_as_labelled(tmp_path, layout):
+def test_one_patients_model_shows_unlabelled_images_whose_masks_count_as_labelled(
+    tmp_path, layout, monkeypatch
+):
     labelled, unlabelled, masks, make_image, mask = LAYOUTS[layout]
     data = tmp_path / "data"
     save(data / labelled.format("c0"), make_image(0))
@@ -40,7 +43,16 @@ def test_one_patients_model_shows_unlabelled_images_whose_masks_count_as_labelle
 
     preview = tmp_path / "preview"
     models = list(tmp_path.rglob("model.pt"))
+    existed = []
+    read_case = Predictor.read_case
+
+    def watched(*args, **kwargs):
+        existed.append(preview.exists())
+        return read_case(*args, **kwargs)
+
+    monkeypatch.setattr(Predictor, "read_case", watched)
     preview_masks(models=models, out_preview=preview, source=study.config.source)
+    assert set(existed) == {False}, "Snakemake would take an unfinished folder for done"
     shown = set(read_table(preview / "cases.csv", "predicted_cases")["image"])
     assert len(shown - {"c0"}) == 4
     assert "c1" in (preview / "index.html").read_text(encoding="utf-8")

@@ -44,7 +44,8 @@ def preview_masks(
         try:
             loaded = load_for_many_images(models, outputs, threads)
             cases = spread_out(unlabelled, _NUM_IMAGES)
-            loaded.predict(cases, source.require_root(), out_preview, _NUM_IMAGES)
+            with atomic_folder(out_preview) as folder:
+                loaded.predict(cases, source.require_root(), folder, _NUM_IMAGES)
         except DiskError:
             raise
         except InputError as error:
