@@ -62,9 +62,9 @@ def test_a_test_set_is_not_opened_with_too_few_seeds_unless_the_user_decides_so(
 @pytest.mark.parametrize(
     ("verdict", "start"),
     [
-        ("not_inferior", "test set: unet is not inferior"),
-        ("inferior", "test set: unet is inferior"),
-        ("none", "test set: No verdict on unet: a second access"),
+        ("not_inferior", "test set: the experiment unet is not inferior"),
+        ("inferior", "test set: the experiment unet is inferior"),
+        ("none", "test set: No verdict on the experiment unet: a second access"),
     ],
 )
 def test_the_planned_networks_verdict_comes_last(last_line, verdict, start):

@@ -152,7 +152,7 @@ def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other
     ranked = read_table(results / "score_ranking/unet/cases.csv", "ranked_cases")
     assert locked
     assert set(scores["patient_id"]) == set(ranked["patient_id"]) == locked
-    assert "Risk and coverage of unet" in report_text(results)
+    assert ": risk and coverage" in report_text(results)
 
 
 @pytest.mark.release

@@ -70,7 +70,7 @@ subsets:
   section: training
   text: >-
     {% for experiment in facts.networks %}
-    {{ experiment.name }}: crops of {{ experiment.settings|crops }}.
+    {{ experiment.title }}: crops of {{ experiment.settings|crops }}.
     {% endfor %}
 
 anonymous:
@@ -149,7 +149,7 @@ model:
   section: training
   text: >-
     {% for experiment in facts.experiments %}
-    {{ experiment.name }}: {{ 'network' if experiment.is_network else 'baseline' }} {{ experiment.model_label }}.
+    {{ 'Network' if experiment.is_network else 'Baseline' }}: {{ experiment.model_label }} (experiment {{ experiment.name }}).
     {% endfor %}
 
 software:
@@ -160,18 +160,18 @@ software:
 initialization:
   section: training
   text: >-
-    {% for experiment in facts.main_networks %}{{ experiment.name }}: {{ experiment.settings|start }}. {% endfor %}
+    {% for experiment in facts.main_networks %}{{ experiment.title }}: {{ experiment.settings|start }}. {% endfor %}
     Seeds: {{ facts.seeds|join(', ') }}.
 
 training:
   section: training
   text: >-
-    {% for experiment in facts.main_networks %}{{ experiment.name }}: {{ experiment.settings|training }} {% endfor %}
+    {% for experiment in facts.main_networks %}{{ experiment.title }}: {{ experiment.settings|training }} {% endfor %}
 
 selection:
   section: training
   text: >-
-    {% for experiment in facts.main_networks %}{{ experiment.name }}: {{ experiment.settings|choice }} {% endfor %}
+    {% for experiment in facts.main_networks %}{{ experiment.title }}: {{ experiment.settings|choice }} {% endfor %}
 
 ensemble:
   section: answer
@@ -238,7 +238,7 @@ internal:
     {{ 'was held out' if facts.folds|length == 1 else 'were held out in turn' }}, with
     {{ facts.seeds|length|counted('seed') }}.
     {% for experiment in facts.experiments if experiment.folds != facts.folds %}
-    For {{ experiment.name }}, all folds were held out in turn.
+    For {{ experiment.title }}, all folds were held out in turn.
     {% endfor %}
 
 external:
@@ -276,7 +276,7 @@ failures:
   section: failures
   text: >-
     {% for experiment in facts.segmentations if experiment.percent_missed is not none %}
-    {{ experiment.name }} missed {{ experiment.percent_missed|percent }} of the {{ terms.samples }} (IoU with
+    {{ experiment.title }} missed {{ experiment.percent_missed|percent }} of the {{ terms.samples }} (IoU with
     the reference below 0.1).
     {% endfor %}
   gap: describe the kinds of errors
@@ -317,7 +317,7 @@ predictors:
   section: samples
   text: >-
     {% for experiment in facts.experiments %}
-    {{ experiment.name }}: {{ ([experiment.settings.inputs] + experiment.settings.clinical|list)|join(', ') }}.
+    {{ experiment.title }}: {{ ([experiment.settings.inputs] + experiment.settings.clinical|list)|join(', ') }}.
     {% endfor %}
 
 predictor_assessors:
@@ -333,7 +333,7 @@ imbalance:
   section: training
   text: >-
     {% for experiment in facts.main_networks if experiment in facts.segmentations %}
-    The loss of {{ experiment.name }} is {{ experiment.settings|losses }}.
+    The loss of {{ experiment.title }} is {{ experiment.settings|losses }}.
     {% endfor %}
 
 fairness:
@@ -372,14 +372,14 @@ parameters:
   section: training
   text: >-
     {% for experiment in facts.experiments %}
-    {{ experiment.name }}: {{ experiment.num_parameters|counted('parameter') }}.
+    {{ experiment.title }}: {{ experiment.num_parameters|counted('parameter') }}.
     {% endfor %}
 
 regularization:
   section: training
   text: >-
     {% for experiment in facts.main_networks %}
-    Augmentation and regularisation of {{ experiment.name }}:
+    Augmentation and regularisation of {{ experiment.title }}:
     {{ experiment.settings|regularization(samples.image_unit) }}.
     {% endfor %}
 
@@ -387,7 +387,7 @@ execution:
   section: provenance
   text: >-
     {% for experiment in facts.experiments %}
-    {{ experiment.name }}: {{ experiment.records|sum('total_duration_s')|number(0) }} s of training on
+    {{ experiment.title }}: {{ experiment.records|sum('total_duration_s')|number(0) }} s of training on
     {{ experiment.records[0].hardware.gpu or experiment.records[0].hardware.processor }}.
     {% endfor %}
 

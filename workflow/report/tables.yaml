@@ -489,9 +489,9 @@ runs:
   caption: Every run
   columns:
     experiment: model
+    name: experiment
     fold:
     seed:
-    network:
     target:
     losses:
     num_parameters:

@@ -29,6 +29,8 @@ class ShownEnsemble(NamedTuple):
     """What the page says of an ensemble."""
 
     name: str
+    title: str
+    """That of its network, such as `2D U-Net`."""
     kind: str
     """What it predicts, such as `masks`."""
     num_runs: int

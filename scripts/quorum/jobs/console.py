@@ -303,7 +303,8 @@ def _test_set_lines(table: Path, network: str) -> list[str]:
     rows = [row for row in rows if (row["experiment"], row["part"]) == (network, "test")]
     first, *others = Statement.by_structure(network, rows).values()
     details = [] if others else first.lines()[1:]
-    return [f"test set: {summarize_verdicts(network, rows)}", *details]
+    verdict = summarize_verdicts(f"the experiment {network}", rows)
+    return [f"test set: {verdict}", *details]
 
 
 def _read_rows(path: Path) -> list[dict[str, str]]:

@@ -29,7 +29,7 @@ from quorum.pages.figures import (
 from quorum.pages.formatting import format_interval, format_number, slug
 
 _LETTER_WIDTH = 7.0  # on average [px]
-_MAX_LABEL_LETTERS = 24
+_MAX_LABEL_LETTERS = 26
 _KEPT_FIRST_LETTERS = 8
 _INTERVAL_ROW_HEIGHT = 34
 _BAR_ROW_HEIGHT = 21
@@ -292,9 +292,7 @@ def confusion_matrix(name: str, title: str, confusion: pd.DataFrame, experiment:
             _draw_confusion_cell(canvas, axes, counts, row, column, experiment)
         num_correct = np.trace(counts)
         total = counts.to_numpy().sum()
-        return canvas.finish(
-            title, f"{num_correct} of {total} predictions of {experiment} are correct."
-        )
+        return canvas.finish(title, f"{num_correct} of {total} predictions are correct.")
 
 
 def short_label(label: str) -> str:
@@ -302,7 +300,10 @@ def short_label(label: str) -> str:
 
     The `~setting=value` parts in the name of a sweep's experiment are reduced to their values. If
     the label is still too long, its middle is cut out, because such names differ at the end.
+    A long difference `a − b` gets a line for each side.
     """
+    if len(label) > _MAX_LABEL_LETTERS and " − " in label:
+        return "\n− ".join(map(short_label, label.split(" − ")))
     # `unet~rate=0.1` becomes `unet, 0.1`.
     label = re.sub("~[^~=]+=", ", ", label)
     if len(label) <= _MAX_LABEL_LETTERS:
@@ -346,7 +347,8 @@ def _draw_legend(canvas: Canvas, axes: Axes, labels: Sequence[str]) -> None:
 
 def _label_margin(labels: Sequence[str]) -> float:
     """Return the width [px] that labels need to the left of a chart."""
-    return 20 + _LETTER_WIDTH * max(map(len, labels), default=4)
+    text_lines = "\n".join(labels).splitlines()
+    return 20 + _LETTER_WIDTH * max(map(len, text_lines), default=4)
 
 
 def _padded_range(values: Iterable[float]) -> tuple[float, float]:

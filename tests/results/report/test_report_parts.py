@@ -170,4 +170,9 @@ def test_long_names_of_a_sweep_stay_different_in_a_chart():
     ]
     labels = {charts.short_label(name) for name in names}
     assert len(labels) == len(names)
-    assert "few_nodu…der_masked, 0.1" in labels
+    assert "few_nodu…coder_masked, 0.1" in labels
+
+
+def test_a_chart_names_both_models_of_a_difference_in_full():
+    label = charts.short_label("threshold baseline − 2D linear probe on DINOv2")
+    assert label.splitlines() == ["threshold baseline", "− 2D linear probe on DINOv2"]

@@ -81,12 +81,12 @@ def gates() -> dict[str, pd.DataFrame]:
         (
             detectors(),
             "net finds **50 %** of 20 nodules at one false positive per scan",
-            {"net": 50, "a simple blob detector": 50},
+            {"net": 50, "simple blob detector": 50},
         ),
         (
             ratings(),
             "The volume alone predicts suspicion with an AUROC of **0.930**; net adds **0.020**",
-            {"net": 0.95, "the diameter alone": 0.9, "the volume alone": 0.93},
+            {"net": 0.95, "diameter alone": 0.9, "volume alone": 0.93},
         ),
         (
             probes(),
@@ -200,8 +200,25 @@ def test_a_run_ends_with_a_sentence_and_a_table_that_name_the_model_by_its_title
     assert sentence.startswith("result: The 2D ResNet has an accuracy of 80")
     assert rows == [
         "                   measure   value (95 % CI)",
-        "  the 2D ResNet    accuracy  0.800 (0.700 to 0.900)",
+        "  2D ResNet        accuracy  0.800 (0.700 to 0.900)",
         "  always “benign”  accuracy  0.560",
+    ]
+
+
+def test_baselines_are_called_so_and_models_of_one_title_stay_distinct():
+    runs = pd.DataFrame(
+        {
+            "experiment": ["ball", "unet", "unet", "fast", "slow"],
+            "method": ["ball", *["network"] * 4],
+            "architecture": [None, *["2D DINOv2 segmenter"] * 2, *["3D U-Net"] * 2],
+        }
+    )
+    terms = ReportInputs(tables={"runs": runs}).terms
+    assert [terms.code_label("experiment", name) for name in runs["experiment"].unique()] == [
+        "ball baseline",
+        "2D DINOv2 segmenter",
+        "3D U-Net (fast)",
+        "3D U-Net (slow)",
     ]
 
 

@@ -157,6 +157,8 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
     write_report(**settings_for("folder"), shards=[shard], tables=paths, out_report=report)
     pages = read_pages(report)
     assert set(pages) == {"index", "models", "samples", "cohort", "data", "provenance"}
+    assert '<td data-key="vessels">2D compact U-Net</td>' in pages["models"]
+    assert "Dice of 2D compact U-Net" in pages["samples"]
     assert_distances_are_in_pixels(pages)
     assert_models_page_gives_the_dice(pages["models"])
     assert_front_page_describes_the_study(pages["index"])
@@ -254,7 +256,7 @@ def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
     page = with_tables(phantom.inputs, tmp_path, tables)["models"]
     text = re.sub(r"\s+", " ", without_tags(page))
     assert "an AUROC of 0.91" in text
-    assert "the diameter alone 0.870" in text
+    assert "diameter alone 0.870" in text
     assert "not a diagnosis" in text
 
 

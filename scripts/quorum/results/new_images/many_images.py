@@ -112,7 +112,14 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
     for model, card in zip(predictor.models, predictor.cards, strict=True):
         kind = "masks" if isinstance(model, SegmenterDescription) else "classes"
         shown.append(
-            ShownEnsemble(model.name, kind, model.num_runs, card.ranking, model.describe_scale())
+            ShownEnsemble(
+                model.name,
+                card.title or card.network,
+                kind,
+                model.num_runs,
+                card.ranking,
+                model.describe_scale(),
+            )
         )
         if not model.legend.channels:
             LOG.warning(
@@ -161,6 +168,7 @@ def _load_with_torch(
     shown = [
         ShownEnsemble(
             ensemble.name,
+            ensemble.models[0].settings.network.display_name(),
             ensemble.kind,
             len(ensemble.models),
             make_card(ensemble).ranking,

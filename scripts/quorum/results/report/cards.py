@@ -154,7 +154,7 @@ def _describe_recipes(facts: StudyFacts) -> list[str]:
     names_by_recipe: dict[str, list[str]] = {}
     for network in facts.networks:
         text = recipe.describe_training(network.settings)
-        names_by_recipe.setdefault(text, []).append(network.name)
+        names_by_recipe.setdefault(text, []).append(network.title)
     if len(names_by_recipe) == 1:
         return [f"Training: {text}" for text in names_by_recipe]
     sentences = [f"{', '.join(names)}: {text}" for text, names in names_by_recipe.items()]

@@ -26,11 +26,13 @@ class ExperimentFacts:
 
     Attributes:
         name: Its name.
+        title: What the cards call its model.
         records: One per run.
         means: Its rows of the table `summary`, by measure and reference; none of truncated nodules.
     """
 
     name: str
+    title: str
     records: Sequence[RunRecord]
     means: Mapping[tuple[str, str], Record]
 
@@ -128,7 +130,9 @@ class StudyFacts:
         for name, experiment_runs in runs.items():
             rows = [row for row in summary if row["experiment"] == name]
             means = {(row["measure"], row["reference"]): row for row in rows}
-            self.experiments.append(ExperimentFacts(name, experiment_runs, means))
+            self.experiments.append(
+                ExperimentFacts(name, inputs.terms.title_of(name), experiment_runs, means)
+            )
 
     @property
     def segmentations(self) -> list[ExperimentFacts]:
@@ -341,7 +345,7 @@ class StudyFacts:
             return ""
         terms = self.inputs.terms
         part = terms.code_label("part", rows[0]["part"])
-        statements = Statement.by_structure(rows[0]["experiment"], rows)
+        statements = Statement.by_structure(terms.title_of(self.main_name), rows)
         text = " ".join(
             f"Fifth-reader test ({', '.join(filter(None, [structure, part]))}): "
             f"{statement.paragraph()}"

@@ -2,6 +2,7 @@
 
 import functools
 import json
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -22,6 +23,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.pages.formatting import python_rows
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.report.labels import Terms
@@ -119,6 +121,7 @@ class ReportInputs:
             nodule="nodule" if has_nodules else sample,
             reader="radiologist" if has_nodules else "reader",
             length_unit=MM if self.samples is None else self.samples.length_unit,
+            model_titles=self._model_titles(),
         )
 
     @functools.cached_property
@@ -206,13 +209,8 @@ class ReportInputs:
 
     def display_name(self, experiment: str) -> str:
         """Return what a sentence calls an experiment, such as `the 2D U-Net`."""
-        architecture = self.architecture_of(experiment)
-        if architecture is None:
-            return experiment
-        namesakes = [
-            name for name in self.experiments if self.architecture_of(name) == architecture
-        ]
-        return f"the {architecture}" if len(namesakes) == 1 else f"the {architecture} {experiment}"
+        title = self.terms.title_of(experiment)
+        return experiment if title == experiment else f"the {title}"
 
     def training_minutes(self, experiment: str) -> float | None:
         """Return the mean training time of an experiment's runs; None if it isn't known."""
@@ -316,6 +314,22 @@ class ReportInputs:
                 table_kinds.discard("scan")  # a study of pasted nodules also has plain scans
             data_kinds |= table_kinds
         return data_kinds - {"empty"}  # the kind of shards without any sample
+
+    def _model_titles(self) -> dict[str, str]:
+        """Return each trained model's title. A shared title is followed by the experiment."""
+        runs = self.tables.get("runs", pd.DataFrame())
+        titles = {}
+        for run in python_rows(runs):
+            method = run.get("method", "network")
+            if method != "network":
+                titles[run["experiment"]] = f"{method.replace('_', ' ')} baseline"
+            elif architecture := run.get("architecture"):
+                titles[run["experiment"]] = architecture
+        counts = Counter(titles.values())
+        return {
+            name: title if counts[title] == 1 else f"{title} ({name})"
+            for name, title in titles.items()
+        }
 
     def _planned_experiments(self) -> set[str]:
         """Return the experiments that were scored on the test set as the analysis plan says."""

@@ -1,6 +1,7 @@
 """What the report shows in place of the codes and column names of tables."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 
 from quorum.agreement.measures import MEASURES
 from quorum.core.settings import Settings
@@ -40,6 +41,7 @@ IS_BETTER = {1: "yes", 0: "no", -1: "no", None: "too few patients"}
 """Whether something is better, by the result of `quorum.core.bootstrap.significant_signs`."""
 
 _NAME_PREFIXES = ("num", "is", "has")
+_COLUMNS_OF_EXPERIMENTS = ("experiment", "first", "scratch")
 _COLUMNS_OF_NAMES = ("characteristic", "group", "stratum", "statistic")
 _COLUMNS_OF_PHRASES = ("decision", "reason")
 
@@ -54,6 +56,7 @@ class Terms:
         nodule: What a column such as `num_nodules` counts: nodules, or else samples.
         reader: A person who drew masks.
         length_unit: Photographs have no physical size, only pixels.
+        model_titles: By experiment; see `title_of`.
     """
 
     sample: str = "nodule"
@@ -61,6 +64,7 @@ class Terms:
     nodule: str = "nodule"
     reader: str = "radiologist"
     length_unit: LengthUnit = MM
+    model_titles: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     @property
     def samples(self) -> str:
@@ -86,6 +90,10 @@ class Terms:
     def volume(self) -> str:
         """The unit of volumes, as it follows a number."""
         return "pixels" if self.length_unit == PIXEL else "mm³"
+
+    def title_of(self, experiment: str) -> str:
+        """Return what a table or a legend calls an experiment's model, such as `2D U-Net`."""
+        return self.model_titles.get(experiment, experiment)
 
     def fill(self, text: str, **values: object) -> str:
         """Return one of our own texts with placeholders such as `{patients}` filled in."""
@@ -152,6 +160,8 @@ class Terms:
         if isinstance(code, list):
             return ", ".join(map(str, code))
         text = str(code)
+        if column in _COLUMNS_OF_EXPERIMENTS:
+            return self.title_of(text)
         if column == "measure":
             return self.measure_label(text)
         if text in LABELS.codes.get(column, {}):

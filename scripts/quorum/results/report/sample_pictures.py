@@ -139,8 +139,7 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
     with_masks = {run.experiment for run in inputs.predictions}
     for number, name in enumerate(inputs.experiments):
         if name in with_masks:
-            architecture = inputs.architecture_of(name)
-            label = f"{name} ({architecture})" if architecture else name
+            label = inputs.terms.title_of(name)
             color_class = f"tone{inputs.contour_colors[name]}"
             is_shown = name == inputs.shown_experiment
             # The first experiment's contours have the structures' colours.
@@ -256,15 +255,16 @@ def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Co
         run = inputs.shown_run(experiment, sample_id)
         if run is None:
             continue
+        title = inputs.terms.title_of(experiment)
         css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
         if run.shows_probability:
             # Where a probability crosses the threshold, the line is smoother than around a mask.
             probability = inputs.predicted_probability(run, sample_id)
             path = contour_path(probability, view, float(run.thresholds[0]))
-            contours.append(Contour(css_class, experiment, path))
+            contours.append(Contour(css_class, title, path))
             continue
         masks = _predicted_slices(inputs, run, sample_id, view)
-        by_structure = _structure_contours(inputs, masks, view, css_class, experiment)
+        by_structure = _structure_contours(inputs, masks, view, css_class, title)
         if experiment != inputs.shown_experiment:
             by_structure = [contour._replace(color="") for contour in by_structure]
         contours += by_structure

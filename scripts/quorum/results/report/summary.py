@@ -24,7 +24,8 @@ class ResultRow:
     """A model, or something that it has to beat.
 
     Attributes:
-        name: What the table calls it. An experiment is shown by the title of its network.
+        name: An experiment, or a phrase for a sentence. A table shows the experiment's title, or
+            the phrase without its article.
         estimate: Its score.
         gain: What the experiment of the main result gains over it.
         extras: Its values in the `MainResult.extra_headings`.

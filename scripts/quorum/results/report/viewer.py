@@ -142,18 +142,20 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
         if run is None:
             continue
         predicted = inputs.predicted_masks(run, sample_id)
-        mask = _structures_layer("model", experiment, predicted, structure_colors(inputs))
+        title = inputs.terms.title_of(experiment)
+        mask = _structures_layer("model", title, predicted, structure_colors(inputs))
         mask["tone"] = f"tone{color}"
         mask["is_shown"] = experiment == inputs.shown_experiment
         yield mask
         # From a network's probability, the page computes its uncertainty.
         if run.method == "network" and run.shows_probability:
             probability = inputs.predicted_probability(run, sample_id)
-            yield _layer("probability", f"probability, {experiment}", _quantize(probability))
+            yield _layer("probability", f"probability, {title}", _quantize(probability))
     samples = inputs.require_samples()
     size_vox = samples.size_vox[samples.index_of[sample_id]]
     for explanations in inputs.explanations:
-        for label, heat_map in explanations.of_sample(sample_id, size_vox):
+        title = inputs.terms.title_of(explanations.experiment)
+        for label, heat_map in explanations.of_sample(sample_id, size_vox, title):
             yield _layer("map", label, _quantize(heat_map))
 
 

@@ -90,11 +90,12 @@ class Explanations:
             self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
 
     def of_sample(
-        self, sample_id: str, size_vox: Iterable[int | None] = (None, None, None)
+        self, sample_id: str, size_vox: Iterable[int | None] = (None, None, None), title: str = ""
     ) -> list[tuple[str, FloatArray]]:
         """Return a sample's maps, float32 (z, y, x), with their labels; none for other samples.
 
-        A sample that is smaller than others needs its `size_vox`.
+        A sample that is smaller than others needs its `size_vox`. The labels name the model by
+        `title`, or else by its experiment.
         """
         box = tuple(map(slice, size_vox))
         if sample_id not in self.sample_id:
@@ -103,7 +104,7 @@ class Explanations:
         labelled_maps = []
         with self._open() as file:
             for column, method in enumerate(self.methods):
-                label = f"{METHOD_LABELS[method]}, {self.experiment}"
+                label = f"{METHOD_LABELS[method]}, {title or self.experiment}"
                 trained = file["map"][row, column, *box].astype(np.float32)
                 randomised = file["random"][row, column, *box].astype(np.float32)
                 labelled_maps += [(label, trained), (f"{label}, randomised weights", randomised)]

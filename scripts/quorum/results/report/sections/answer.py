@@ -2,6 +2,7 @@
 
 import dataclasses
 import math
+import re
 from dataclasses import dataclass
 
 import pandas as pd
@@ -156,7 +157,8 @@ class MainResults(Section):
         )
 
     def _with_title(self, row: ResultRow) -> ResultRow:
-        return dataclasses.replace(row, name=self.inputs.display_name(row.name))
+        without_article = re.sub(r"^(the|an?) ", "", row.name)
+        return dataclasses.replace(row, name=self.terms.title_of(without_article))
 
     def _warning(self, result: MainResult) -> str:
         """Return that a model doesn't beat its baseline, and what to try; otherwise nothing."""

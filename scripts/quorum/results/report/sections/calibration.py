@@ -44,7 +44,9 @@ class Calibration(Section):
     def _draw_curves(self) -> Figure:
         filled_bins = self.tables["calibration"].query("num_voxels > 0")
         curves = [
-            charts.Line(experiment, bins["mean_probability"], bins["mean_share"])
+            charts.Line(
+                self.terms.title_of(experiment), bins["mean_probability"], bins["mean_share"]
+            )
             for experiment, bins in filled_bins.groupby("experiment")
         ]
         return charts.calibration(

@@ -41,7 +41,9 @@ class Classifiers(Section):
         sums = weighted.groupby([bins["experiment"], bins["bin"]]).sum()
         means = sums.div(sums["total"], axis=0)
         curves = [
-            charts.Line(experiment, curve["mean_probability"], curve["share_true"])
+            charts.Line(
+                self.terms.title_of(experiment), curve["mean_probability"], curve["share_true"]
+            )
             for experiment, curve in means.groupby("experiment", sort=False)
         ]
         return charts.calibration(

@@ -21,7 +21,8 @@ class Comparisons(Section):
         if not pairs:
             return None
         for row in pairs:
-            row["pair"] = f"{row['experiment_a']} − {row['experiment_b']}"
+            titles = map(self.terms.title_of, (row["experiment_a"], row["experiment_b"]))
+            row["pair"] = " − ".join(titles)
         differences = [
             charts.Interval(row["pair"], estimate_in(row, ("difference", "low", "high")))
             for row in pairs

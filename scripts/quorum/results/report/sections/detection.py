@@ -37,11 +37,13 @@ class Detectors(Section):
             tables.append(self.table("detection-differences", differences, interval=interval))
         tables.append(self.table("detection-groups", self.inputs.ordered("detection_groups")))
 
-        figures = [draw_froc("froc", "Nodules found, by false positives", froc_lines(curves))]
+        figures = [
+            draw_froc("froc", "Nodules found, by false positives", froc_lines(curves, self.terms))
+        ]
         # Radiologists are only compared on scans without pasted nodules: hardly any are left then.
         if "detection_readers" in self.tables and not is_pasted:
             title = "Nodules found that at least two of the other readers marked"
-            lines = froc_lines(self.inputs.ordered("detection_readers"))
+            lines = froc_lines(self.inputs.ordered("detection_readers"), self.terms)
             figures.append(draw_froc("froc-readers", title, lines))
         return Content("by size and texture, beside radiologists", tables, figures)
 

@@ -13,7 +13,7 @@ from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, python_value
 from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.results.report import SECTIONS
-from quorum.results.report.labels import IS_BETTER
+from quorum.results.report.labels import IS_BETTER, Terms
 from quorum.results.report.sample_pictures import sample_display, sample_view
 from quorum.results.report.section import Content, File, Section
 
@@ -74,7 +74,7 @@ class HeatMaps(Section):
         return Content(
             tables=tables,
             linked_samples=[sample.sample_id for sample in samples],
-            figures=[_draw_similarity(similarity)],
+            figures=[_draw_similarity(similarity, self.terms)],
             values={
                 "samples": samples,
                 "largest_correlation": python_value(fully_randomised["spearman"].max()),
@@ -98,13 +98,14 @@ class HeatMaps(Section):
         image = samples.image(index)
         levels = sample_display(samples, image, [reference]).levels(image)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
+        model = self.terms.title_of(run.experiment)
         heat_maps = []
-        for number, (label, shares) in enumerate(run.of_sample(sample_id, consensus.shape)):
+        for number, (label, shares) in enumerate(run.of_sample(sample_id, consensus.shape, model)):
             pixels = pictures.join_planes(_overlay(levels, shares), samples.coverage(index), view)
             title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
             picture = pictures.Picture(title, pixels, [contour], view)
             heat_maps.append(_HeatMap(label, f"{stem}_{number}.svg", picture.inline()))
-        run_label = f"{run.experiment}, fold {run.fold}, seed {run.seed}"
+        run_label = f"{model}, fold {run.fold}, seed {run.seed}"
         return _ExplainedSample(sample_id, run_label, heat_maps)
 
 
@@ -134,11 +135,15 @@ def judge_heat_maps(tests: pd.DataFrame) -> list[Record]:
     return rows
 
 
-def _draw_similarity(similarity: pd.DataFrame) -> Figure:
+def _draw_similarity(similarity: pd.DataFrame, terms: Terms) -> Figure:
     """Return a chart of how heat maps lose their likeness as more layers are randomised."""
     # Each line starts with the trained network itself: nothing randomised, correlation 1.
     lines = [
-        charts.Line(f"{method}, {name}", [0, *group["randomised_share"]], [1, *group["spearman"]])
+        charts.Line(
+            f"{method}, {terms.title_of(name)}",
+            [0, *group["randomised_share"]],
+            [1, *group["spearman"]],
+        )
         for (name, method), group in similarity.groupby(["experiment", "method"], sort=False)
     ]
     return charts.lines(

@@ -77,7 +77,8 @@ class Failures(Section):
             disputed = results.sort_values("pair_dice")
             tables.append(self._pictured_table("disagreed", disputed, experiment))
         tables.append(self.table("failures", _count_failures(all_results)))
-        gist = f"{results['is_failure'].sum()} of {len(results)} missed by {experiment}"
+        model = self.inputs.display_name(experiment)
+        gist = f"{results['is_failure'].sum()} of {len(results)} missed by {model}"
         return _TaskFailures(gist, tables)
 
     def _classification(self) -> _TaskFailures:
@@ -96,22 +97,24 @@ class Failures(Section):
         predicted_first = wrong.sort_values(["is_called", "confidence"], ascending=False)
         mistakes = predicted_first.drop_duplicates("sample_id")
         mistakes = mistakes.sort_values("confidence", ascending=False)
-        gist = f"{len(mistakes)} of {scores['sample_id'].nunique()} misclassified by {experiment}"
+        model = self.inputs.display_name(experiment)
+        gist = f"{len(mistakes)} of {scores['sample_id'].nunique()} misclassified by {model}"
         return _TaskFailures(gist, [self._pictured_table("wrong", mistakes, experiment)])
 
     def _detection(self) -> _TaskFailures:
         """Return the largest missed nodules, and the most confident false positives."""
         experiment, rows = self._main_run("detections")
+        model = self.inputs.display_name(experiment)
         # The table mixes rows of known nodules (found or missed) with rows of candidates.
         missed = rows[rows["outcome"] == "missed"].sort_values("diameter_mm", ascending=False)
         is_false_positive = (rows["subject"] == "network") & (rows["outcome"] == "false_positive")
         false_positives = rows[is_false_positive].sort_values("probability", ascending=False)
         galleries = [
-            self._gallery(f"Largest nodules missed by {experiment} (of {len(missed)})", missed),
-            self._gallery(f"Most confident false positives of {experiment}", false_positives),
+            self._gallery(f"Largest nodules missed by {model} (of {len(missed)})", missed),
+            self._gallery(f"Most confident false positives of {model}", false_positives),
         ]
         num_nodules = (rows["outcome"] == "found").sum() + len(missed)
-        gist = f"{len(missed)} of {num_nodules} nodules missed by {experiment}"
+        gist = f"{len(missed)} of {num_nodules} nodules missed by {model}"
         return _TaskFailures(gist, galleries=[gallery for gallery in galleries if gallery.pictures])
 
     def _main_run(self, table: str) -> tuple[str, pd.DataFrame]:
@@ -121,7 +124,7 @@ class Failures(Section):
         return experiment, of_first_run(rows[rows["experiment"] == experiment])
 
     def _pictured_table(self, name: str, rows: pd.DataFrame, experiment: str) -> Table:
-        table = self.table(name, rows.head(_NUM_ROWS), model=experiment)
+        table = self.table(name, rows.head(_NUM_ROWS), model=self.inputs.display_name(experiment))
         return dataclasses.replace(table, opens_samples=True, num_pictures=_NUM_PICTURES)
 
     def _gallery(self, title: str, detections: pd.DataFrame) -> _Gallery:

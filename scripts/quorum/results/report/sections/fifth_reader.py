@@ -38,8 +38,10 @@ class FifthReader(Section):
         # set. A test has one row per structure and endpoint.
         shown_rows = [row for row in rows if row["experiment"] == self.inputs.shown_experiment]
         first = (shown_rows or rows)[0]
-        model = first["experiment"]
-        test = [row for row in rows if (row["experiment"], row["part"]) == (model, first["part"])]
+        model = self.terms.title_of(first["experiment"])
+        test = [
+            row for row in rows if all(row[key] == first[key] for key in ("experiment", "part"))
+        ]
         # The figures are of the structure on which it does worst.
         worst = min(test, key=lambda row: (row["difference"] or 0) / row["margin"])["structure"]
         endpoints = [row for row in test if row["structure"] == worst]

@@ -67,6 +67,6 @@ class Subgroups(Section):
             )
             for row in python_rows(levels.sort_values("level_order"))
         ]
-        title = f"{experiment} by {self.terms.column_label(grouping)}"
+        title = f"{self.terms.title_of(experiment)} by {self.terms.column_label(grouping)}"
         name = f"group-{grouping.replace('_', '-')}"
         return charts.intervals(name, title, intervals, x_label=x_label)

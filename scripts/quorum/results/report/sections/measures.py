@@ -57,8 +57,10 @@ class Measures(Section):
         lines = []
         for name, rows in self.inputs.ordered("offsets").groupby("experiment", sort=False):
             curve = rows.sort_values("offset_mm")
-            line = charts.Line(name, curve["offset_mm"], curve["dice"], curve["low"], curve["high"])
-            lines.append(line)
+            title = self.terms.title_of(name)
+            lines.append(
+                charts.Line(title, curve["offset_mm"], curve["dice"], curve["low"], curve["high"])
+            )
         return charts.lines(
             "offsets",
             "Accuracy of the click",
@@ -71,13 +73,13 @@ class Measures(Section):
         points = self._sample_points("reader_dice", "model_dice")
         if not points:
             return None
-        experiment = self.inputs.shown_experiment
+        model = self.terms.title_of(self.inputs.shown_experiment)
         return charts.scatter(
             "paired",
-            f"{experiment} and {self.terms.reader}s, one dot per {self.terms.sample}",
+            f"{model} and {self.terms.reader}s, one dot per {self.terms.sample}",
             points,
             x_label=f"{self.terms.reader}’s Dice",
-            y_label=f"Dice of {experiment}",
+            y_label=f"Dice of {model}",
             has_diagonal=True,
         )
 
@@ -87,7 +89,7 @@ class Measures(Section):
             return None
         return charts.scatter(
             "dice-diameter",
-            f"{self.inputs.shown_experiment} by size",
+            f"{self.terms.title_of(self.inputs.shown_experiment)} by size",
             points,
             x_label=f"mean diameter, {self.terms.length}",
             y_label="Dice with the consensus",

@@ -35,12 +35,12 @@ class Ranking(Section):
         return Content(
             gist="does the folds' disagreement point to poor results?",
             tables=[self.table("rankings", rankings)],
-            figures=[_draw_curves(experiment, rows) for experiment, rows in cases],
+            figures=[_draw_curves(name, self.terms.title_of(name), rows) for name, rows in cases],
             values={"verdicts": {name: describe_ranking(rows) for name, rows in by_experiment}},
         )
 
 
-def _draw_curves(experiment: str, cases: pd.DataFrame) -> Figure:
+def _draw_curves(experiment: str, title: str, cases: pd.DataFrame) -> Figure:
     risk = cases["risk"].to_numpy(float)
     coverage = np.arange(1, len(cases) + 1) / len(cases)
     curves = [
@@ -49,7 +49,7 @@ def _draw_curves(experiment: str, cases: pd.DataFrame) -> Figure:
     ]
     return charts.lines(
         f"risk-coverage-{experiment}",
-        f"Risk and coverage of {experiment}",
+        f"{title}: risk and coverage",
         curves,
         x_label="share of cases accepted unchecked",
         y_label=f"their mean {cases['risk_name'].iloc[0]}",

@@ -77,7 +77,8 @@ class Ratings(Section):
         )
 
     def _run_label(self, experiment: str, mask_source: str) -> str:
-        return f"{experiment}, mask of {self.terms.code_label('mask_source', mask_source)}"
+        source = self.terms.code_label("mask_source", mask_source)
+        return f"{self.terms.title_of(experiment)}, mask of {source}"
 
 
 def _by_rating(summary: pd.DataFrame) -> list[Record]:

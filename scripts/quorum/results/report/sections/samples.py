@@ -172,7 +172,7 @@ class Gallery(Section):
             return
         for name, rows in self.inputs.ordered("sample_results").groupby("experiment", sort=False):
             dice = rows.groupby("sample_id")["consensus_dice"].mean().to_frame(f"dice_{name}")
-            yield _Columns(dice, [Heading(f"dice_{name}", f"Dice of {name}")])
+            yield _Columns(dice, [Heading(f"dice_{name}", f"Dice of {self.terms.title_of(name)}")])
 
     def _predicted_classes(self) -> Iterator[_Columns]:
         """Yield columns of the true class, each classifier's prediction, and the error count."""
@@ -190,7 +190,7 @@ class Gallery(Section):
             frame[column] = predicted
             frame.loc[true.index, "true"] = true
             frame.loc[true.index, "num_wrong"] += (true != predicted).astype(int)
-            headings.append(Heading(column, f"prediction of {name}"))
+            headings.append(Heading(column, f"prediction of {self.terms.title_of(name)}"))
         yield _Columns(frame, headings)
 
     def _worst_first(self, frame: pd.DataFrame) -> pd.DataFrame:

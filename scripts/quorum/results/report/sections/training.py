@@ -31,15 +31,14 @@ class Training(Section):
         shown = ("loss",) if has_sparse_masks else ("loss", "validation_", "held_out_")
         columns = [column for column in history if column.startswith(shown)]
         figures = [
-            _draw_curves(experiment, steps, column)
+            _draw_curves(experiment, self.terms.title_of(experiment), steps, column)
             for experiment, steps in history.groupby("experiment", sort=False)
             for column in columns
         ]
         tables = []
         if "runs" in self.tables:
             runs = self.inputs.ordered("runs")
-            runs["network"] = runs["experiment"].map(self.inputs.architecture_of)
-            tables.append(self.table("runs", runs))
+            tables.append(self.table("runs", runs.assign(name=runs["experiment"])))
         return Content(tables=tables, figures=[figure for figure in figures if figure])
 
 
@@ -58,7 +57,7 @@ def bin_means(values: ArrayLike) -> FloatArray:
     return means
 
 
-def _draw_curves(experiment: str, history: pd.DataFrame, column: str) -> Figure | None:
+def _draw_curves(experiment: str, title: str, history: pd.DataFrame, column: str) -> Figure | None:
     """Return a column of the history with one line per run; None if no run has two values."""
     lines = []
     for (fold, seed), run in history.groupby(["fold", "seed"]):
@@ -75,4 +74,4 @@ def _draw_curves(experiment: str, history: pd.DataFrame, column: str) -> Figure 
         return None
     label = column.replace("held_out", "held-out").replace("_", " ").replace("dice", "Dice")
     name = f"curve-{experiment}-{column}".replace("_", "-")
-    return charts.lines(name, f"{experiment}: {label}", lines, x_label="step", y_label=label)
+    return charts.lines(name, f"{title}: {label}", lines, x_label="step", y_label=label)

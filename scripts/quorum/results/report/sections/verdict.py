@@ -22,9 +22,10 @@ class Verdict(Section):
             return None
         experiment, part = judged[["experiment", "part"]].iloc[0]
         test = tests[(tests["experiment"] == experiment) & (tests["part"] == part)]
+        model = self.terms.title_of(experiment)
         return Content(
             values={
-                "summary": summarize_verdicts(experiment, python_rows(test)),
-                "statements": Statement.by_structure(experiment, python_rows(test)),
+                "summary": summarize_verdicts(model, python_rows(test)),
+                "statements": Statement.by_structure(model, python_rows(test)),
             }
         )

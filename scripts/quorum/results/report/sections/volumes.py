@@ -32,7 +32,7 @@ class Volumes(Section):
             return None
         bias = format_number(by_scale["percent"]["bias"], 1)
         return Content(
-            gist=f"{self.inputs.shown_experiment}: {bias} % bias",
+            gist=f"{self.terms.title_of(self.inputs.shown_experiment)}: {bias} % bias",
             tables=[self.table("bland-altman", rows)],
             figures=[self._draw(by_scale["mm3"]), self._draw(by_scale["percent"])],
             values={"is_cut_out": not self.inputs.require_samples().is_whole},
@@ -61,7 +61,7 @@ class Volumes(Section):
         }
         return charts.scatter(
             f"bland-altman-{row['scale']}",
-            f"{row['experiment']}: volume compared with the consensus, {unit}",
+            f"{self.terms.title_of(row['experiment'])}: volume against the consensus, {unit}",
             points,
             x_label=f"mean of both volumes, {self.terms.volume}",
             y_label=f"model − consensus, {unit}",

@@ -12,6 +12,7 @@ from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_percent
 from quorum.results.report import SUMMARIES
+from quorum.results.report.labels import Terms
 from quorum.results.report.summary import (
     MainResult,
     ResultRow,
@@ -65,7 +66,7 @@ class DetectionSummary(Summary):
             note=self._beside_readers(experiment),
             num_samples=network["num_scans"],
             num_patients=num_patients,
-            figure=draw_froc("froc-main", "FROC curve", froc_lines(curves)),
+            figure=draw_froc("froc-main", "FROC curve", froc_lines(curves, self.terms)),
             extra_headings=[_CPM] if shows_cpm else [],
             is_share=True,
         )
@@ -94,11 +95,11 @@ class DetectionSummary(Summary):
         )
 
 
-def froc_lines(curves: pd.DataFrame) -> list[charts.Line]:
+def froc_lines(curves: pd.DataFrame, terms: Terms) -> list[charts.Line]:
     """Return the curves of `detection_froc` or `detection_readers`. A reader is a single point."""
     return [
         charts.Line(
-            _CURVE_LABELS[subject].format(experiment=experiment),
+            _CURVE_LABELS[subject].format(experiment=terms.title_of(experiment)),
             curve["false_positives_per_scan"],
             curve["sensitivity"],
             curve["low"],

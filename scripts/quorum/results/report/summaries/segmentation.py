@@ -158,9 +158,10 @@ class SegmentationSummary(Summary):
             return ""
         tests = tests[tests["experiment"] == experiment]
         on_test_set = tests[tests["part"] == TEST_PART]
+        model = self.terms.title_of(experiment)
         if on_test_set.empty:
-            return summarize_verdicts(experiment, python_rows(tests))
-        return f"Test set: {summarize_verdicts(experiment, python_rows(on_test_set))}"
+            return summarize_verdicts(model, python_rows(tests))
+        return f"Test set: {summarize_verdicts(model, python_rows(on_test_set))}"
 
 
 def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
@@ -176,4 +177,5 @@ def _best_rule(result: MainResult) -> ResultRow | None:
     """Return the baseline of a network for nodules: the best simple rule that the study ran."""
     if result.experiment in _RULES:
         return None
-    return next((row for row in result.rows if row.name in _RULES), None)
+    rules = (row for row in result.rows if row.name in _RULES)
+    return next((replace(row, name=f"the {row.name} baseline") for row in rules), None)
