@@ -114,6 +114,7 @@ nav:
       - extensions/network_zoo.md
       - extensions/self_supervised.md
       - extensions/pretrained_models.md
+      - extensions/lidc_papers.md
       - extensions/textbook.md
       - extensions/generation.md
       - extensions/low_dose.md

@@ -14,7 +14,7 @@ import numpy as np
 from PIL import Image
 
 from quorum.data.datasets.medmnist.sets import PARTS, SETS
-from quorum.results.papers.protocols.probabilistic_unet.settings import RELEASED_PX
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import RELEASED_PX
 
 LESION_RADII_PX = (20, 16, 12, 0)
 """Of the four readers' masks in each of Kohl's crops. The last reader saw no lesion."""

@@ -75,7 +75,7 @@ def test_the_probabilistic_unet_runs_from_its_download_to_its_figures(project, t
     published = tmp_path_factory.mktemp("published")
     for part in ("train", "val", "test"):
         write_png_archive(published / f"{part}.tar.gz", kohl_images(part, num_patients=1))
-    path = project / "config/papers/kohl2019.yaml"
+    path = project / "workflow/extensions/lidc_papers/config/papers/kohl2019.yaml"
     change(path, {"protocol": {"num_steps": 1, "batch_size": 1}})
     with serve_folder(published) as url:
         use_local_server(path, url, {"sha256": "unknown"})

@@ -21,4 +21,4 @@ def test_ci_keeps_a_test_of_the_ct_reader_its_page_and_every_extension():
     extensions = [readme.parent for readme in ROOT.glob("workflow/extensions/*/README.md")]
     for folder in [ROOT / "tests/screening", ROOT / "tests/browser", *extensions]:
         tests = "".join(path.read_text() for path in folder.rglob("test_*.py"))
-        assert "@pytest.mark.keep_in_ci" in tests, folder
+        assert "pytest.mark.keep_in_ci" in tests, folder

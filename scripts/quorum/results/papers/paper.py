@@ -161,9 +161,9 @@ class Paper(Settings):
 
 
 def paper_paths() -> dict[str, Path]:
-    """Return the file of each paper by its name: Quorum's own, then those of the extensions."""
-    paths = [*sorted(CONFIG.glob("papers/*.yaml")), *extension_files("config/papers/*.yaml")]
-    return {path.stem: path for path in paths}
+    """Return the file of each paper of Quorum and its extensions, by name in alphabetical order."""
+    paths = [*CONFIG.glob("papers/*.yaml"), *extension_files("config/papers/*.yaml")]
+    return {path.stem: path for path in sorted(paths, key=lambda path: path.stem)}
 
 
 @functools.cache

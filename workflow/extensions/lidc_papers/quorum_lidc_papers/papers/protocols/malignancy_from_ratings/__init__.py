@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.results.papers.protocols import PROTOCOLS
-from quorum.results.papers.protocols.malignancy_from_ratings.settings import RatingStudySettings
+from quorum_lidc_papers.papers.protocols.malignancy_from_ratings.settings import RatingStudySettings
 
 if TYPE_CHECKING:
     from quorum.results.papers.measuring import Measurements, PaperInputs
@@ -31,7 +31,7 @@ class MalignancyFromRatings(RatingStudySettings):
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
         from quorum.data.datasets.lidc.pylidc_database import read_first_release
-        from quorum.results.papers.protocols.malignancy_from_ratings.experiment import (
+        from quorum_lidc_papers.papers.protocols.malignancy_from_ratings.experiment import (
             run_experiment,
         )
 

@@ -12,10 +12,13 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG, progress
 from quorum.results.evaluation.distributions import energy_distance, iou_distances
 from quorum.results.papers.measuring import Measurement, Measurements
-from quorum.results.papers.protocols.probabilistic_unet.crops import Crops, read_crops
-from quorum.results.papers.protocols.probabilistic_unet.settings import RELEASED_PX, UNetSettings
-from quorum.results.papers.protocols.probabilistic_unet.training import UNetTraining
 from quorum.results.papers.resuming import checkpoint_key, train_or_resume
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.crops import Crops, read_crops
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import (
+    RELEASED_PX,
+    UNetSettings,
+)
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.training import UNetTraining
 
 
 def train_and_score(protocol: UNetSettings, files: Path, checkpoints: Path) -> Measurements:

@@ -11,10 +11,13 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.learning.training.devices import choose_device
-from quorum.results.papers.protocols.probabilistic_unet.augmentation import random_crops
-from quorum.results.papers.protocols.probabilistic_unet.crops import Crops
-from quorum.results.papers.protocols.probabilistic_unet.network import KohlUNet
-from quorum.results.papers.protocols.probabilistic_unet.settings import NUM_READERS, UNetSettings
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.augmentation import random_crops
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.crops import Crops
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.network import KohlUNet
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import (
+    NUM_READERS,
+    UNetSettings,
+)
 
 _STEPS_PER_ROUND = 200
 

@@ -11,17 +11,22 @@ from simulated_gpu import simulated_gpu
 from quorum.core.errors import InputError
 from quorum.results.papers import resuming
 from quorum.results.papers.paper import find_paper
-from quorum.results.papers.protocols.probabilistic_unet import training as unet_training
-from quorum.results.papers.protocols.probabilistic_unet.augmentation import random_crops
-from quorum.results.papers.protocols.probabilistic_unet.crops import read_crops
-from quorum.results.papers.protocols.probabilistic_unet.experiment import (
+from quorum_lidc_papers.papers.protocols.probabilistic_unet import training as unet_training
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.augmentation import random_crops
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.crops import read_crops
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.experiment import (
     center_crop,
     matched_iou,
     train_and_score,
 )
-from quorum.results.papers.protocols.probabilistic_unet.network import KohlUNet
-from quorum.results.papers.protocols.probabilistic_unet.settings import Augmentation
-from quorum.results.papers.protocols.probabilistic_unet.training import UNetTraining, learning_rate
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.network import KohlUNet
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import Augmentation
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.training import (
+    UNetTraining,
+    learning_rate,
+)
+
+pytestmark = pytest.mark.keep_in_ci
 
 PAPER = find_paper("kohl2019").protocol
 TINY = PAPER.replace(channels=[4, 8], crop_px=48, batch_size=2, num_steps=3, num_samples=4)

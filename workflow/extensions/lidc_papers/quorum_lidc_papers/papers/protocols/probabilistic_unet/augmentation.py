@@ -7,7 +7,10 @@ from torch.nn import functional
 
 from quorum.core.arrays import FloatArray
 from quorum.learning.networks.blocks.warping import affine_sources, voxel_coordinates, warp
-from quorum.results.papers.protocols.probabilistic_unet.settings import RELEASED_PX, Augmentation
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import (
+    RELEASED_PX,
+    Augmentation,
+)
 
 _ELASTIC_POINTS = 5
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.results.papers.protocols import PROTOCOLS
-from quorum.results.papers.protocols.probabilistic_unet.settings import UNetSettings
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import UNetSettings
 
 if TYPE_CHECKING:
     from quorum.results.papers.measuring import Measurements, PaperInputs
@@ -30,6 +30,8 @@ class ProbabilisticUNetProtocol(UNetSettings):
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
-        from quorum.results.papers.protocols.probabilistic_unet.experiment import train_and_score
+        from quorum_lidc_papers.papers.protocols.probabilistic_unet.experiment import (
+            train_and_score,
+        )
 
         return train_and_score(self, inputs.require_files(), inputs.require_checkpoints())

@@ -16,7 +16,7 @@ from quorum.core.logs import log_counts, progress
 from quorum.data.datasets.lidc.marks import AnnotationTables
 from quorum.images.contours import Contour, contours_by_annotation
 from quorum.results.papers.measuring import Measurement, Measurements
-from quorum.results.papers.protocols.malignancy_from_ratings.settings import (
+from quorum_lidc_papers.papers.protocols.malignancy_from_ratings.settings import (
     Classifier,
     FeatureSet,
     RatingStudySettings,

@@ -18,7 +18,7 @@ from PIL import Image
 from quorum.core.archives import ARCHIVE_ERRORS
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import reading
-from quorum.results.papers.protocols.probabilistic_unet.settings import NUM_READERS, RELEASED_PX
+from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import NUM_READERS, RELEASED_PX
 
 _IMAGE_NAME = re.compile(r"(?P<top>(.*/)?)images/(?P<patient>[^/]+)/(?P<crop>z[^/]+)\.png")
 _WHITE_BY_MODE = {"1": 1, "L": 255, "I;16": 65535}

@@ -1,0 +1,1 @@
+"""The extension lidc_papers; see its README."""
