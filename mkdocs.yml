@@ -115,6 +115,7 @@ nav:
       - extensions/self_supervised.md
       - extensions/pretrained_models.md
       - extensions/lidc_papers.md
+      - extensions/medmnist.md
       - extensions/textbook.md
       - extensions/generation.md
       - extensions/low_dose.md

@@ -305,10 +305,10 @@
   tests: [tests/workflow/test_scheduling.py::test_streaming_keeps_two_shards_on_disk_and_needs_no_solver]
 
 - name: "Studies: MedMNIST's published test set is trained on"
-  file: scripts/quorum/data/datasets/medmnist/__init__.py
+  file: workflow/extensions/medmnist/quorum_medmnist/datasets/medmnist/__init__.py
   old: published_part=part,
   new: published_part=None,
-  tests: [tests/data/datasets/test_medmnist.py::test_each_kind_of_set_is_downloaded_and_read]
+  tests: [workflow/extensions/medmnist/tests/test_medmnist.py::test_each_kind_of_set_is_downloaded_and_read]
 
 - name: "Studies: LUNA16's subsets aren't its folds"
   file: scripts/quorum/data/datasets/luna16/scans.py

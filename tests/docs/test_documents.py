@@ -25,6 +25,7 @@ DOCUMENTS = [
     ROOT / "CONTRIBUTING.md",
     *DOCS.rglob("*.md"),
     *ROOT.glob("config/studies/*.yaml"),
+    *ROOT.glob("workflow/extensions/*/config/studies/*.yaml"),
 ]
 
 

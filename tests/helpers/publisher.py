@@ -13,8 +13,8 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 
-from quorum.data.datasets.medmnist.sets import PARTS, SETS
 from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import RELEASED_PX
+from quorum_medmnist.datasets.medmnist.sets import PARTS, SETS
 
 LESION_RADII_PX = (20, 16, 12, 0)
 """Of the four readers' masks in each of Kohl's crops. The last reader saw no lesion."""

@@ -1,5 +1,7 @@
 """Which tests are those of `make test-side-topics`."""
 
+import re
+
 import pytest
 from needs import ROOT
 
@@ -19,6 +21,8 @@ _NAMES_IN_EXTENSIONS = [
     for pattern in ("quorum_*/networks/*", "quorum_*/tasks/*", "config/studies/*")
     for path in extension_files(pattern)
 ]
+# CI tries these all the same, because they take the pipeline beyond labelled CT.
+_NAMES_IN_CI = re.compile("medmnist_.*")
 
 
 def is_side_topic(test: pytest.Item) -> bool:
@@ -26,6 +30,7 @@ def is_side_topic(test: pytest.Item) -> bool:
     marks = {mark.name for mark in test.iter_markers()}
     if "keep_in_ci" in marks or not marks & {"slow", "integration"}:
         return False
-    if hasattr(test, "callspec") and test.callspec.params.get("name") in _NAMES_IN_EXTENSIONS:
+    name = test.callspec.params.get("name") if hasattr(test, "callspec") else None
+    if name in _NAMES_IN_EXTENSIONS and not _NAMES_IN_CI.fullmatch(name):
         return True
     return any(test.path.is_relative_to(ROOT / path) for path in SIDE_TOPIC_PATHS)

@@ -14,7 +14,7 @@ from workflow_copy import (
 )
 
 from quorum.core.tables import read_table
-from quorum.data.datasets.medmnist.sets import SETS
+from quorum_medmnist.datasets.medmnist.sets import SETS
 
 IMAGES_PER_PART = 36
 
@@ -23,7 +23,7 @@ IMAGES_PER_PART = 36
 def test_a_classifier_learns_from_downloaded_images_that_are_streamed_to_the_gpu(project, tmp_path):
     md5 = write_medmnist(tmp_path, "pneumoniamnist", IMAGES_PER_PART)
     # The project's copy is made to expect the checksum of the generated file.
-    sets = project / "scripts/quorum/data/datasets/medmnist/sets.py"
+    sets = project / "workflow/extensions/medmnist/quorum_medmnist/datasets/medmnist/sets.py"
     sets.write_text(sets.read_text().replace(SETS["pneumoniamnist"].md5, md5))
     config = study_file(project, "medmnist_xray")
     training = {"max_steps": 80, "batch_size": 8}

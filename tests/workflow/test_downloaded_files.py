@@ -58,7 +58,7 @@ def test_nodulemnist3d_runs_from_its_download_to_its_figures(project, tmp_path_f
     arrays["test_images"][1] = arrays["test_images"][0]
     np.savez(file, **arrays)
     md5 = hashlib.md5(file.read_bytes()).hexdigest()
-    path = project / "config/papers/yang2023_nodule.yaml"
+    path = project / "workflow/extensions/medmnist/config/papers/yang2023_nodule.yaml"
     paper = load_yaml(path)
     protocol = {"networks": paper["protocol"]["networks"][:1], "num_epochs": 1, "seeds": [0]}
     change(path, {"protocol": protocol, "figures": paper["figures"][:2]})

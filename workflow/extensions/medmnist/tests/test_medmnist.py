@@ -10,12 +10,14 @@ from publisher import serve_folder, write_medmnist
 
 from quorum.config.downloads import PublishedFiles
 from quorum.core.errors import InputError
-from quorum.data.datasets.medmnist import MedMnistSource
-from quorum.data.datasets.medmnist.files import read_part
-from quorum.data.datasets.medmnist.sets import SETS
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.sample import ListedSample
 from quorum.steps.download.download_files import download_files
+from quorum_medmnist.datasets.medmnist import MedMnistSource
+from quorum_medmnist.datasets.medmnist.files import read_part
+from quorum_medmnist.datasets.medmnist.sets import SETS
+
+pytestmark = pytest.mark.keep_in_ci
 
 IMAGES_PER_PART = 4
 

@@ -9,12 +9,12 @@ import numpy as np
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import LOG
-from quorum.data.datasets.medmnist.files import LabelledImages, read_part
-from quorum.data.datasets.medmnist.sets import PARTS, SETS, Part
 from quorum.results.papers.measuring import Measurement, Measurements
-from quorum.results.papers.protocols.medmnist_resnet.settings import ResNetSettings, ResNetVariant
-from quorum.results.papers.protocols.medmnist_resnet.training import ResNetTraining
 from quorum.results.papers.resuming import checkpoint_key, train_or_resume
+from quorum_medmnist.datasets.medmnist.files import LabelledImages, read_part
+from quorum_medmnist.datasets.medmnist.sets import PARTS, SETS, Part
+from quorum_medmnist.papers.protocols.medmnist_resnet.settings import ResNetSettings, ResNetVariant
+from quorum_medmnist.papers.protocols.medmnist_resnet.training import ResNetTraining
 
 _THRESHOLD = 0.5
 

@@ -8,7 +8,7 @@ import numpy as np
 from quorum.core.archives import ARCHIVE_ERRORS
 from quorum.core.arrays import IntArray
 from quorum.core.errors import reading
-from quorum.data.datasets.medmnist.sets import MedMnistSet, Part
+from quorum_medmnist.datasets.medmnist.sets import MedMnistSet, Part
 
 
 class LabelledImages(NamedTuple):

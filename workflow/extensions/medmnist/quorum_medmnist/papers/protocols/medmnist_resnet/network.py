@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 
 from quorum.learning.networks.blocks.convolution import Layers
-from quorum.results.papers.protocols.medmnist_resnet.settings import Convolution, ResNetVariant
+from quorum_medmnist.papers.protocols.medmnist_resnet.settings import Convolution, ResNetVariant
 
 NUM_CHANNELS = 3
 """The networks read RGB; grey is repeated."""

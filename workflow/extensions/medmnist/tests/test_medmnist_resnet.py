@@ -8,17 +8,19 @@ from simulated_gpu import simulated_gpu
 from sklearn.metrics import roc_auc_score
 
 from quorum.core.errors import InputError
-from quorum.data.datasets.medmnist.files import LabelledImages, read_part
-from quorum.data.datasets.medmnist.sets import SETS
 from quorum.results.papers.paper import find_paper
-from quorum.results.papers.protocols.medmnist_resnet.experiment import (
+from quorum_medmnist.datasets.medmnist.files import LabelledImages, read_part
+from quorum_medmnist.datasets.medmnist.sets import SETS
+from quorum_medmnist.papers.protocols.medmnist_resnet.experiment import (
     RunPredictions,
     score_baselines,
     summarize_runs,
 )
-from quorum.results.papers.protocols.medmnist_resnet.network import make_resnet
-from quorum.results.papers.protocols.medmnist_resnet.settings import ResNetVariant
-from quorum.results.papers.protocols.medmnist_resnet.training import ResNetTraining, learning_rate
+from quorum_medmnist.papers.protocols.medmnist_resnet.network import make_resnet
+from quorum_medmnist.papers.protocols.medmnist_resnet.settings import ResNetVariant
+from quorum_medmnist.papers.protocols.medmnist_resnet.training import ResNetTraining, learning_rate
+
+pytestmark = pytest.mark.keep_in_ci
 
 BREAST = find_paper("yang2023_breast").protocol
 PAPERS = ["yang2023_breast", "yang2023_nodule"]
@@ -32,7 +34,7 @@ TINY_IMAGES = LabelledImages(
 @pytest.fixture
 def few_channels(monkeypatch) -> None:
     """Spare a test the millions of weights that it doesn't count."""
-    module = "quorum.results.papers.protocols.medmnist_resnet.network"
+    module = "quorum_medmnist.papers.protocols.medmnist_resnet.network"
     # With fewer than 8 channels, torch 2.13 corrupts memory on AVX2 in the backward pass of a
     # strided 1 x 1 convolution in channels_last.
     monkeypatch.setattr(f"{module}._WIDTHS", (16, 16, 16, 32))
@@ -78,7 +80,7 @@ def test_the_learning_rate_falls_after_50_and_75_epochs():
 
 @pytest.mark.usefixtures("few_channels")
 def test_the_best_epoch_keeps_its_weights_when_a_later_one_only_ties(monkeypatch):
-    module = "quorum.results.papers.protocols.medmnist_resnet.training"
+    module = "quorum_medmnist.papers.protocols.medmnist_resnet.training"
     monkeypatch.setattr(f"{module}.roc_auc_score", lambda *_: 0.9)
     training = tiny_training()
     training.train_round(0)

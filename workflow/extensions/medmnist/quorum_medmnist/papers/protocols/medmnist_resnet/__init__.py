@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.results.papers.protocols import PROTOCOLS
-from quorum.results.papers.protocols.medmnist_resnet.settings import ResNetSettings
+from quorum_medmnist.papers.protocols.medmnist_resnet.settings import ResNetSettings
 
 if TYPE_CHECKING:
     from quorum.results.papers.measuring import Measurements, PaperInputs
@@ -28,6 +28,6 @@ class MedMnistResNet(ResNetSettings):
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
-        from quorum.results.papers.protocols.medmnist_resnet.experiment import train_and_score
+        from quorum_medmnist.papers.protocols.medmnist_resnet.experiment import train_and_score
 
         return train_and_score(self, inputs.require_files(), inputs.require_checkpoints())

@@ -15,10 +15,10 @@ from torch.optim.optimizer import StateDict
 
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
-from quorum.data.datasets.medmnist.files import LabelledImages
 from quorum.learning.training.devices import choose_device
-from quorum.results.papers.protocols.medmnist_resnet.network import NUM_CHANNELS, make_resnet
-from quorum.results.papers.protocols.medmnist_resnet.settings import ResNetSettings, ResNetVariant
+from quorum_medmnist.datasets.medmnist.files import LabelledImages
+from quorum_medmnist.papers.protocols.medmnist_resnet.network import NUM_CHANNELS, make_resnet
+from quorum_medmnist.papers.protocols.medmnist_resnet.settings import ResNetSettings, ResNetVariant
 
 _WHITE = 255
 _DECAY_FACTOR = 0.1

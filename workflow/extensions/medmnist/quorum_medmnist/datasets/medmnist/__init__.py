@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.config.downloads import Download
-from quorum.data.datasets.medmnist.sets import PARTS, SETS, MedMnistSet, Part, SetName
 from quorum.data.samples.fields import TEXT, SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.data.samples.source import DATASETS, DOWNLOADED_FILES, SourceConfig
+from quorum_medmnist.datasets.medmnist.sets import PARTS, SETS, MedMnistSet, Part, SetName
 
 if TYPE_CHECKING:
     from quorum.core.arrays import IntArray
-    from quorum.data.datasets.medmnist.files import LabelledImages
     from quorum.data.samples.context import ReadContext
+    from quorum_medmnist.datasets.medmnist.files import LabelledImages
 
 _NO_FINDING = "no finding"
 
@@ -124,6 +124,6 @@ def _read_once(path: Path, entry: MedMnistSet, part: Part) -> LabelledImages:
 
     A part can only be decompressed whole, so the result is cached.
     """
-    from quorum.data.datasets.medmnist.files import read_part
+    from quorum_medmnist.datasets.medmnist.files import read_part
 
     return read_part(path, entry, part)

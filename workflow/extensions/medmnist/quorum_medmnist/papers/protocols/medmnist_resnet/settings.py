@@ -6,8 +6,8 @@ from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, model_va
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.data.datasets.medmnist.sets import SETS, SetName
 from quorum.results.papers.protocols import PaperProtocol
+from quorum_medmnist.datasets.medmnist.sets import SETS, SetName
 
 Convolution: TypeAlias = Literal["2d", "2.5d", "3d", "acs"]
 

@@ -1,0 +1,1 @@
+"""The extension medmnist; see its README."""

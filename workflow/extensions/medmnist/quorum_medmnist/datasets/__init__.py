@@ -1,0 +1,1 @@
+"""The data set of MedMNIST's images."""
