@@ -116,6 +116,7 @@ nav:
       - extensions/pretrained_models.md
       - extensions/lidc_papers.md
       - extensions/medmnist.md
+      - extensions/other_modalities.md
       - extensions/textbook.md
       - extensions/generation.md
       - extensions/low_dose.md

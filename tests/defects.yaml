@@ -287,10 +287,10 @@
   tests: [tests/steps/download/test_list_dataset.py::test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule]
 
 - name: "Studies: the whole brain tumour lacks its oedema"
-  file: scripts/quorum/data/datasets/brain/regions.py
+  file: workflow/extensions/other_modalities/quorum_other_modalities/datasets/brain/regions.py
   old: necro|edema|enhanc
   new: necro|enhanc
-  tests: [tests/data/datasets/test_data_sets.py::test_brain_tumours_come_as_dicom_with_a_series_per_channel]
+  tests: [workflow/extensions/other_modalities/tests/test_other_modalities.py::test_brain_tumours_come_as_dicom_with_a_series_per_channel]
 
 - name: "Studies: nlst501 keeps nodules that only some readers segmented"
   file: scripts/quorum/data/datasets/nlst501/nodules.py

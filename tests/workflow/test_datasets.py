@@ -138,7 +138,7 @@ def test_brain_tumours_become_samples_with_three_structures(project, tmp_path):
         path.rename(folder / "seg.dcm")
     with public_collection(tmp_path / "made", "upenn_gbm") as source:
         changes = {"source": source, "plan_shards": {"num_shards": 1}}
-        change(project / "config/studies/brain.yaml", changes)
+        change(study_file(project, "brain"), changes)
         call_steps(project, "samples", "--study", "brain")
     path = project / "results/studies/brain/make_samples/shard00.structure_agreement.csv"
     structures = read_table(path, "structure_agreement")["structure"]

@@ -2,7 +2,7 @@
 
 To add a data set, put a module into `quorum/data/datasets` or into an extension's `datasets`. It
 registers a subclass of `SourceConfig` that has a `citation` and implements `list_samples` and
-`read_sample`. `quorum.data.datasets.skin` is a short example.
+`read_sample`. `quorum.data.datasets.hippocampus` is a short example.
 """
 
 from collections.abc import Mapping, Sequence

@@ -26,6 +26,6 @@ class SecondReader(PaperProtocol):
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
-        from quorum.results.papers.protocols.second_reader.scoring import score_photographs
+        from quorum_other_modalities.papers.protocols.second_reader.scoring import score_photographs
 
         return score_photographs(inputs.require_files(), self.max_background_red)

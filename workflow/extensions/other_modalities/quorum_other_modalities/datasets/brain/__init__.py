@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from pathlib import Path
 
-from quorum.data.datasets.brain.regions import REGIONS
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE
+from quorum_other_modalities.datasets.brain.regions import REGIONS
 
 
 @DATASETS.register
@@ -26,9 +26,12 @@ class BrainSource(CaseSource):
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per examination. Those of one patient stay together."""
-        from quorum.data.datasets.brain.examinations import list_examinations, name_examinations
         from quorum.data.datasets.collection.index import list_index
         from quorum.data.datasets.folder.samples import to_listed
+        from quorum_other_modalities.datasets.brain.examinations import (
+            list_examinations,
+            name_examinations,
+        )
 
         if self.downloaded_collection:
             return list_index(tables[INDEX_TABLE], name_examinations)

@@ -56,9 +56,9 @@ class UltrasoundSource(SourceConfig):
 
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a greyscale image, with all its tumours as one mask."""
-        from quorum.data.datasets.ultrasound.images import hide_marks, read_tumours
         from quorum.images.label_map import LabelMap
         from quorum.images.usable_files import read_usable_image
+        from quorum_other_modalities.datasets.ultrasound.images import hide_marks, read_tumours
 
         path = listed.recipe_as(Path)
         channels, _ = read_usable_image(path)

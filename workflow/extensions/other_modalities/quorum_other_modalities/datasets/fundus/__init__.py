@@ -87,7 +87,7 @@ class FundusSource(CaseSource):
 
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a photograph (red, green, blue, corrected green) with both readers' vessels."""
-        from quorum.data.datasets.fundus.lighting import add_corrected_green
+        from quorum_other_modalities.datasets.fundus.lighting import add_corrected_green
 
         sample = super().read_sample(listed, context)
         return replace(sample, image=add_corrected_green(sample.image))

@@ -10,7 +10,6 @@ from typing import NamedTuple
 import pandas as pd
 
 from quorum.core.errors import DropReason, InputError
-from quorum.data.datasets.brain.regions import REGIONS
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.formats.dicom import DicomIndex, index_folder, segments_by_series
@@ -18,6 +17,7 @@ from quorum.folders.grouping import mask_source
 from quorum.folders.names import plain_name
 from quorum.folders.segments import fill_absent, match_segment
 from quorum.images.legend import RELATIVE, Channel, Legend, Structure
+from quorum_other_modalities.datasets.brain.regions import REGIONS
 
 # The other channels are moved onto the grid of the first.
 _CHANNELS = ("t1", "t1gd", "t2", "flair")

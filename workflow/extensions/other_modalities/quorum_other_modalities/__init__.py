@@ -1,0 +1,1 @@
+"""The extension other_modalities; see its README."""

@@ -1,0 +1,1 @@
+"""Public data sets of MR, X-rays, ultrasound and photographs."""
