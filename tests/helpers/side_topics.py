@@ -22,7 +22,7 @@ _NAMES_IN_EXTENSIONS = [
     for path in extension_files(pattern)
 ]
 # CI tries these all the same, because they take the pipeline beyond labelled CT.
-_NAMES_IN_CI = re.compile("medmnist_.*|brain|chest_xray|fundus|skin|ultrasound")
+_NAMES_IN_CI = re.compile("medmnist_.*|brain|chest_xray|fundus|skin|ultrasound|features")
 
 
 def is_side_topic(test: pytest.Item) -> bool:

@@ -370,18 +370,6 @@ pretraining:
     minutes: [minutes of training, 1]
     minutes_before: [minutes of pretraining, 1]
 
-probes:
-  caption: Learned features and the untrained network’s
-  columns:
-    experiment: model
-    num_labels: labelled {patients}
-    learned: '{measure}, learned'
-    untrained: '{measure}, untrained'
-    pixels: '{measure}, pixels'
-    value low high: gain (95 % CI)
-    is_better: better than untrained
-    minutes: [minutes of training, 1]
-
 radiomics-stability:
   caption: Agreement of radiomic features between readers’ masks
   columns:

@@ -6,10 +6,10 @@ from model_factory import make_cohort, tiny_settings
 
 from quorum.core.files import sha256_text
 from quorum.core.tables import write_table
-from quorum.learning.tasks.features import GAIN, LEARNED
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.transfer import inspect_start, load_pretrained
 from quorum_self_supervised.steps.export_encoder import export_encoder
+from quorum_self_supervised.tasks.features import GAIN, LEARNED
 
 
 def train_encoder(cohort, name, auroc):

@@ -12,11 +12,11 @@ from quorum.core.provenance import step
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, read_tables
 from quorum.data.splits.split import TRAINING_PART, run_parts
-from quorum.learning.tasks.features import GAIN, LEARNED
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.pages.formatting import python_rows
 from quorum.results.report.cards import card_templates
 from quorum_self_supervised import ENCODER_CARD_TEMPLATES
+from quorum_self_supervised.tasks.features import GAIN, LEARNED
 
 
 @step

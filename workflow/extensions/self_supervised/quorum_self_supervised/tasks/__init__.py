@@ -1,1 +1,1 @@
-"""The task that probes an encoder for the ratings of nodules."""
+"""Tasks that train an encoder without labels, and probe its features."""

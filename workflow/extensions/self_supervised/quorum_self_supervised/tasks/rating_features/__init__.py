@@ -3,7 +3,7 @@
 from pydantic import PositiveInt
 
 from quorum.config.task import TASKS, TaskConfig
-from quorum.learning.tasks.features import FeaturesConfig, LabelBudget
+from quorum_self_supervised.tasks.features import FeaturesConfig, LabelBudget
 
 
 @TASKS.register

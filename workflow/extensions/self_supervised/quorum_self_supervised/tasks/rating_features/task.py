@@ -15,12 +15,12 @@ from quorum.chest.ordinal import SUSPICION_ROW
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.tasks.classification.linear_models import LinearModel
-from quorum.learning.tasks.features.probing import ProbingTask
 from quorum.learning.tasks.rating.measures import auroc_like_volume
 from quorum.learning.tasks.segmentation.targets import majority_mask
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import LabelCrops, Store
 from quorum.learning.training.task import AnyTask
+from quorum_self_supervised.tasks.features.probing import ProbingTask
 from quorum_self_supervised.tasks.rating_features import RatingFeaturesConfig
 
 # The ridge regression chooses among these by leave-one-out cross-validation.

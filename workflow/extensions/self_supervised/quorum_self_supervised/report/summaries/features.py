@@ -2,7 +2,6 @@
 
 import pandas as pd
 
-from quorum.learning.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_percent
@@ -14,6 +13,7 @@ from quorum.results.report.summary import (
     estimate_in,
     other_experiments,
 )
+from quorum_self_supervised.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED
 
 
 @SUMMARIES.register

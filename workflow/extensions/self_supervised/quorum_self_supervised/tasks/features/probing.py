@@ -27,13 +27,13 @@ from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import among_first, patient_order
 from quorum.learning.networks import SelfSupervised
 from quorum.learning.tasks.classification.linear_models import LinearModel, Standardisation
-from quorum.learning.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED, LabelBudget
 from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import Calibration, Metrics, Task, TrainingContext
+from quorum_self_supervised.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED, LabelBudget
 
 # ASSUME: which few patients have labels changes a probe as much as whom it is judged on; five draws
 # show by how much (choice).

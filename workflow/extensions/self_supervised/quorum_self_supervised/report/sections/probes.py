@@ -5,11 +5,11 @@ import math
 import pandas as pd
 
 from quorum.core.bootstrap import Difference, significant_signs
-from quorum.learning.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED
 from quorum.pages.formatting import Record, python_rows
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER
 from quorum.results.report.section import Content, Section
+from quorum_self_supervised.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED
 
 
 @SECTIONS.register

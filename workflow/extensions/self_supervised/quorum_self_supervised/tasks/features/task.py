@@ -7,11 +7,11 @@ from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.tasks.classification.labels import read_labels
 from quorum.learning.tasks.classification.linear_models import LinearModel, fit_logistic
-from quorum.learning.tasks.features import DEFAULT_LABEL, FeaturesConfig
-from quorum.learning.tasks.features.probing import ProbingTask
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store
 from quorum.learning.training.task import AnyTask
+from quorum_self_supervised.tasks.features import DEFAULT_LABEL, FeaturesConfig
+from quorum_self_supervised.tasks.features.probing import ProbingTask
 
 # ASSUME: a penalty of 10 keeps a hundred labels from being overfitted (choice).
 _PENALTY = 10

@@ -1,0 +1,1 @@
+"""Its sections, one per module."""

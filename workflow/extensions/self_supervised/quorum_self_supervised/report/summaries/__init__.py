@@ -1,0 +1,1 @@
+"""Its main results, one per module."""
