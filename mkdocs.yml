@@ -117,6 +117,7 @@ nav:
       - extensions/lidc_papers.md
       - extensions/medmnist.md
       - extensions/other_modalities.md
+      - extensions/radiomics.md
       - extensions/textbook.md
       - extensions/generation.md
       - extensions/low_dose.md

@@ -154,7 +154,7 @@ def packages_available_to(path) -> set[str]:
     packages = required(*WORKFLOW_LISTS)
     if path in EXPORTS or path.parent in EXPORTS:
         packages |= required("requirements-export")
-    if path.name == "radiomics.py":
+    if "quorum_radiomics" in path.parts:
         packages |= required("requirements-radiomics")
     if not path.is_relative_to(PACKAGE):
         packages |= required(EXTENSIONS_LIST)

@@ -417,63 +417,6 @@ rule score_external_model:
         " > {log:q} 2>&1"
 
 
-rule measure_radiomics:
-    """Measure radiomic features of a shard's nodules, once per reader's mask."""
-    input:
-        rules.accept_samples.output.accepted,
-        shard="<results>/make_samples/{shard}.h5",
-    output:
-        features="<results>/measure_radiomics/{shard}.parquet",
-    log:
-        "<logs>/measure_radiomics/{shard}.log",
-    benchmark:
-        "<benchmarks>/measure_radiomics/{shard}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    resources:
-        mem_mb=per_attempt(2000),
-        runtime=SITE.runtime(120),
-    params:
-        script=script("measure_radiomics"),
-        code=step_code("measure_radiomics"),
-    shell:
-        "python {params.script:q}"
-        " --shard {input.shard:q}"
-        " --out-features {output.features:q}"
-        " > {log:q} 2>&1"
-
-
-rule score_radiomics:
-    """Predict the ratings from radiomic features on which the readers' contours agree."""
-    input:
-        features=DATA.all_shards("<results>/measure_radiomics/{shard}.parquet"),
-        shards=SHARD_FILES,
-        splits=rules.split_patients.output.splits,
-    output:
-        tables=directory("<results>/score_radiomics"),
-    log:
-        "<logs>/score_radiomics/score_radiomics.log",
-    benchmark:
-        "<benchmarks>/score_radiomics/score_radiomics.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    resources:
-        mem_mb=per_attempt(2000),
-        runtime=SITE.runtime(20),
-    params:
-        script=script("score_radiomics"),
-        code=step_code("score_radiomics"),
-        flags=as_flags(CONFIG.compare_experiments),
-    shell:
-        "python {params.script:q}"
-        " --features {input.features:q}"
-        " --shards {input.shards:q}"
-        " --splits {input.splits:q}"
-        " --out-tables {output.tables:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
-
-
 rule explain_predictions:
     """Compute heat maps for a few nodules, with a sanity check on random weights."""
     input:

@@ -83,9 +83,6 @@ REPORT_TABLES += expand("<results>/score_external_model/{model}", model=CONFIG.e
 if IS_XML:
     REPORT_TABLES.append(rules.read_xml.output.sessions)
 
-if "radiomics" in CONFIG.write_report.extras:
-    REPORT_TABLES.append(rules.score_radiomics.output.tables)
-
 
 report: "../report/captions/workflow_phantom.rst" if IS_PHANTOM else "../report/captions/workflow.rst"
 

@@ -9,7 +9,7 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
 from quorum.data.samples.shards import open_shards
-from quorum.results.evaluation.radiomics import MIN_VOXELS, measure_features
+from quorum_radiomics.features import MIN_VOXELS, measure_features
 
 
 @step

@@ -14,9 +14,9 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import tight_box
-from quorum.results.evaluation.radiomics import texture_features
-from quorum.steps.evaluate.measure_radiomics import measure_radiomics
-from quorum.steps.evaluate.score_radiomics import score_radiomics
+from quorum_radiomics.features import texture_features
+from quorum_radiomics.steps.measure_radiomics import measure_radiomics
+from quorum_radiomics.steps.score_radiomics import score_radiomics
 
 # PyRadiomics' family of features, by MIRP's prefix.
 FAMILIES = {"cm": "glcm", "rlm": "glrlm", "szm": "glszm", "ngt": "ngtdm", "stat": "firstorder"}
@@ -80,6 +80,7 @@ def test_every_mask_is_measured_or_counted(tmp_path, caplog):
     assert "2 dropped: fewer than 27 voxels" in caplog.text
 
 
+@pytest.mark.keep_in_ci
 def test_features_on_which_readers_agree_predict_the_ratings(tmp_path):
     """A feature is used for a fold only if readers agree on it in that fold's training data.
 

@@ -16,7 +16,7 @@ from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.learning.tasks.rating.measures import summarize
 from quorum.learning.tasks.rating.scores import RATING_COLUMNS, RatedNodules
-from quorum.results.evaluation.radiomic_ratings import FeatureTable, predict_ratings
+from quorum_radiomics.ratings import FeatureTable, predict_ratings
 
 
 @step

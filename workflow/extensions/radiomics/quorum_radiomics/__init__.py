@@ -1,0 +1,1 @@
+"""The extension radiomics; see its README."""
