@@ -2,6 +2,7 @@
 
 import math
 import re
+import textwrap
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -30,7 +31,9 @@ from quorum.pages.formatting import format_interval, format_number, slug
 
 _LETTER_WIDTH = 7.0  # on average [px]
 _MAX_LABEL_LETTERS = 26
+_MAX_LEGEND_LETTERS = 60
 _KEPT_FIRST_LETTERS = 8
+_TEXT_LINE_HEIGHT = 15
 _INTERVAL_ROW_HEIGHT = 34
 _BAR_ROW_HEIGHT = 21
 _LEGEND_ROW_HEIGHT = 18
@@ -171,8 +174,9 @@ def lines(
         is_percent: Whether y is a share, to be shown in percent.
     """
     scale = 100 if is_percent else 1
-    num_columns = _num_legend_columns([line.label for line in series])
-    num_legend_rows = math.ceil(len(series) / num_columns) if len(series) > 1 else 0
+    labels = _wrap_labels([line.label for line in series], _MAX_LEGEND_LETTERS)
+    num_text_lines = sum(label.count("\n") + 1 for label in labels) if len(series) > 1 else 0
+    num_legend_rows = math.ceil(num_text_lines / _num_legend_columns(labels))
     legend_height = _LEGEND_ROW_HEIGHT * num_legend_rows
     with open_canvas(name, height=HEIGHT + legend_height) as canvas:
         axes = _add_plot(canvas, x_label, y_label, top=12 + legend_height)
@@ -186,7 +190,7 @@ def lines(
         if is_x_logarithmic and series:
             _use_logarithmic_ticks(axes, max((np.asarray(line.x) for line in series), key=len))
         if num_legend_rows:
-            _draw_legend(canvas, axes, [line.label for line in series])
+            _draw_legend(canvas, axes, labels)
         return canvas.finish(title, f"{y_label} against {x_label}: {'; '.join(descriptions)}.")
 
 
@@ -213,7 +217,9 @@ def intervals(
     does so whatever the values.
     """
     limits = limits or {}
-    labels = [short_label(row.label) for row in rows]
+    labels = _wrap_labels([row.label for row in rows], _MAX_LABEL_LETTERS)
+    num_breaks = max((label.count("\n") for label in labels), default=0)
+    row_height = _INTERVAL_ROW_HEIGHT + _TEXT_LINE_HEIGHT * num_breaks
     estimates = [row.estimate for row in rows]
     ends = [end for estimate in estimates for end in (estimate.value, estimate.low, estimate.high)]
     if any(math.isfinite(estimate.low) for estimate in estimates):
@@ -223,7 +229,7 @@ def intervals(
     x_low, x_high = _padded_range([*ends, *limits.values()])
     num_rows = max(len(rows), 1)
     descriptions = []
-    with open_canvas(name, height=62 + _INTERVAL_ROW_HEIGHT * num_rows) as canvas:
+    with open_canvas(name, height=62 + row_height * num_rows) as canvas:
         axes = _add_plot(canvas, "", "", left=_label_margin(labels), top=18)
         axes.set(xlim=(x_low, x_high), ylim=(num_rows - 0.5, -0.5))
         axes.set_yticks(range(len(rows)), labels, color=INK)
@@ -300,16 +306,32 @@ def short_label(label: str) -> str:
 
     The `~setting=value` parts in the name of a sweep's experiment are reduced to their values. If
     the label is still too long, its middle is cut out, because such names differ at the end.
-    A long difference `a − b` gets a line for each side.
     """
-    if len(label) > _MAX_LABEL_LETTERS and " − " in label:
-        return "\n− ".join(map(short_label, label.split(" − ")))
-    # `unet~rate=0.1` becomes `unet, 0.1`.
-    label = re.sub("~[^~=]+=", ", ", label)
+    label = _without_setting_names(label)
     if len(label) <= _MAX_LABEL_LETTERS:
         return label
     num_last_letters = _MAX_LABEL_LETTERS - _KEPT_FIRST_LETTERS - 1
     return f"{label[:_KEPT_FIRST_LETTERS]}…{label[-num_last_letters:]}"
+
+
+def _without_setting_names(label: str) -> str:
+    """Return `unet, 0.1` for the name of a sweep's experiment, `unet~rate=0.1`."""
+    return re.sub("~[^~=]+=", ", ", label)
+
+
+def _wrap_labels(labels: Sequence[str], max_letters: int) -> list[str]:
+    """Return the labels with line breaks. Each side of a long difference `a − b` starts a line.
+
+    A sweep's settings are named only if their values don't tell the labels apart.
+    """
+    texts = [_without_setting_names(label) for label in labels]
+    if len(set(texts)) < len(set(labels)):
+        texts = [label.replace("~", ", ").replace("=", " = ") for label in labels]
+    wrapped = []
+    for text in texts:
+        sides = re.split(" (?=− )", text) if len(text) > max_letters else [text]
+        wrapped.append("\n".join(textwrap.fill(side, max_letters) for side in sides))
+    return wrapped
 
 
 def _add_plot(canvas: Canvas, x_label: str, y_label: str, **margins: float) -> Axes:

@@ -10,7 +10,9 @@ import pandas as pd
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from matplotlib.textpath import TextPath
 
+from quorum.core.bootstrap import Estimate
 from quorum.pages import charts, figures, pictures
 from quorum.pages.formatting import format_interval
 from quorum.pages.templating import read_style
@@ -173,6 +175,30 @@ def test_long_names_of_a_sweep_stay_different_in_a_chart():
     assert "few_nodu…coder_masked, 0.1" in labels
 
 
-def test_a_chart_names_both_models_of_a_difference_in_full():
-    label = charts.short_label("threshold baseline − 2D linear probe on DINOv2")
-    assert label.splitlines() == ["threshold baseline", "− 2D linear probe on DINOv2"]
+def drawn_texts(figure: figures.Figure) -> list[str]:
+    return re.findall(r"<text[^>]*>([^<]*)</text>", figure.body)
+
+
+@pytest.mark.parametrize(
+    ("labels", "shown"),
+    [
+        (
+            ["threshold baseline − 2D linear probe on DINOv2"],
+            "baseline − 2D linear probe on DINOv2",
+        ),
+        (["3D compact U-Net (slow_learner)"], "3D compact U-Net (slow_learner)"),
+        (["model, 3D ResNet, mask of the readers"], "3D ResNet"),
+        (["3D U-Net (sweep~blur=0.2)", "3D U-Net (sweep~noise=0.2)"], "noise"),
+    ],
+)
+def test_a_forest_plot_shows_what_tells_its_models_apart(labels, shown):
+    rows = [charts.Interval(label, Estimate(0.5, 0.4, 0.6)) for label in labels]
+    assert shown in " ".join(drawn_texts(charts.intervals("a", "A", rows, x_label="Dice")))
+
+
+def test_a_legend_of_long_titles_fits_into_its_chart():
+    title = "3D encoder U-Net (few_nodule_masks~weights=encoder_autoencoder~training_patients={})"
+    series = [charts.Line(title.format(share), [0, 1], [0, 1]) for share in (0.1, 0.25)]
+    figure = charts.lines("a", "A", series, x_label="x", y_label="y")
+    widths = [TextPath((0, 0), text, size=12).get_extents().width for text in drawn_texts(figure)]
+    assert max(widths) < figure.width
