@@ -222,6 +222,14 @@ def test_baselines_are_called_so_and_models_of_one_title_stay_distinct():
     ]
 
 
+@pytest.mark.parametrize("tables", [detectors(), ratings(), probes()])
+def test_a_chart_calls_the_model_what_the_table_beside_it_does(tables):
+    runs = table("architecture", ["3D ResNet"], method="network", diff="{}")
+    (answer,) = MainResults(ReportInputs(tables=tables | {"runs": runs})).answers()
+    assert answer.table.rows[0]["name"] == "3D ResNet"
+    assert "3D ResNet" in answer.figure.description
+
+
 def test_a_score_without_an_interval_says_why():
     tables = classes(0.8, np.nan)
     tables["classifier_summary"]["num_patients"] = 100

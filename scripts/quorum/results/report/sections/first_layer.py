@@ -11,7 +11,7 @@ from quorum.results.report.section import Content, Section
 
 
 class _Network(NamedTuple):
-    experiment: str
+    title: str
     weights: Markup
     generated: Markup | None
 
@@ -34,8 +34,9 @@ class FirstLayer(Section):
                 128 + 127 * weights / max(np.abs(weights).max(), 1e-9)
                 for weights in stored_images(units, "weights")
             ]
-            picture = mosaic(images, self.inputs.picture_title(f"{name}: weights"))
-            networks.append(_Network(name, picture, self._draw_generated(name)))
+            title = self.terms.title_of(name)
+            picture = mosaic(images, self.inputs.picture_title(f"{title}: weights"))
+            networks.append(_Network(title, picture, self._draw_generated(name)))
         return Content(values={"networks": networks})
 
     def _draw_generated(self, experiment: str) -> Markup | None:
@@ -43,5 +44,5 @@ class FirstLayer(Section):
         if table is None:
             return None
         images = stored_images(table[table["experiment"] == experiment], "pixels")
-        title = self.inputs.picture_title(f"{experiment}: generated")
+        title = self.inputs.picture_title(f"{self.terms.title_of(experiment)}: generated")
         return mosaic([255 * image for image in images], title) if images else None

@@ -84,7 +84,7 @@ class GeneratedNodules(Section):
             images["the training nodule most like each generated one"] = nearest
         strips = []
         for caption, row_images in images.items():
-            title = self.inputs.picture_title(f"{experiment}: {caption}")
+            title = self.inputs.picture_title(f"{self.terms.title_of(experiment)}: {caption}")
             strips.append(Strip(title, mosaic(row_images, title, zoom=2, frame_grey=GAP_GREY)))
         return strips
 

@@ -28,7 +28,7 @@ class LinearProbes(Section):
             return None
         rows = self._compare(summary)
         better = [
-            f"{row['experiment']} with {row['num_labels']}"
+            f"{self.terms.title_of(row['experiment'])} with {row['num_labels']}"
             for row in rows
             if row["is_better"] == "yes"
         ]

@@ -69,9 +69,10 @@ class FeaturesSummary(Summary):
         """
         lines = []
         for (name, features), curve in results.groupby(["experiment", "features"], sort=False):
-            labels = {LEARNED: name}
+            title = self.terms.title_of(name)
+            labels = {LEARNED: title}
             if name == experiment:
-                labels |= {UNTRAINED: f"{name}, untrained", PIXELS: "pixels"}
+                labels |= {UNTRAINED: f"{title}, untrained", PIXELS: "pixels"}
             if features in labels:
                 lines.append(charts.Line(labels[features], curve["num_labels"], curve["value"]))
         return charts.lines(
