@@ -14,7 +14,7 @@ from typing import NamedTuple, Self
 from pydantic import TypeAdapter
 
 from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, sha256_file, sha256_text
+from quorum.core.files import atomic_file, private_files, sha256_file, sha256_text
 from quorum.core.terminal import say
 from quorum.core.walking import ListedFile, list_data_files
 
@@ -51,8 +51,11 @@ class DigestCache:
         if not self._is_changed:
             return
         # In a read-only working directory, nothing is saved.
-        with contextlib.suppress(InputError), atomic_file(self._path, is_shared=True) as temporary:
-            temporary.touch(mode=0o600)  # paths can name patients
+        with (
+            contextlib.suppress(InputError),
+            private_files(),  # paths can name patients
+            atomic_file(self._path, is_shared=True) as temporary,
+        ):
             temporary.write_text(json.dumps(self._entries), encoding="utf-8")
 
     def __contains__(self, path: Path) -> bool:

@@ -11,7 +11,7 @@ from threading import Event
 from typing import TypeVar
 
 from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, sha256_text
+from quorum.core.files import atomic_file, private_files, sha256_text
 
 IN_JOB = Event()
 """It is set if this process is one of Snakemake's jobs."""
@@ -30,7 +30,10 @@ def saved_for_jobs(key: str, compute: Callable[[], _Json]) -> _Json:
             return saved
     result = compute()
     # In a read-only working directory, nothing is saved.
-    with contextlib.suppress(InputError), atomic_file(path, is_shared=True) as temporary:
-        temporary.touch(mode=0o600)  # paths can name patients
+    with (
+        contextlib.suppress(InputError),
+        private_files(),  # paths can name patients
+        atomic_file(path, is_shared=True) as temporary,
+    ):
         temporary.write_text(json.dumps(result), encoding="utf-8")
     return result
