@@ -20,7 +20,7 @@ select_nodules:
   # A random sample of the patients keeps the first run short; null takes all 554.
   num_patients: 60
 
-# The reference mask for scoring: `majority` (at least two of the four readers), or `staple`.
+# The reference mask for validation and scoring: `majority` (at least two of four readers), or `staple`.
 consensus: majority
 
 make_samples:
@@ -30,9 +30,9 @@ make_samples:
   shape_vox: [40, 80, 80]
 
 split_patients:
-  # The share of the patients in the locked test set.
+  # The share of the patients in the test set. The first run locks it, in results/split_patients.
   test_fraction: 0.2
-  # The other patients are divided into this many folds.
+  # The other patients are divided into this many folds, at least three.
   num_folds: 5
 
 # The folds to hold out and score, with one training each.

@@ -9,6 +9,7 @@ from image_folders import write
 from simulated_gpu import simulated_gpu
 
 from quorum.cli.workflow import plan
+from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.download.disk_space import CUBE_MB
 from quorum.data.samples.listing import write_listing
@@ -57,6 +58,21 @@ def test_a_real_plan_counts_a_needed_study_too(capsys, monkeypatch):
 def test_a_failed_dry_run_exits_with_only_its_error_line():
     with pytest.raises(SystemExit, match=r"^error: .*--no-such-flag.*$"):
         plan(snakemake_flags=["--no-such-flag"])
+
+
+@pytest.mark.integration
+def test_the_plan_names_a_setting_that_an_experiment_overrides(capsys):
+    plan(snakemake_flags=["--config", "experiments=[rating]", "train_model={max_steps: 17}"])
+    (warning,) = [line for line in printed_lines(capsys) if line.startswith("warning: ")]
+    assert "17" in warning
+    assert "600" in warning
+
+
+def test_too_few_folds_are_refused_before_any_job():
+    with pytest.raises(InputError, match="at least 3 folds"):
+        load("split_patients={num_folds: 2}")
+    study = load("split_patients={num_folds: 2}", "train_model={has_validation_fold: false}")
+    assert study.all_folds == (0, 1)
 
 
 def test_only_the_runs_that_are_left_are_timed(monkeypatch):
@@ -128,6 +144,8 @@ def test_an_existing_list_of_samples_determines_the_download():
     write_listing(samples, study.config.results / "list_samples" / "samples.parquet")
     download_gb = measure_sizes(study, Counter(download_images=32)).download_gb
     assert download_gb == pytest.approx(128.4 / 1018)
+    outdated = measure_sizes(study, Counter(download_images=32, list_samples=1))
+    assert outdated.download_gb == pytest.approx(128.4 * 559 / 1018)
 
 
 def test_a_users_images_count_by_their_size(tmp_path):
@@ -141,7 +159,7 @@ def test_a_users_images_count_by_their_size(tmp_path):
     assert measure_sizes(study, Counter()).peak_disk_gb == pytest.approx(expected_mb / 1e3)
 
 
-@pytest.mark.parametrize("rule", ["download_files", "list_scans"])
+@pytest.mark.parametrize("rule", ["download_files", "download_weights", "list_scans"])
 def test_a_download_of_unknown_size_is_named(capsys, monkeypatch, rule):
     monkeypatch.setattr(estimate, "plan_run", lambda call: Plan([jobs(rule, 1)]))
     plan(study="medmnist_xray")

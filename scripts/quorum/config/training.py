@@ -36,6 +36,9 @@ Target: TypeAlias = Literal["majority", "staple", "soft", "reader1", "random_rea
 Postprocessing: TypeAlias = Literal["crf", "component", "holes"]
 ColumnValue: TypeAlias = str | int | float
 
+MIN_FOLDS_WITH_VALIDATION = 3
+"""One each to train on, to validate on and to be scored on."""
+
 AUTO = "auto"
 PLANNED_KEYS = (
     "network",

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from quorum.jobs.call import SnakemakeCall, failure_message, snakemake_environment
 from quorum.jobs.events import EVENT, GroupStarted, JobStarted
+from quorum.jobs.status import find_warnings
 
 
 class DryRunError(Exception):
@@ -20,9 +21,11 @@ class Plan:
 
     Attributes:
         groups: The jobs that a cluster would run together. Most groups have one job.
+        warnings: The lines that the run would start with.
     """
 
     groups: list[list[JobStarted]]
+    warnings: tuple[str, ...] = ()
 
     @property
     def jobs(self) -> list[JobStarted]:
@@ -52,8 +55,8 @@ def plan_run(call: SnakemakeCall, attempt: int = 1) -> Plan:
         argv = call.argv(*flags, f"--logger-quorum-path={path}")
         variables = snakemake_environment(is_dry_run=True)
         dry_run = subprocess.run(argv, env=variables, capture_output=True, text=True)
+        output = dry_run.stdout + dry_run.stderr
         if dry_run.returncode:
-            output = dry_run.stdout + dry_run.stderr
             raise DryRunError(failure_message(dry_run.returncode, output))
         events = map(EVENT.validate_json, path.read_bytes().splitlines())
 
@@ -70,4 +73,4 @@ def plan_run(call: SnakemakeCall, attempt: int = 1) -> Plan:
             # A dry run doesn't say which rules are local. A download is, unless it is in a group.
             event.is_local = "download_share" in event.resources or "runtime" not in event.resources
             groups.append([event])
-    return Plan(groups)
+    return Plan(groups, tuple(find_warnings(output)))

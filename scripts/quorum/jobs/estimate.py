@@ -7,6 +7,7 @@ catalogue of data sets, or a few of the images. Training steps are timed on this
 import contextlib
 import math
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -34,7 +35,7 @@ from quorum.study_config import StudyConfig
 PREDICTION_MB = 0.3
 """Size of predict_samples' file per cube and click."""
 SIMULATED_SERIES_MB = 30.0
-"""Size of a simulated series. Measured: 28.0 MB for 53 slices."""
+"""Size of a simulated series. Measured: 28.0 MB for 53 whole slices; less for cubes alone."""
 
 # The nodules that at least so many readers marked, and their series. Counted with pylidc 0.2.3.
 _LIDC_COUNTS = {1: (2637, 878), 2: (1866, 797), 3: (1378, 696), 4: (897, 559)}
@@ -58,6 +59,7 @@ _UNSIZED_RULES = (
     "download_cubes",
     "download_files",
     "download_scans",
+    "download_weights",
     "list_scans",
 )
 _UNTIMED_TRAININGS = ("train_nnunet", "train_paper_network")
@@ -84,7 +86,7 @@ class Estimate:
         study: The study.
         jobs: Its jobs, without the targets `all` and `samples`.
         sizes: Its downloads and disk space.
-        notes: Lines on each training's time, and on what isn't known yet.
+        notes: Lines on each training's time and on what isn't known yet, and the run's warnings.
     """
 
     study: Study
@@ -126,16 +128,16 @@ def estimate_run(call: SnakemakeCall) -> list[Estimate]:
     estimates = []
     for study, study_call in [*call.needed_calls(main_study), (main_study, call)]:
         try:
-            planned = plan_run(study_call).jobs
+            plan = plan_run(study_call)
         except DryRunError as error:
             raise SystemExit(str(error)) from error
-        jobs = [job for job in planned if job.rule not in ("all", "samples")]
+        jobs = [job for job in plan.jobs if job.rule not in ("all", "samples")]
         with contextlib.chdir(call.folder):
             for paper, paper_study in study.paper_studies.ready.items():
                 if paper_jobs := _jobs_with_prefix(jobs, f"{paper}_"):
                     estimates.append(_estimate_study(paper_study, paper_jobs))
                 jobs = [job for job in jobs if not job.rule.startswith(f"{paper}_")]
-            estimates.append(_estimate_study(study, jobs))
+            estimates.append(_estimate_study(study, jobs, plan.warnings))
     return estimates
 
 
@@ -179,7 +181,9 @@ def measure_sizes(study: Study, num_jobs: Counter[str]) -> Sizes:
 
     num_shards = config.plan_shards.num_shards
     collection = _downloaded_collection(config)
-    samples = _list_samples(study, collection)
+    listing = config.results / "list_samples" / "samples.parquet"
+    is_listed = listing.is_file() and not num_jobs["list_samples"]
+    samples = read_listing(listing) if is_listed else _expected_samples(study, collection)
     num_series = len({uid for sample in samples for uid in sample.series_uids})
 
     # Only simulated and downloaded images take new space on the disk.
@@ -203,7 +207,7 @@ def measure_sizes(study: Study, num_jobs: Counter[str]) -> Sizes:
     return Sizes(download_gb=num_jobs[_DOWNLOAD_RULE] * shard_mb / 1e3, peak_disk_gb=peak_mb / 1e3)
 
 
-def _estimate_study(study: Study, jobs: list[JobStarted]) -> Estimate:
+def _estimate_study(study: Study, jobs: list[JobStarted], warnings: Sequence[str] = ()) -> Estimate:
     sizes = measure_sizes(study, Counter(job.rule for job in jobs))
     notes = training_lines(study, jobs)
     if study.config.source.folder_size().num_files and any(
@@ -213,7 +217,7 @@ def _estimate_study(study: Study, jobs: list[JobStarted]) -> Estimate:
             "note       The requests and the disk space are provisional until the images are "
             "listed. To only list them, train with: --until list_samples"
         )
-    return Estimate(study, jobs, sizes, notes)
+    return Estimate(study, jobs, sizes, [*notes, *warnings])
 
 
 def _jobs_with_prefix(jobs: list[JobStarted], prefix: str) -> list[JobStarted]:
@@ -259,15 +263,12 @@ def _downloaded_collection(config: StudyConfig) -> IdcCollection | None:
     return collection if isinstance(collection, IdcCollection) else None
 
 
-def _list_samples(study: Study, collection: IdcCollection | None) -> list[ListedSample]:
-    """Return the run's own list if it has one, and otherwise a list of about the right length.
+def _expected_samples(study: Study, collection: IdcCollection | None) -> list[ListedSample]:
+    """Return a list of about the length that the rule list_samples will find.
 
     It is empty if only a file that the run has yet to download can tell.
     """
     source = study.config.source
-    listing = study.config.results / "list_samples" / "samples.parquet"
-    if listing.is_file():
-        return read_listing(listing)
     if source.is_lidc_nodules:
         return _lidc_placeholders(study)
     if collection:

@@ -62,8 +62,8 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
             f"the folder {results} contains results of the source {owner.source()}, "
             f"but this run uses {ours.source()}",
             "one results folder per source",
-            f"remove {marker} if these are the same data; otherwise move that folder away, or "
-            "choose another: --config 'pathvars={results: other}'",
+            "move that folder away, or choose another: --config 'pathvars={results: other}'. "
+            f"Only if these are the same data, remove {marker} instead",
         )
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import yaml
 
 from quorum.config.experiment import Experiment
+from quorum.config.training import MIN_FOLDS_WITH_VALIDATION
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.paths import CONFIG, PROJECT, find_own_files
 from quorum.core.yaml_files import Block, load_yaml, merge
@@ -104,6 +105,7 @@ class Study:
             study = replace(study, config=config.replace(run_folds=study.all_folds))
         study._check_earlier_study()
         study._check_crops()
+        study._check_folds()
         study._check_native_images()
         study._check_planned_network()
         return study
@@ -267,6 +269,20 @@ class Study:
                     "reduce train_model.crop_vox, or increase make_samples.shape_vox",
                 )
 
+    def _check_folds(self) -> None:
+        """Check that a fold is left to train on, beside those for scoring and for validation."""
+        num_folds = self.config.split_patients.num_folds
+        if num_folds >= MIN_FOLDS_WITH_VALIDATION or not self.config.run_folds:
+            return
+        for experiment in self.experiments():
+            if experiment.settings.has_validation_fold:
+                raise InputError(
+                    f"split_patients.num_folds is {num_folds}, but the experiment "
+                    f"{experiment.name!r} trains, validates and is scored on different folds",
+                    f"at least {MIN_FOLDS_WITH_VALIDATION} folds",
+                    "raise it, or set train_model.has_validation_fold: false",
+                )
+
     def _check_native_images(self) -> None:
         """Check that the original images are kept, if nnU-Net is to train on their own grid."""
         nnunet = self.config.train_nnunet
@@ -332,7 +348,8 @@ def read_config_file(path: Path) -> Block:
         InputError: If it is missing, or isn't a mapping in YAML.
     """
     errors = (OSError, TypeError, ValueError, yaml.YAMLError)
-    with reading(f"the configuration {path}", "settings in YAML", "name an existing file", errors):
+    remedy = "correct it" if path.exists() else "name an existing file, or a bundled --study"
+    with reading(f"the configuration {path}", "settings in YAML", remedy, errors):
         return dict(load_yaml(path) or {})
 
 

@@ -14,7 +14,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from quorum.config.training import ColumnValue, TrainingConfig
+from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, ColumnValue, TrainingConfig
 from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.bootstrap import number_patients
 from quorum.core.errors import InputError, check_name
@@ -76,7 +76,7 @@ def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunP
     if fold == num_folds:
         all_folds = [fold_name(k) for k in range(num_folds)]
         return RunParts(train=all_folds, validate=all_folds, score=[])
-    min_folds = 3 if has_validation else 1
+    min_folds = MIN_FOLDS_WITH_VALIDATION if has_validation else 1
     if num_folds < min_folds or not 0 <= fold < num_folds:
         raise InputError(
             f"fold {fold} can't be run in a split with {num_folds} folds",
