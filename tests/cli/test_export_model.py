@@ -164,7 +164,7 @@ def test_a_bundle_runs_by_itself_and_segments_as_the_model_does(cohort, model, b
     [
         ({"experiment": "unet"}, "has no experiment 'unet'; expected one of ['threshold', 'tiny']"),
         ({"experiment": "tiny", "fold": 3}, "there are ['fold0_seed0']"),
-        ({"experiment": "threshold"}, "is the baseline threshold"),
+        ({"experiment": "threshold"}, "is a baseline"),
     ],
 )
 def test_an_unknown_run_or_a_baseline_is_refused(results, tmp_path, arguments, message):

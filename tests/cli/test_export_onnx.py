@@ -60,7 +60,7 @@ def test_a_model_of_phantoms_stays_alone_and_reads_no_patient(segmenter, tmp_pat
 @pytest.mark.parametrize(
     ("settings", "phrase"),
     [
-        ({"method": "threshold"}, "is the baseline threshold"),
+        ({"method": "threshold"}, "is a baseline"),
         ({"inputs": "coverage"}, "uses coverage"),
     ],
 )

@@ -1,9 +1,11 @@
 """`quorum inspect` shows a folder's structures, and its unusual cases first."""
 
+import html
+
 import nibabel
 import numpy as np
 from failing_disk import assert_survives_failing_writes
-from labelled_folders import CORE, LABELS, ORGAN, ct, made, save_pairs
+from labelled_folders import CORE, LABELS, ORGAN, ct, made, photo, save_labelled, save_pairs
 
 from quorum.cli.inspect_folder import inspect_folder
 from quorum.core.output_folders import fill_folder
@@ -46,3 +48,13 @@ def test_outputs_among_the_data_are_skipped_but_the_files_beside_them_are_not(tm
     inspect_folder(folder=tmp_path / "in", out_folder=tmp_path / "out", threads=1)
     assert "cases: 2" in capsys.readouterr().out
     assert "images/masks" not in (tmp_path / "out/files.csv").read_text()
+
+
+def test_the_page_has_every_warning_of_the_console(tmp_path, capsys):
+    save_labelled(tmp_path / "in", {"class": "abbb"}, image=lambda number: photo(number % 2))
+    inspect_folder(folder=tmp_path / "in", out_folder=tmp_path / "out", threads=1)
+    lines = capsys.readouterr().out.splitlines()
+    warnings = [line.removeprefix("warning: ") for line in lines if line.startswith("warning: ")]
+    page = html.unescape((tmp_path / "out/index.html").read_text())
+    assert warnings
+    assert all(warning in page for warning in warnings)

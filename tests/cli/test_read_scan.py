@@ -540,10 +540,10 @@ def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
     assert findings["volume_mm3"].isna().tolist() == [False, False, True]
     assert findings["center_lps_mm"][2] == pytest.approx([-70, 40, 0], abs=0.01)
     report = report_in(out)
-    assert "Right lung: a candidate with a probability of 0.60" in report
+    assert "Right lung: a candidate with a detection probability of 0.60" in report
     assert "no whole nodule could be segmented there" in report
     threshold = load_models(threads=1).detection.metadata.min_probability
-    assert f"Candidates with a probability below {threshold:.2g} aren’t listed" in report
+    assert f"Candidates with a detection probability below {threshold:.2g} aren’t listed" in report
 
 
 @pytest.mark.parametrize("num_candidates", [99, 100])

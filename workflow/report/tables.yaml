@@ -285,7 +285,7 @@ licences:
     license: licence
     num_series:
     num_patients:
-    size_gb: ['size, GB', 1]
+    size_gb: ['size in the public archive, GB', 1]
 
 test_set_accesses:
   caption: Accesses to the locked test set

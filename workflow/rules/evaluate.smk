@@ -327,7 +327,7 @@ rule judge_fifth_reader:
         script=script("judge_fifth_reader"),
         is_phantom=IS_PHANTOM,  # for the caption
         code=step_code("judge_fifth_reader"),
-        flags=as_flags(access_log=ACCESS_LOG),
+        flags=as_flags(CONFIG.compare_experiments, access_log=ACCESS_LOG),
     shell:
         "python {params.script:q}"
         " --scores {input.scores:q}"

@@ -30,7 +30,10 @@ class ShortcutBaseline(Settings):
         if not self.suspects:
             return ""
         named = _listed(f"{name} (AUROC {auroc:.2f})" for name, auroc in self.suspects.items())
-        return f"possible shortcut or confounding: labels can be predicted from the images' {named}"
+        return (
+            f"possible shortcut or confounding: labels can be predicted from the images' {named}, "
+            "for the most predictable class versus the rest"
+        )
 
 
 def _listed(words: Iterable[str]) -> str:

@@ -217,7 +217,8 @@ def _positive_class_fact(classes: Sequence[str], settings: FolderSettings) -> Fa
 def _shortcut_facts(description: FolderDescription) -> Iterator[Fact]:
     if baseline := description.shortcuts:
         text = f"an AUROC of {baseline.auroc:.2f} from {baseline.name}"
-        yield Fact("shortcut baseline", text, "cross-validated by patient; chance is 0.50")
+        method = "mean over the classes, cross-validated by patient; chance is 0.50"
+        yield Fact("shortcut baseline", text, method)
         if baseline.warning:
             yield Fact("warning", baseline.warning, SHORTCUT_ADVICE)
 

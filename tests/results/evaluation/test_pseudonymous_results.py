@@ -36,7 +36,7 @@ def tables_under(key_file) -> list[pd.DataFrame]:
     return [
         compare_pairs(values, data_kind="scan", plan=plan, bootstrap=BOOTSTRAP),
         pd.DataFrame(offset_rows(scores["a"], BOOTSTRAP)),
-        pd.DataFrame(group_rows(scores["a"], groups, BOOTSTRAP)),
+        pd.DataFrame(group_rows(scores["a"], groups, BOOTSTRAP, BOOTSTRAP)),
     ]
 
 

@@ -235,3 +235,24 @@ def test_a_score_without_an_interval_says_why():
     tables["classifier_summary"]["num_patients"] = 100
     (answer,) = MainResults(ReportInputs(tables=tables)).answers()
     assert "5 in each class" in answer.console_lines(tag="")[-1]
+
+
+def test_baselines_follow_the_network_with_its_paired_gain_over_them():
+    names = ["threshold", "net", "ball"]
+    dice = {"measure": "dice", "reference": "consensus"}
+    summary = table(
+        "value", [0.6, 0.8, 0.4], experiment=names, subset="whole", num_samples=12, **dice
+    )
+    rows = [("threshold", "net", -0.2), ("net", "ball", 0.4)]
+    pairs = table(
+        "experiment_a experiment_b difference", rows, low=[-0.5, 0.3], high=[-0.1, 0.6], **dice
+    )
+    runs = table("method", ["threshold", "network", "ball"], experiment=names, diff="{}")
+    tables = {"summary": summary, "pairs": pairs, "runs": runs}
+    inputs = ReportInputs(StudyConfig(experiments=names), tables)
+    (answer,) = MainResults(inputs).answers()
+    assert [row.gain.as_row() for row in answer.result.rows[1:]] == [
+        {"value": 0.2, "low": 0.1, "high": 0.5},
+        {"value": 0.4, "low": 0.3, "high": 0.6},
+    ]
+    assert inputs.ordered("summary")["experiment"].tolist() == ["net", "threshold", "ball"]

@@ -14,6 +14,7 @@ from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
 from quorum.agreement.subgroups import level_label
+from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.results.evaluation.analysis_plan import (
@@ -106,6 +107,7 @@ def study(tmp_path):
         write_table(all_votes, tmp_path / "votes.parquet", "votes")
         outputs = {name: tmp_path / f"{name}.csv" for name in TABLES}
         judge_fifth_reader(
+            config=BootstrapConfig(),
             scores=write_runs(tmp_path, "scores", runs),
             test_scores=write_runs(tmp_path, "scores", ensembles, name="ensemble"),
             votes=[tmp_path / "votes.parquet"],
@@ -310,7 +312,7 @@ def test_a_group_has_its_dice_and_a_difference_only_if_there_are_readers(covaria
     with_readers = make_scores(nodules=20)
     without_readers = with_readers.query("subject == 'model' and reference == 'consensus'")
     for scores, has_readers in ((with_readers, True), (without_readers, False)):
-        rows = group_rows(scores, covariate_groups, PLAN.bootstrap)
+        rows = group_rows(scores, covariate_groups, PLAN.bootstrap, PLAN.bootstrap)
         north = pd.DataFrame(rows).set_index("level").loc["north"]
         # In `make_scores`, the base is 0.73 on average, and a central click adds 0.15.
         assert (north["num_samples"], north["consensus_dice"]) == (4, pytest.approx(0.88))

@@ -13,6 +13,7 @@ from image_tables import fill_rows
 from score_factory import write_runs
 
 from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.images.dicom.headers import (
@@ -234,3 +235,20 @@ def test_a_split_of_another_cohort_and_scores_of_another_kind_are_refused(inputs
     with pytest.raises(InputError, match="series and scores contain phantom and scan data"):
         run(inputs, tmp_path)
     assert not (tmp_path / "table1.csv").exists()
+
+
+def test_the_overall_dice_has_the_studentised_interval_of_the_summary(inputs, tmp_path):
+    patients = list("ABCDEFGHIJ")
+    dice = [0.0, 0.5, *[0.8, 0.9] * 4]
+    ids = [{"patient_id": patient, "sample_id": patient} for patient in patients]
+    splits = [{"patient_id": patient, "part": "fold0"} for patient in patients]
+    scores = [
+        score_rows(0)[0] | row | {"dice": value} for row, value in zip(ids, dice, strict=True)
+    ]
+    write_table(fill_rows("nodules", ids), inputs["nodules"], "nodules")
+    write_table(fill_rows("splits", splits), inputs["splits"], "splits")
+    inputs["scores"] = write_runs(tmp_path, "scores", [fill_rows("scores", scores)])
+    _, table = run(inputs, tmp_path)
+    overall = table.set_index("characteristic").loc["all"]
+    expected = Bootstrap(is_studentised=True).mean(dice, patients)
+    assert (overall["low"], overall["high"]) == pytest.approx((expected.low, expected.high))

@@ -167,14 +167,17 @@ def judge(
     num_missing = len({case.name for case in cases if not case.votes.models})
     missing = f"it has no usable mask for {num_missing} of {num_annotated} cases"
     num_patients = results[0].advantage.num_patients
-    too_few = f"{num_patients} patients have its mask and two readers’, and a verdict needs "
+    too_few = (
+        f"{num_patients} patients were segmented by the model and at least two readers, "
+        f"and a verdict needs {criteria.min_patients}"
+    )
     reasons = [
         obstacle,
         copied.problem,
         panel.problem,
         # Masks that are missing can't make up for those that are inferior.
         missing if num_missing and by_intervals != "inferior" else None,
-        f"{too_few}{criteria.min_patients}" if num_patients < criteria.min_patients else None,
+        too_few if num_patients < criteria.min_patients else None,
     ]
     notes = [reason for reason in reasons if reason]
     if by_intervals == "none" and not notes:

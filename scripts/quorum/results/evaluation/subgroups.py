@@ -80,7 +80,9 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
     return pd.concat(tables, ignore_index=True)
 
 
-def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+def group_rows(
+    scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstrap
+) -> list[Row]:
     """Return one experiment's rows of the table `by_group`, without its name and part.
 
     If any sample has enough readers to compare the model with a left-out reader, only such samples
@@ -90,6 +92,7 @@ def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap)
         scores: The experiment's table `scores`.
         groups: From `sample_groups`.
         bootstrap: For the confidence intervals.
+        planned: For those of differences to a reader, which the fifth-reader test also estimates.
     """
     central = central_clicks(scores)
     model = model_against(central)
@@ -103,7 +106,8 @@ def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap)
         memberships = pd.concat([memberships, _truncation_groups(samples)])
     rows = []
     for level, members in memberships.groupby(_LEVEL, sort=False):
-        results = _group_results(samples[samples.index.isin(members["sample_id"])], bootstrap)
+        is_member = samples.index.isin(members["sample_id"])
+        results = _group_results(samples[is_member], bootstrap, planned)
         rows.append(results | dict(zip(_LEVEL, level, strict=True)))
     return rows
 
@@ -162,9 +166,9 @@ def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
     )
 
 
-def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstrap) -> Row:
     consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
-    difference = bootstrap.mean(samples["difference"], samples["patient_id"])
+    difference = planned.mean(samples["difference"], samples["patient_id"])
     return {
         "num_samples": consensus_dice.num_samples,
         "num_patients": consensus_dice.num_patients,

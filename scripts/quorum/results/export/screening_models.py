@@ -101,7 +101,7 @@ def why_unsuitable(model: TrainedModel) -> str | None:
     run = model.run
     settings = model.settings
     if model.is_baseline:
-        return f"is the baseline {settings.method}"
+        return "is a baseline without a network"
     if settings.task.family not in PRETRAINED_TASKS:
         return f"has learned the task {settings.task.family}"
     if settings.inputs != "image":

@@ -135,7 +135,7 @@ def why_not_applicable(model: TrainedModel) -> str | None:
     """Return why a model can't be applied to new images, if so."""
     run = model.run
     if model.is_baseline:
-        return f"is the baseline {model.settings.method}"
+        return "is a baseline without a network"
     if kind_of(model) is None:
         return f"has learned the task {model.settings.task.name}"
     if label_of(run.data_kind).is_simulated:

@@ -221,15 +221,15 @@ class ReportInputs:
         return float(times_s.mean()) / 60 if len(times_s) else None
 
     def ordered(self, table: str) -> pd.DataFrame:
-        """Return a table with its rows in the order of `experiments`."""
-        positions = {name: k for k, name in enumerate([_READERS, *self.experiments])}
+        """Return a table with its rows in the order of `experiments`, but the baselines last."""
+        positions = {name: k for k, name in enumerate([_READERS, *self._networks_first])}
         return self.tables[table].sort_values(
             "experiment", key=lambda names: names.map(positions), kind="stable"
         )
 
     def chart_color(self, experiment: str) -> int:
         """Return the number of an experiment's colour in charts."""
-        return self.experiments.index(experiment)
+        return self._networks_first.index(experiment)
 
     @functools.cached_property
     def contour_colors(self) -> dict[str, int]:
@@ -337,6 +337,10 @@ class ReportInputs:
         if accesses is None:
             return set()
         return set(accesses.loc[accesses["is_exploratory"].eq(False), "experiment"])
+
+    @functools.cached_property
+    def _networks_first(self) -> list[str]:
+        return sorted(self.experiments, key=lambda name: name not in self._image_networks)
 
     @functools.cached_property
     def _image_networks(self) -> set[str]:

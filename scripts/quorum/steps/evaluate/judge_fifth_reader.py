@@ -5,6 +5,8 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import Statement
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
@@ -42,6 +44,7 @@ def judge_fifth_reader(
     out_by_group: Path,
     out_results: Path,
     out_test_set_accesses: Path,
+    config: BootstrapConfig,
 ) -> None:
     """Compare models with readers: the worst results, subgroups, and the fifth-reader test.
 
@@ -73,11 +76,13 @@ def judge_fifth_reader(
         out_by_group: Table `by_group` to write.
         out_results: Table `sample_results` to write.
         out_test_set_accesses: Table `test_set_accesses` to write: the access log.
+        config: The bootstrap of the subgroups' Dice. The test itself uses the plan's.
 
     Raises:
         InputError: If scores are of another part of the split, or of another cohort.
     """
     frozen = read_frozen_plan(frozen_plan)
+    bootstrap = Bootstrap(config.bootstrap_resamples, is_studentised=True)
     accesses = read_test_set_accesses(access_log)
     cohort = _read_cohort(samples, splits)
     groups = sample_groups(cohort, frozen.plan.groups)
@@ -111,7 +116,8 @@ def judge_fifth_reader(
                 if not results:
                     power += [row | run_columns for row in test.power_rows()]
             by_group += [
-                row | run_columns for row in group_rows(its_scores, groups, frozen.plan.bootstrap)
+                row | run_columns
+                for row in group_rows(its_scores, groups, bootstrap, frozen.plan.bootstrap)
             ]
             results.append(sample_results(its_scores).assign(**run_columns))
 

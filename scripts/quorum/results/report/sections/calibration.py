@@ -42,12 +42,12 @@ class Calibration(Section):
         )
 
     def _draw_curves(self) -> Figure:
-        filled_bins = self.tables["calibration"].query("num_voxels > 0")
+        filled_bins = self.inputs.ordered("calibration").query("num_voxels > 0")
         curves = [
             charts.Line(
                 self.terms.title_of(experiment), bins["mean_probability"], bins["mean_share"]
             )
-            for experiment, bins in filled_bins.groupby("experiment")
+            for experiment, bins in filled_bins.groupby("experiment", sort=False)
         ]
         return charts.calibration(
             "calibration",

@@ -75,8 +75,11 @@ class Examples(Section):
         dice = dice.sort_values(kind="stable")
         if dice.empty:
             return {}
+        reference = "the other readers" if column == "model_dice" else "the reference"
         captions = {}
         for label, quantile in _QUANTILES.items():
             position = round(quantile * (len(dice) - 1))
-            captions[dice.index[position]] = f"{label}, Dice {dice.iloc[position]:.2f}"
+            captions[dice.index[position]] = (
+                f"{label}, Dice {dice.iloc[position]:.2f} with {reference}"
+            )
         return captions

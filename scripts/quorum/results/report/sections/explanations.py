@@ -77,7 +77,7 @@ class HeatMaps(Section):
             figures=[_draw_similarity(similarity, self.terms)],
             values={
                 "samples": samples,
-                "largest_correlation": python_value(fully_randomised["spearman"].max()),
+                "largest_correlation": python_value(fully_randomised["spearman_max"].max()),
                 "is_tested": is_tested,
             },
             files=[

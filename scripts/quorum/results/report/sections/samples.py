@@ -97,6 +97,8 @@ class Gallery(Section):
                 "num_pictures": len(pictured),
                 "num_first": num_first,
                 "num_viewable": len(viewable),
+                "has_consensus_dice": "sample_results" in self.tables
+                and samples.num_readers.max() > 1,
                 "order_column": self._dice_column,
                 "is_ct_volume": samples.is_hu and samples.shape_vox[0] > 1,
             },

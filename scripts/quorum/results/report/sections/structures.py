@@ -7,7 +7,6 @@ from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 
-_BOOTSTRAP = Bootstrap(resamples=1000, seed=0)
 _MAX_NAMES_IN_GIST = 5
 
 
@@ -25,14 +24,18 @@ class Structures(Section):
         if masks.empty:
             return None
         groups = masks.groupby("structure", sort=False)
-        rows = [_describe(self.inputs.structure_label(name), group) for name, group in groups]
+        resamples = self.inputs.study.compare_experiments.bootstrap_resamples
+        bootstrap = Bootstrap(resamples, is_studentised=True)
+        rows = [
+            _describe(self.inputs.structure_label(name), group, bootstrap) for name, group in groups
+        ]
         gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
         # A study with one reader has no page on readers.
         pages = self.pages if masks["num_readers"].max() > 1 else {"data": 12}
         return Content(gist, [self.table("structures", rows)], pages=pages)
 
 
-def _describe(structure: str, masks: pd.DataFrame) -> Record:
+def _describe(structure: str, masks: pd.DataFrame, bootstrap: Bootstrap) -> Record:
     """Return how many samples have a structure, and how well its readers agree."""
     union_mm3 = masks["volume_any_mm3"]
     row: Record = {
@@ -42,7 +45,7 @@ def _describe(structure: str, masks: pd.DataFrame) -> Record:
     }
     # The Dice between two readers, and that between one reader and the others.
     for comparison in ("pairs", "others"):
-        dice = _BOOTSTRAP.mean(masks[f"{comparison}_dice"].astype(float), masks["patient_id"])
+        dice = bootstrap.mean(masks[f"{comparison}_dice"].astype(float), masks["patient_id"])
         row[comparison] = dice.value
         row[f"{comparison}_low"] = dice.low
         row[f"{comparison}_high"] = dice.high

@@ -57,7 +57,7 @@ class SegmentationSummary(Summary):
             result = replace(result, note=f"{result.note} **Warning:** {RESAMPLED_SCORES}")
         return replace(
             result,
-            baseline=baseline or _best_rule(result),
+            baseline=baseline or self._best_rule(result),
             other_measures=self._presence_measures(all_subsets, result.experiment),
         )
 
@@ -94,13 +94,33 @@ class SegmentationSummary(Summary):
             rows=[
                 ResultRow(experiment, estimate_in(model)),
                 ResultRow(f"a {reader}", human, self._advantage(experiment, by_measure)),
-                *other_experiments(dice, experiment),
+                *self._other_models(dice, experiment),
             ],
             note=f"One {reader} at a time is left out. That {reader} and the model are both "
             f"compared with the majority of the others. {self._verdict(experiment)}".strip(),
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
         )
+
+    def _other_models(self, dice: pd.DataFrame, experiment: str) -> list[ResultRow]:
+        """Return the other experiments, each with the main one's gain from the table `pairs`."""
+        gains = {}
+        for pair in python_rows(self.inputs.tables.get("pairs", pd.DataFrame())):
+            if pair["measure"] != "dice" or pair["reference"] != dice["reference"].iloc[0]:
+                continue
+            lead = estimate_in(pair, ("difference", "low", "high"))
+            first, second = pair["experiment_a"], pair["experiment_b"]
+            gains[first, second] = lead
+            gains[second, first] = Estimate(-lead.value, -lead.high, -lead.low)
+        rows = other_experiments(dice, experiment)
+        return [replace(row, gain=gains.get((experiment, row.name))) for row in rows]
+
+    def _best_rule(self, result: MainResult) -> ResultRow | None:
+        """Return the baseline of a network for nodules: the best simple rule that the study ran."""
+        if result.experiment in _RULES:
+            return None
+        rules = (row for row in result.rows if row.name in _RULES)
+        return next((replace(row, name=self.inputs.display_name(row.name)) for row in rules), None)
 
     def _advantage(self, experiment: str, by_measure: pd.DataFrame) -> Estimate:
         """Return the model's lead over a reader: that of the fifth-reader test, if it has one."""
@@ -118,7 +138,7 @@ class SegmentationSummary(Summary):
         """Return the main model's Dice with the consensus, where no reader can be left out."""
         experiment = self.inputs.main_experiment(dice["experiment"])
         model = dice[dice["experiment"] == experiment].iloc[0]
-        others = other_experiments(dice, experiment)
+        others = self._other_models(dice, experiment)
         labels = self.inputs.structure_labels
         structures = " and ".join(labels) or "the images"
         if len(labels) > _MAX_NAMED_STRUCTURES:
@@ -171,11 +191,3 @@ def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
     dice = estimate_in(by_measure.loc["baseline_dice"])
     gain = estimate_in(by_measure.loc["baseline_gain"])
     return ResultRow("the average training mask", dice, gain)
-
-
-def _best_rule(result: MainResult) -> ResultRow | None:
-    """Return the baseline of a network for nodules: the best simple rule that the study ran."""
-    if result.experiment in _RULES:
-        return None
-    rules = (row for row in result.rows if row.name in _RULES)
-    return next((replace(row, name=f"the {row.name} baseline") for row in rules), None)
