@@ -58,8 +58,8 @@ class Answer:
         prefix = f"{tag}: " if tag else ""
         if math.isnan(model.estimate.low) and 0 < (result.num_patients or 0) < MIN_PATIENTS:
             return [
-                f"result: {prefix}no score is given for {model.name} (scored on {self.counts}; an "
-                f"interval needs at least {MIN_PATIENTS} held-out patients). Hold out more with "
+                f"result: {prefix}{model.name}: no score is given for only {self.counts}; an "
+                f"interval needs at least {MIN_PATIENTS} held-out patients. Hold out more with "
                 "run_folds, or add patients"
             ]
         measure = result.measure.removesuffix(", %")
