@@ -24,8 +24,7 @@ MODELS = TRAININGS | {"predict_baseline:ball", "predict_samples:unet"} | SCORES
 EXPERIMENTS = {"plan_experiment:ball", "plan_experiment:unet"}
 CHECKS = {"check_samples", "accept_samples"}
 PAGES = {"write_cards", "write_report"}
-AFTER_COMPARISON = {"compare_experiments", "describe_splits"} | PAGES
-AFTER_SCORES = AFTER_COMPARISON | {"judge_fifth_reader"}
+AFTER_SCORES = {"compare_experiments", "describe_splits", "judge_fifth_reader"} | PAGES
 AFTER_PREDICTIONS = AFTER_SCORES | {"explain_predictions:unet"}
 AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}
 
@@ -201,7 +200,7 @@ def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
 @pytest.mark.parametrize(
     ("setting", "jobs"),
     [
-        ("compare_experiments={bootstrap_resamples: 101}", AFTER_COMPARISON),
+        ("compare_experiments={bootstrap_resamples: 101}", AFTER_SCORES),
         ("predict_samples={flips: true}", MODELS - TRAININGS | AFTER_PREDICTIONS),
         ("train_model={batch_size: 2}", EXPERIMENTS | MODELS | AFTER_TRAINING),
         ("split_patients={seed: 5}", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),

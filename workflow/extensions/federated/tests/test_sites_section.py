@@ -28,7 +28,13 @@ def test_the_report_shows_dice_by_site_in_cross_validation_only():
         for part, change in (("cross_validation", 0.0), ("test", -0.5))
         for site, count, dice in (("a", 30, 0.8 + change), ("b", 10, 0.6 + change))
     ]
-    runs = {"experiment": ["net"], "diff": ["{}"], "cpu_s": [60.0], "num_patients": [20]}
+    runs = {
+        "experiment": ["net"],
+        "method": ["network"],
+        "diff": ["{}"],
+        "cpu_s": [60.0],
+        "num_patients": [20],
+    }
     splits = {"patient_id": ["p", "q"], "site": ["a", "b"]}
     tables = {"runs": runs, "splits": splits, "by_group": rows}
     tables = {name: pd.DataFrame(table) for name, table in tables.items()}
@@ -62,7 +68,13 @@ def test_the_report_shows_each_networks_measure_at_each_site():
     diff = json.dumps({"training_samples": {"site": "a"}})
     tables = {
         "runs": pd.DataFrame(
-            {"experiment": ["net"], "diff": [diff], "cpu_s": [60.0], "num_patients": [20]}
+            {
+                "experiment": ["net"],
+                "method": ["network"],
+                "diff": [diff],
+                "cpu_s": [60.0],
+                "num_patients": [20],
+            }
         ),
         "splits": pd.DataFrame({"patient_id": patients, "site": sites}),
         "classifier_scores": scores,
