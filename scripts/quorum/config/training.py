@@ -94,6 +94,7 @@ _PLANNED_NETWORKS = (
     "dinov2_segmenter",
     "dynunet",
 )
+_PLANNED_LOSSES = ("batch_dice", "presence")
 _DEFAULT_LOSSES = {"cross_entropy": 1.0, "dice": 1.0}
 _HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*(@\w[\w.-]*)?")
 _WEIGHT_SUFFIXES = (".safetensors", ".pt", ".pth", ".pth.tar", ".bin", ".ckpt", ".model")
@@ -399,7 +400,7 @@ class TrainingConfig(AugmentationSettings):
         if "network" in self.auto:
             networks = [NETWORKS.get(name) for name in _PLANNED_NETWORKS]
         if "losses" in self.auto:
-            plugins.append(LOSSES.get("batch_dice"))
+            plugins += [LOSSES.get(name) for name in _PLANNED_LOSSES]
         return [
             self.task.code_module(),
             *(module for network in networks for module in network.code_modules()),

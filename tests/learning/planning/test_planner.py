@@ -92,6 +92,13 @@ def test_the_network_follows_from_the_data(fingerprint, changes, network, dimens
     assert set(settings.plugin_modules()) <= set(watched), "editing these must repeat the training"
 
 
+@pytest.mark.parametrize("loss", ["batch_dice", "presence"])
+def test_editing_a_loss_that_the_planner_may_choose_repeats_the_training(loss):
+    unplanned = TrainingConfig.parse({"losses": "auto"}, "a study")
+    planned = TrainingConfig.parse({"losses": {loss: 1.0}}, "a plan")
+    assert set(planned.plugin_modules()) <= set(unplanned.plugin_modules())
+
+
 def test_few_or_sparse_labels_get_strong_augmentation_and_only_mr_a_bias_field():
     def planned(num_patients, *, is_mr=True, **changes):
         data = THICK_SLICES.replace(
