@@ -40,7 +40,8 @@ def simulate_images(
         out_folder: Folder to write, with a folder for each series (its UID is under 2.25). That has
             the slices, and each nodule's true surface in latent.h5.
         out_files: Table `files` to write, one row per slice.
-        cube_mm: Render only what cubes of this size along z, y and x need; the rest is air.
+        cube_mm: Render only what cubes of this size along z, y and x need; the rest is air,
+            and the slices are cropped after the last row and column that a cube needs.
 
     Raises:
         InputError: If a nodule's series isn't in the tables.

@@ -115,7 +115,9 @@ def scan_patient(
     """
     slab = patient.slab
     shape = slice_shape(nodules, slab.pixel_mm, cube_mm)
-    texture = scanner.lung_texture(replace(slab, z_mm=slab.z_mm[:_SLICES_PER_CHUNK]), rng)
+    first_chunk = replace(slab, z_mm=slab.z_mm[:_SLICES_PER_CHUNK])
+    # The texture is periodic, so all chunks can share it without a seam.
+    texture = scanner.lung_texture(first_chunk, rng)
     noise_planes = scanner.noise_slices(
         shape, sigma_hu=noise_hu, correlation=_noise_correlation(slab), rng=rng
     )

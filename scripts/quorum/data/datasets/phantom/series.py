@@ -83,7 +83,7 @@ def simulate_series(
         parent_folder: Where to create that folder.
         real: The series to imitate.
         nodules: Its nodules. Only the slices that their cubes need are written.
-        cube_mm: Render only what cubes of this size (z, y, x) need, and leave the rest air.
+        cube_mm: Render only what cubes of this size (z, y, x) need; see `scan_patient`.
         seed: Seed of the anatomy, the nodules' surfaces and the noise.
     """
     slab = Slab(
