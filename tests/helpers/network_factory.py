@@ -54,3 +54,16 @@ def first_output(network: torch.nn.Module, image: torch.Tensor) -> torch.Tensor:
     """Return a network's output, or the first one if it has several."""
     output = network(image)
     return output if isinstance(output, torch.Tensor) else output[0]
+
+
+def without_gradient(network: torch.nn.Module) -> list[str]:
+    """Return the names of the parameters whose gradient is missing, or zero unless they are biases.
+
+    A normalisation cancels the bias before it. That bias's gradient is rounding error, and whether
+    it is exactly zero depends on the input and the processor.
+    """
+    return [
+        name
+        for name, parameter in network.named_parameters()
+        if parameter.grad is None or not (parameter.grad.any() or name.endswith(".bias"))
+    ]

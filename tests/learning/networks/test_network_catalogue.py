@@ -8,7 +8,14 @@ import pytest
 import torch
 import yaml
 from needs import quick_only
-from network_factory import build, first_output, names_of_kind, network_for_crop, small_crop
+from network_factory import (
+    build,
+    first_output,
+    names_of_kind,
+    network_for_crop,
+    small_crop,
+    without_gradient,
+)
 
 from quorum.config.experiment import experiment_paths
 from quorum.config.network import NETWORKS
@@ -35,12 +42,6 @@ def training_loss(network, image, target):
     if isinstance(network, HasSegmentationLoss):
         return network.segmentation_loss(image, target, voxel_weights, LOSS)
     return LOSS(network(image), target, voxel_weights)
-
-
-def without_gradient(network):
-    """Return the names of the parameters whose gradient is missing or zero."""
-    parameters = network.named_parameters()
-    return [name for name, weight in parameters if weight.grad is None or not weight.grad.any()]
 
 
 def two_nodules(crop_vox, num_inputs):

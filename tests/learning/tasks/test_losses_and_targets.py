@@ -5,7 +5,7 @@ import math
 import numpy as np
 import pytest
 import torch
-from network_factory import build
+from network_factory import build, without_gradient
 
 from quorum.config.losses import LOSSES
 from quorum.learning.tasks.segmentation.loss import supervised_loss, total_loss
@@ -180,12 +180,13 @@ def test_deeper_outputs_count_half_of_the_one_before():
 )
 def test_a_network_that_offers_deep_supervision_is_trained_on_several_outputs(name, settings):
     network = build(name, deep_supervision=True, **settings)
-    image = torch.randn(1, 1, 16, 16, 32)
+    # With only two voxels on the deepest level, normalisation would leave almost no gradient.
+    image = torch.randn(1, 1, 16, 32, 32)
     outputs = network.train()(image)
     assert len(outputs) > 1
     assert outputs[0].shape == image.shape
     supervised_loss(DEFAULT_LOSSES, outputs, (image > 1).float(), torch.ones_like(image)).backward()
-    assert all(weight.grad is not None and weight.grad.any() for weight in network.parameters())
+    assert without_gradient(network) == []
 
     final = network.eval()(image)
     assert final.shape == image.shape

@@ -7,6 +7,7 @@ import pytest
 import torch
 import yaml
 from model_factory import NUM_FOLDS, make_cohort, tiny_experiment, tiny_run_spec
+from network_factory import without_gradient
 
 from quorum.config.network import NETWORKS
 from quorum.core.errors import InputError
@@ -147,7 +148,7 @@ def test_every_weight_of_a_committed_architecture_gets_a_gradient(name):
     torch.manual_seed(0)
     network = config.build(1, 1)
     network(torch.randn(1, 1, 8, 16, 16)).square().sum().backward()
-    assert [key for key, weight in network.named_parameters() if not weight.grad.any()] == []
+    assert without_gradient(network) == []
 
 
 @pytest.mark.parametrize(
