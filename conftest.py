@@ -2,16 +2,20 @@
 
 import gc
 import os
+import random
 import re
 import shutil
 import signal
+import sys
 import tempfile
 import uuid
+import zlib
 from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import hypothesis
+import numpy as np
 import pytest
 from made_once import in_turn, made_once
 from needs import ROOT, RealData, require
@@ -129,6 +133,31 @@ def pytest_collection_finish() -> None:
     gc.freeze()
     gc.enable()
     gc.set_threshold(50_000)
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Seed the fixtures that a test sets up."""
+    seed_global_generators(item, "setup")
+
+
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """Seed a test, so that its random numbers don't depend on the tests before it."""
+    seed_global_generators(item, "call")
+
+
+def seed_global_generators(item: pytest.Item, phase: str) -> None:
+    """Seed Python, NumPy and torch from `--hypothesis-seed`.
+
+    Each test and phase gets its own seed. With one for all, a fixture's training would equal a
+    test's even if Quorum forgot to seed it.
+    """
+    session_seed = item.config.getoption("--hypothesis-seed")
+    seed = zlib.crc32(f"{session_seed} {item.nodeid} {phase}".encode())
+    random.seed(seed)
+    np.random.seed(seed)
+    # Importing torch takes seconds, which tests that don't use it shouldn't wait for.
+    if torch := sys.modules.get("torch"):
+        torch.default_generator.manual_seed(seed)
 
 
 @pytest.fixture(scope="session")
