@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import SimpleITK as sitk
-from browsers import BrowserLog, chromium_page, first_picture_s
+from browsers import BrowserLog, chromium_page
 from chest_factory import NODULE_LPS_MM, write_chest
 from PIL import Image
 from playwright.sync_api import Page
@@ -103,9 +103,14 @@ def test_key_images_are_shown_without_scripts(opened, results):
         assert "beyond the error" in page.inner_text("#summary figcaption")
 
 
-def test_the_first_picture_is_painted_before_the_page_has_loaded_or_within_a_second(opened):
-    loaded_s = opened.evaluate("performance.getEntriesByType('navigation')[0].loadEventEnd") / 1000
-    assert first_picture_s(opened) < max(loaded_s, 1)
+def test_key_images_are_shown_before_the_scan_has_loaded(tab, results):
+    html = (results / "report.html").read_text(encoding="utf-8")
+    before_scan = html[: html.index('<script type="text/plain"')]
+    with tab.context.browser.new_page() as page:
+        page.set_content(before_scan)
+        images = page.locator("#summary img:visible").all()
+        assert len(images) == 2
+        assert all(image.evaluate("(image) => image.naturalWidth") for image in images)
 
 
 def test_the_list_keeps_the_category_and_the_risk_of_the_table(opened, results):

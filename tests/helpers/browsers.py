@@ -62,12 +62,3 @@ def chromium_page() -> Iterator[Page]:
         page = browser.new_page(has_touch=True, viewport={"width": 1400, "height": 1000})
         page.set_default_timeout(ACTION_TIMEOUT_MS)
         yield page
-
-
-def first_picture_s(page: Page) -> float:
-    """Return the time from opening a report until its first key image was painted [s]."""
-    first_paint_ms = """new Promise((resolve) => {
-        const report = (list) => resolve(list.getEntries()[0].startTime);
-        new PerformanceObserver(report).observe({ type: "element", buffered: true });
-    })"""
-    return page.evaluate(first_paint_ms) / 1000
