@@ -3,7 +3,8 @@
 import numpy as np
 import pandas as pd
 
-from quorum.results.report.sections.explanations import judge_heat_maps
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.explanations import HeatMaps, judge_heat_maps
 
 
 def test_the_report_says_which_maps_explain_nothing():
@@ -21,3 +22,10 @@ def test_the_report_says_which_maps_explain_nothing():
     # A verdict needs `bootstrap.MIN_PATIENTS`, which is 10.
     of_seven_patients = judge_heat_maps(tests[tests["patient_id"].isin(list("abcdefg"))])
     assert {row["is_better"] for row in of_seven_patients} == {"too few patients"}
+
+
+def test_the_largest_correlation_is_that_of_one_sample_with_all_weights_randomised():
+    sanity = pd.DataFrame({"randomised_share": [0.5, 1.0, 1.0], "spearman": [0.9, 0.1, 0.7]})
+    sanity = sanity.assign(experiment="x", method="cam")
+    content = HeatMaps(ReportInputs(tables={"explanation_sanity": sanity})).build()
+    assert content.values["largest_correlation"] == 0.7

@@ -15,6 +15,7 @@ from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 import quorum
 from quorum.agreement.subgroups import level_label
 from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.results.evaluation.analysis_plan import (
@@ -317,6 +318,16 @@ def test_a_group_has_its_dice_and_a_difference_only_if_there_are_readers(covaria
         # In `make_scores`, the base is 0.73 on average, and a central click adds 0.15.
         assert (north["num_samples"], north["consensus_dice"]) == (4, pytest.approx(0.88))
         assert np.isfinite(north["difference"]) == has_readers
+
+
+def test_a_groups_dice_has_the_studys_interval_and_not_the_plans(covariate_groups):
+    def interval_width(bootstrap):
+        rows = group_rows(make_scores(nodules=20), covariate_groups, bootstrap, PLAN.bootstrap)
+        # Only a class has the ten patients that an interval needs.
+        group = pd.DataFrame(rows).set_index("level").loc["a"]
+        return group["consensus_high"] - group["consensus_low"]
+
+    assert interval_width(Bootstrap(is_studentised=True)) > interval_width(Bootstrap())
 
 
 def test_the_p_value_and_the_interval_agree():
