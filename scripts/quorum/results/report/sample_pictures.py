@@ -63,11 +63,7 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     view = _choose_view(inputs, index)
     labels = view.read_slices(partial(samples.array, "label_map", index))
     consensus = _consensus_slices(inputs, index, labels, view)
-    images = view.read_slices(lambda box: np.moveaxis(samples.array("image", index, box), 0, -1))
-    slabs = [np.moveaxis(image, -1, 0)[:, None] for image in images]
-    references = LabelMap(consensus.values[0][None], consensus.table).masks()
-    display = sample_display(samples, slabs[0], references)
-    levels = [display.levels(slab)[0] for slab in slabs]
+    display, levels = _displayed_slices(samples, index, consensus, view)
     # Sparse masks leave most of the image uncovered, although it has data.
     is_sparse = samples.is_sparse[index]
     coverage = view.read_slices(lambda box: samples.array("coverage", index, box) | is_sparse)
@@ -207,6 +203,22 @@ def _view_of_organs(samples: SampleSet, index: int) -> View:
         z, y, x = np.ix_(*(np.linspace(-1, 1, side + 2)[1:-1] for side in shown[box].shape))
         organs.append(Mask(shown.shape, box, y**2 + x**2 <= 1 - z**2))
     return sample_view(samples, index, shown, organs)
+
+
+def _displayed_slices(
+    samples: SampleSet, index: int, consensus: _LabelSlices, view: View
+) -> tuple[Display, list[Array]]:
+    """Return the display that suits a view's first slice, and all its slices in that display."""
+
+    def read_channels_last(box: tuple[slice, ...]) -> Array:
+        return np.moveaxis(samples.array("image", index, box), 0, -1)
+
+    slices = view.read_slices(read_channels_last)
+    # A display takes volumes, so each slice becomes one: (channel, 1, rows, columns).
+    volumes = [np.moveaxis(image, -1, 0)[:, None] for image in slices]
+    first_consensus = LabelMap(consensus.values[0][None], consensus.table)
+    display = sample_display(samples, volumes[0], first_consensus.masks())
+    return display, [display.levels(volume)[0] for volume in volumes]
 
 
 def _consensus_slices(
