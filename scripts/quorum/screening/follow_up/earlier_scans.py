@@ -103,6 +103,10 @@ def _doubts_about(scan: Scan, earlier: ScanRecord, present: ScanRecord) -> list[
         remarks.append(f"{scan.repairs}.")
     if np.array_equal(earlier.overview.image_hu, present.overview.image_hu):
         remarks.append("it has the same images as this one, so nothing can have changed.")
+    elif days_between(earlier.examination.date, present.examination.date) == 0:
+        remarks.append(
+            "it has the same date as this one, so it can't show that a nodule is stable over time."
+        )
     return [f"About {_name(earlier)}: {remark}" for remark in remarks]
 
 
