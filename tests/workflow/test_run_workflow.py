@@ -167,6 +167,7 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
     second = train(folder)
     assert second.returncode == 0, second.stdout
     assert "Nothing to be done" in second.stdout
+    assert "from an earlier run" in second.stdout
     assert second.stdout.splitlines()[-1] == f"report: {page}"
     assert page.stat().st_mtime_ns == before
     assert num_starts(folder) == 1

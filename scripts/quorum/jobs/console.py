@@ -45,10 +45,15 @@ def description_lines(results: Path) -> list[str]:
     return lines
 
 
-def outcome_lines(results: Path) -> list[str]:
+def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     """Return the lines that end a successful run: the cases used, the report, the main figures.
 
     If the study can get a verdict on the test set, the last lines give it, or say how to get it.
+
+    Args:
+        results: The study's folder of results.
+        started_s: When the run began [s since the epoch]. An older report is marked as such: after
+            a dry run or `--until`, its scores may be those of other settings.
     """
     lines = _data_lines(results) + _cohort_lines(results)
     report = results / "write_report" / "index.html"
@@ -59,6 +64,8 @@ def outcome_lines(results: Path) -> list[str]:
             "run again without naming a target to update them"
         )
     elif report.is_file():
+        if report.stat().st_mtime < started_s:
+            lines.append("the report and the scores below are from an earlier run")
         lines += [f"report: {report.resolve()}", *_unscored_lines(report, results)]
     elif any(results.glob("make_samples/*.h5")):
         lines.append(f"samples: {(results / 'make_samples').resolve()}")

@@ -8,6 +8,7 @@ import gc
 import os
 import shutil
 import signal
+import time
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING
@@ -54,6 +55,9 @@ from quorum.jobs.study import Study
 
 if TYPE_CHECKING:
     from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface
+
+# Snakemake imports this module as it begins to read the Snakefile.
+_STARTED_S = time.time()
 
 
 def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
@@ -126,7 +130,7 @@ def finish_run(study: Study) -> list[str]:
     for included in [study, *study.paper_studies.ready.values()]:
         _remove_leftover_images(included)
         remove_finished_checkpoints(Path(included.config.results))
-    return other_study_lines(study, Path()) + outcome_lines(study.config.results)
+    return other_study_lines(study, Path()) + outcome_lines(study.config.results, _STARTED_S)
 
 
 def check_test_set_is_logged(workflow: "WorkflowExecutorInterface", study: Study) -> None:

@@ -47,6 +47,7 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     Raises:
         InputError: If a setting is wrong, or another run writes to the same results.
     """
+    started_s = time.time()
     call.folder.mkdir(parents=True, exist_ok=True)
     study = call.load_study()
 
@@ -68,7 +69,7 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
             return exit_status
 
     results = call.folder / study.config.results
-    for line in other_study_lines(study, call.folder) + outcome_lines(results):
+    for line in other_study_lines(study, call.folder) + outcome_lines(results, started_s):
         if line not in warnings.shown:
             say(line)
     return 0
