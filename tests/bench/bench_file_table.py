@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.listing import list_files
+from quorum.folders.files.listing import list_files
 from quorum.folders.settings import FolderSettings
 
 NUM_CASES = 50_000

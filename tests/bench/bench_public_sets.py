@@ -66,7 +66,7 @@ from sklearn.model_selection import KFold
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
-from quorum.folders.duplicates import find_duplicates, perceptual_hash  # noqa: E402
+from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash  # noqa: E402
 
 NUM_FOLDS = 5
 REPORTED_FOLD = 2

@@ -27,7 +27,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
-from quorum.folders.reading import open_scans
+from quorum.folders.voxels.reading import open_scans
 from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.listing import list_images

@@ -29,7 +29,7 @@ from scipy import ndimage
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
-from quorum.folders.reading import read_masks
+from quorum.folders.voxels.reading import read_masks
 
 BOTH = {"label 1": ORGAN.sum(), "label 2": LESION.sum()}
 

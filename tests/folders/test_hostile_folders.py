@@ -19,7 +19,7 @@ from quorum.core import time_limits
 from quorum.core.errors import Dropped, InputError
 from quorum.core.yaml_files import parse_yaml
 from quorum.folders.description import describe_folder
-from quorum.folders.outlines import read_outlines
+from quorum.folders.parsers.outlines import read_outlines
 from quorum.folders.settings import FolderSettings
 
 LONG_NAME = "a" * 40

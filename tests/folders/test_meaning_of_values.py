@@ -17,7 +17,7 @@ from labelled_folders import (
     sizes_in,
 )
 
-from quorum.folders.findings import class_warnings, standard_classes
+from quorum.folders.parsers.findings import class_warnings, standard_classes
 
 
 @pytest.mark.parametrize("separator", ["|", " | ", "; ", ",", "+"])

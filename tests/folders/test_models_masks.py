@@ -13,8 +13,8 @@ from PIL import Image
 
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
-from quorum.folders.reading import read_masks
 from quorum.folders.summary import summarize
+from quorum.folders.voxels.reading import read_masks
 
 NUM_CASES = 6
 AFFINE = np.diag([0.8, 0.8, 2, 1])

@@ -27,8 +27,8 @@ from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.listing import list_files
-from quorum.folders.patterns import parse_pattern
+from quorum.folders.files.listing import list_files
+from quorum.folders.parsers.patterns import parse_pattern
 from quorum.folders.settings import FolderSettings
 from quorum.jobs.call import SnakemakeCall
 

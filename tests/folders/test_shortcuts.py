@@ -8,7 +8,7 @@ from sample_steps import make_data_set
 
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.checks import SHORTCUT_ACCURACY
-from quorum.folders.shortcuts import measure_shortcuts
+from quorum.folders.issues.shortcuts import measure_shortcuts
 from quorum.folders.summary import summarize
 
 

@@ -13,7 +13,7 @@ from labelled_folders import LABELS, describe, follow_advice, photo, save, save_
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.listing import list_files
+from quorum.folders.files.listing import list_files
 from quorum.folders.settings import OpenQuestionError, read_settings
 from quorum.folders.summary import summarize, to_yaml
 

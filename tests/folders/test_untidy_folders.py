@@ -25,9 +25,9 @@ from scipy import ndimage
 
 from quorum.core.errors import Dropped, InputError
 from quorum.folders.added_reader import add_reader
-from quorum.folders.channels import require_same_unit
 from quorum.folders.description import describe_folder
-from quorum.folders.survey import ChannelValues
+from quorum.folders.masks.channels import require_same_unit
+from quorum.folders.voxels.survey import ChannelValues
 from quorum.images.legend import RELATIVE, Channel
 
 FLAT = ORGAN[SLICE]

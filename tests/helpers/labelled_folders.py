@@ -13,8 +13,8 @@ from PIL import Image
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder.samples import read_case
 from quorum.folders.description import describe_folder
-from quorum.folders.reading import read_masks
 from quorum.folders.settings import FolderSettings, UnclearRolesError
+from quorum.folders.voxels.reading import read_masks
 from quorum.images.scans import ScanIndex
 
 SHAPE = (8, 36, 40)

@@ -9,7 +9,7 @@ from failing_disk import limited_file_size
 from PIL import Image
 
 from quorum.core.errors import InputError
-from quorum.folders.label_files import write_labels
+from quorum.folders.voxels.label_files import write_labels
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_header, read_image
 from quorum.screening.series.opening import open_series

@@ -8,9 +8,9 @@ from PIL import Image
 
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
-from quorum.folders.patterns import reusable_patterns
-from quorum.folders.reading import read_channels
+from quorum.folders.parsers.patterns import reusable_patterns
 from quorum.folders.settings import FolderSettings
+from quorum.folders.voxels.reading import read_channels
 from quorum.images.legend import Channel, Legend
 from quorum.inference.description import ModelDescription
 from quorum.inference.listing import channel_sources, list_images

@@ -29,8 +29,8 @@ from quorum.cli.predict import predict
 from quorum.core.errors import InputError
 from quorum.core.onnx_sessions import open_session
 from quorum.core.tables import read_table
-from quorum.folders.reading import open_scans, read_grid
-from quorum.folders.writing import NewMask
+from quorum.folders.voxels.reading import open_scans, read_grid
+from quorum.folders.voxels.writing import NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask

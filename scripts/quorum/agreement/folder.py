@@ -25,14 +25,14 @@ from quorum.core.tables import Row
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.added_reader import add_reader
 from quorum.folders.cases import Case
-from quorum.folders.checks import without_example
 from quorum.folders.description import describe_folder
 from quorum.folders.facts import Fact
+from quorum.folders.issues.checks import without_example
 from quorum.folders.names import natural_order
-from quorum.folders.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import list_facts
-from quorum.folders.writing import MaskWriter, NewMask
+from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.folders.voxels.writing import MaskWriter, NewMask
 
 
 @dataclass(frozen=True)

@@ -1,11 +1,14 @@
 """A user's folder of images and masks. Start with `description.describe_folder`.
 
-1. `listing` fills the `file_table`: from the user's `patterns`, from one of the `formats` that
-   describe themselves, or from the patterns of one of the ordinary `layouts`.
-2. `grouping` turns the table into cases. `patients` and `labels` add what `spreadsheets` say.
-3. `survey` reads all files, and `segments`, `structures` and `channels` decide what values mean.
-4. `checks` looks for signs that the roles are wrong. Where the user must decide, `offers` finds
-   lines that work.
+Each subpackage answers one question, in the order of the data:
 
-`reading` then loads a case.
+1. `files`: which file is what? It fills the `file_table` from the user's patterns, from a format
+   that describes itself, or from an ordinary layout, and groups the table into `cases`.
+2. `tables`: what do the spreadsheets say about each case, such as its patient and its class?
+3. `voxels`: what do the files hold? It reads and writes a case, and surveys all of them.
+4. `masks`: what do the masks mean? It decides the readers, the structures and the channels.
+5. `issues`: what looks wrong, such as files in the wrong roles, or shortcuts to the labels?
+
+`parsers` decode single files and values for all of these. `summary` and `preview` show the
+description to the user, who corrects it with the `settings`.
 """

@@ -15,9 +15,7 @@ from pathlib import Path
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
-from quorum.folders import matching, trials
 from quorum.folders.cases import Case, MaskSource
-from quorum.folders.declarations import read_declaration
 from quorum.folders.description import FolderDescription, split_segments
 from quorum.folders.facts import Fact, joined
 from quorum.folders.file_table import (
@@ -26,14 +24,16 @@ from quorum.folders.file_table import (
     unsupported_format_error,
     warn_of_outside_files,
 )
-from quorum.folders.formats import annotations, dicom
-from quorum.folders.grouping import mask_source
-from quorum.folders.mask_facts import conflict_warnings, preprocessing_facts
-from quorum.folders.matching import MaskKey, Matches
+from quorum.folders.files import trials
+from quorum.folders.files.formats import annotations, dicom
+from quorum.folders.files.grouping import mask_source
+from quorum.folders.files.pairing import case_aliases, find_case
+from quorum.folders.masks import matching
+from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
+from quorum.folders.masks.matching import MaskKey, Matches
+from quorum.folders.masks.segments import match_segment
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem
-from quorum.folders.pairing import case_aliases, find_case
-from quorum.folders.reading import known_labels, open_scans, read_grid, read_masks
-from quorum.folders.segments import match_segment
+from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.settings import (
     SETTINGS_FILE,
     FolderSettings,
@@ -41,7 +41,8 @@ from quorum.folders.settings import (
     StructureRule,
     read_settings,
 )
-from quorum.folders.survey import MaskSurveyor, MaskValues
+from quorum.folders.voxels.reading import known_labels, open_scans, read_grid, read_masks
+from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
 from quorum.images.legend import Structure, label_name
 from quorum.images.mask import Mask
 

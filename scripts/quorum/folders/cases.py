@@ -10,10 +10,10 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped, DropReason
-from quorum.folders.declarations import instances_file
-from quorum.folders.findings import split_findings
-from quorum.folders.outlines import file_of
-from quorum.folders.soft_masks import Threshold
+from quorum.folders.parsers.declarations import instances_file
+from quorum.folders.parsers.findings import split_findings
+from quorum.folders.parsers.outlines import file_of
+from quorum.folders.parsers.soft_masks import Threshold
 from quorum.images.legend import Legend
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files

@@ -14,21 +14,24 @@ import pandas as pd
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.terminal import printable
 from quorum.core.walking import UnusedFile, warn_of_unreadable
-from quorum.folders import channels, checks, readers, segments, structures, trials
 from quorum.folders.cases import Case, MaskSource
-from quorum.folders.declarations import read_declaration
-from quorum.folders.duplicates import find_duplicates
 from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
-from quorum.folders.findings import class_warnings
-from quorum.folders.formats import annotations, case_table
-from quorum.folders.grouping import to_cases
-from quorum.folders.listing import list_files
-from quorum.folders.mask_facts import conflict_warnings
+from quorum.folders.files import trials
+from quorum.folders.files.formats import annotations, case_table
+from quorum.folders.files.grouping import to_cases
+from quorum.folders.files.listing import list_files
+from quorum.folders.files.unreadable import exclude_unreadable
+from quorum.folders.issues import checks
+from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
+from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
+from quorum.folders.masks import channels, readers, segments, structures
+from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
-from quorum.folders.outlines import has_outlines
-from quorum.folders.patterns import reusable_patterns
-from quorum.folders.reading import CaseMasks, grid_file, read_masks
+from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.parsers.findings import class_warnings
+from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.parsers.patterns import reusable_patterns
 from quorum.folders.settings import (
     FolderSettings,
     OpenQuestionError,
@@ -37,10 +40,15 @@ from quorum.folders.settings import (
     pattern_lines,
     read_settings,
 )
-from quorum.folders.shortcut_baseline import ShortcutBaseline
-from quorum.folders.shortcuts import find_shortcuts, with_acquisition
-from quorum.folders.survey import CaseSurvey, ImageSurveyor, MaskSurveyor, MaskValues, survey_cases
-from quorum.folders.unreadable import exclude_unreadable
+from quorum.folders.voxels.duplicates import find_duplicates
+from quorum.folders.voxels.reading import CaseMasks, grid_file, read_masks
+from quorum.folders.voxels.survey import (
+    CaseSurvey,
+    ImageSurveyor,
+    MaskSurveyor,
+    MaskValues,
+    survey_cases,
+)
 from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.orientation import find_planes

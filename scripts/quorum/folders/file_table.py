@@ -21,10 +21,10 @@ from quorum.core.walking import UNREADABLE, UnusedFile, is_hidden, unreadable_am
 from quorum.folders.cases import CaseLabel, Coding
 from quorum.folders.facts import Fact
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths
-from quorum.folders.outlines import file_of, has_outlines
-from quorum.folders.patterns import WILDCARDS, Pattern, parse_pattern
+from quorum.folders.parsers.outlines import file_of, has_outlines
+from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
+from quorum.folders.parsers.spreadsheets import Spreadsheet, find_spreadsheets
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
-from quorum.folders.spreadsheets import Spreadsheet, find_spreadsheets
 from quorum.images.local_files import FileIndex, read_index
 from quorum.images.suffixes import IMAGE_SUFFIXES
 

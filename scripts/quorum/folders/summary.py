@@ -9,19 +9,19 @@ import numpy as np
 
 from quorum.core.terminal import printable
 from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
-from quorum.folders.checks import without_example
-from quorum.folders.class_names import class_order, find_disease, positive_last
 from quorum.folders.description import FolderDescription
 from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
-from quorum.folders.findings import split_findings
-from quorum.folders.grouping import FOR_PREDICTION
-from quorum.folders.listing import NOT_AN_IMAGE
-from quorum.folders.mask_facts import preprocessing_facts
-from quorum.folders.readers import UNMATCHED
+from quorum.folders.files.grouping import FOR_PREDICTION
+from quorum.folders.files.listing import NOT_AN_IMAGE
+from quorum.folders.issues.checks import without_example
+from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
+from quorum.folders.masks.mask_facts import preprocessing_facts
+from quorum.folders.masks.readers import UNMATCHED
+from quorum.folders.masks.structures import yaml_label
+from quorum.folders.parsers.findings import split_findings
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, pattern_lines
-from quorum.folders.shortcut_baseline import SHORTCUT_ADVICE
-from quorum.folders.structures import yaml_label
+from quorum.folders.tables.class_names import class_order, find_disease, positive_last
 from quorum.images.legend import Structure, format_label
 from quorum.images.orientation import plane_name, slice_axis
 

@@ -2,7 +2,7 @@
 
 from quorum.core.data_kinds import DataKind
 from quorum.core.settings import Settings
-from quorum.folders.shortcut_baseline import ShortcutBaseline
+from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 
 
 class HeldOutScore(Settings):

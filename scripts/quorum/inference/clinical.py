@@ -11,10 +11,10 @@ from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
-from quorum.folders.cells import is_missing, plain_number
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.formats import case_table
+from quorum.folders.files.formats import case_table
 from quorum.folders.settings import read_settings
+from quorum.folders.tables.cells import is_missing, plain_number
 from quorum.inference.description import ModelDescription
 
 

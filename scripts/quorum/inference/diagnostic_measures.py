@@ -21,7 +21,7 @@ from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_a
 from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.intervals import bounded_estimate, patients_by_class, proportion
 from quorum.core.tables import Row
-from quorum.folders.class_names import order_grades
+from quorum.folders.tables.class_names import order_grades
 
 BINS = CalibrationBins(5)
 """Bins of the probability, for calibration. A fold has only about a hundred nodules."""

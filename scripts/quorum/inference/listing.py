@@ -13,7 +13,6 @@ from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.cases import Case
-from quorum.folders.declarations import read_declaration
 from quorum.folders.description import FolderDescription
 from quorum.folders.file_table import (
     FileRow,
@@ -23,12 +22,12 @@ from quorum.folders.file_table import (
     may_be_dicom,
     warn_of_outside_files,
 )
-from quorum.folders.formats import dicom, files_csv, unlabelled
-from quorum.folders.formats.nnunet import CHANNEL_NUMBER
-from quorum.folders.formats.unlabelled import OTHER_CHANNELS, UNNAMED_CHANNEL
-from quorum.folders.grouping import assign_cases, to_cases
-from quorum.folders.label_files import looks_like_mask
-from quorum.folders.listing import NO_ROLE, find_roles
+from quorum.folders.files.formats import dicom, files_csv, unlabelled
+from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
+from quorum.folders.files.formats.unlabelled import OTHER_CHANNELS, UNNAMED_CHANNEL
+from quorum.folders.files.grouping import assign_cases, to_cases
+from quorum.folders.files.listing import NO_ROLE, find_roles
+from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.names import (
     SEPARATORS,
     UNSUPPORTED_SUFFIXES,
@@ -36,9 +35,10 @@ from quorum.folders.names import (
     is_mask_name,
     natural_order,
 )
-from quorum.folders.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
+from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.parsers.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
-from quorum.folders.unreadable import exclude_unreadable
+from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.legend import COLOURS, RELATIVE
 from quorum.images.limits import BadFile

@@ -12,8 +12,8 @@ from PIL import Image, ImageColor
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
-from quorum.folders.soft_masks import WHITE
-from quorum.folders.writing import MaskWriter, NewMask
+from quorum.folders.parsers.soft_masks import WHITE
+from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image
 from quorum.images.label_map import LabelMap

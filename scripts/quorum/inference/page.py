@@ -15,7 +15,7 @@ from quorum.core.errors import DropReason
 from quorum.core.files import write_text
 from quorum.folders.cases import Case
 from quorum.folders.preview.planes import Outline, contour_colors, draw_planes
-from quorum.folders.reading import CaseImage
+from quorum.folders.voxels.reading import CaseImage
 from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask

@@ -18,7 +18,7 @@ from quorum.core.files import raise_for_disk_error, safe_file_name
 from quorum.core.logs import collecting_warnings
 from quorum.core.tables import write_table
 from quorum.folders.cases import Case, CaseLabel
-from quorum.folders.reading import to_case_image
+from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
 from quorum.inference.card import ModelCard
 from quorum.inference.classes import HOT_REGION, ClassifiedImage, Classifier

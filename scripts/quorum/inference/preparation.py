@@ -11,11 +11,11 @@ import numpy as np
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.folders.cases import Case
-from quorum.folders.channels import require_same_unit
-from quorum.folders.grids import has_spacing
-from quorum.folders.reading import CaseImage, open_scans, read_channels
+from quorum.folders.masks.channels import require_same_unit
 from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.survey import ChannelValues
+from quorum.folders.voxels.grids import has_spacing
+from quorum.folders.voxels.reading import CaseImage, open_scans, read_channels
+from quorum.folders.voxels.survey import ChannelValues
 from quorum.images.geometry import Geometry
 from quorum.images.identical_channels import identical_channel_warnings
 from quorum.images.intensities import to_network_scale

@@ -4,7 +4,7 @@ import pydicom
 from cohort_factory import write_chest_series
 from pydicom.fileset import FileSet
 
-from quorum.folders.formats.dicom import has_classes
+from quorum.folders.files.formats.dicom import has_classes
 from quorum.folders.names import unique_plain_names
 
 

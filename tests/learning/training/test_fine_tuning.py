@@ -11,7 +11,7 @@ from labelled_folders import CORE, LABELS, ct, save, save_pairs
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.folders.channels import inherit_scaling
+from quorum.folders.masks.channels import inherit_scaling
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.model_files import load_model

@@ -9,7 +9,7 @@ from labelled_folders import LABELS, SLICE, ct, photo, save
 
 from quorum.core.tables import read_table
 from quorum.folders.description import describe_folder
-from quorum.folders.reading import read_masks
+from quorum.folders.voxels.reading import read_masks
 from quorum.inference.predictor import Predictor
 from quorum.steps.evaluate.preview_masks import preview_masks
 

@@ -13,13 +13,13 @@ from quorum.core.arrays import FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.sample import listed_id
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.duplicates import (
+from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
+from quorum.folders.voxels.duplicates import (
     PerceptualHash,
     central_slices,
     find_duplicates,
     perceptual_hash,
 )
-from quorum.folders.shortcut_baseline import ShortcutBaseline
 
 NoduleSize: TypeAlias = Literal["large", "small"]
 

@@ -21,7 +21,7 @@ from quorum.core.settings import Settings
 from quorum.core.terminal import printable
 from quorum.core.walking import unreadable_among, unreadable_warning, walk
 from quorum.core.yaml_files import Block
-from quorum.folders.shortcut_baseline import ShortcutBaseline
+from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.images.legend import Legend
 
 if TYPE_CHECKING:

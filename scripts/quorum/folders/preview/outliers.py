@@ -15,7 +15,7 @@ from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import progress
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
-from quorum.folders.reading import read_masks
+from quorum.folders.voxels.reading import read_masks
 from quorum.images.mask import Mask
 
 # ASSUME: something is unusual if at most a quarter of the cases have it, and a size if it is three

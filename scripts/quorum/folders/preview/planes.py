@@ -10,7 +10,7 @@ from PIL import Image
 
 from quorum.core.arrays import Array
 from quorum.folders.cases import Case
-from quorum.folders.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.display import Display, best_slices, choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, Legend

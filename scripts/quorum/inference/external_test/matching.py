@@ -6,16 +6,16 @@ from itertools import filterfalse
 from typing import NamedTuple
 
 from quorum.core.errors import InputError, check_name
-from quorum.folders import matching
-from quorum.folders.class_names import find_disease
 from quorum.folders.description import FolderDescription
 from quorum.folders.facts import joined
-from quorum.folders.findings import NO_FINDING, split_findings
-from quorum.folders.label_names import match_names, sides_of, words_of
-from quorum.folders.labels import rename_line
-from quorum.folders.matching import Matches
+from quorum.folders.masks import matching
+from quorum.folders.masks.label_names import match_names, sides_of, words_of
+from quorum.folders.masks.matching import Matches
 from quorum.folders.names import natural_order
+from quorum.folders.parsers.findings import NO_FINDING, split_findings
 from quorum.folders.settings import SETTINGS_FILE, StructureRule
+from quorum.folders.tables.class_names import find_disease
+from quorum.folders.tables.labels import rename_line
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure
 from quorum.inference.description import ClassifierDescription, SegmenterDescription
 from quorum.inference.masks import structure_legend

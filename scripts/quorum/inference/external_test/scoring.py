@@ -17,7 +17,7 @@ from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
 from quorum.folders.preview.planes import Outline, draw_planes
-from quorum.folders.reading import CaseMasks, read_channels, read_masks
+from quorum.folders.voxels.reading import CaseMasks, read_channels, read_masks
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.batch import PredictCase, ReadCase

@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.folders.label_names import match_names
+from quorum.folders.masks.label_names import match_names
 from quorum.images.legend import Legend
 from quorum.learning.training.model_files import TrainedModel, Weights, load_model
 from quorum.learning.training.run_spec import RunSpec

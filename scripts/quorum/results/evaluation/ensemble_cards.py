@@ -10,7 +10,7 @@ from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.folders.shortcut_baseline import ShortcutBaseline
+from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
 from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.records import load_record

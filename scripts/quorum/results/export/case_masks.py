@@ -17,8 +17,8 @@ from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.source import SourceConfig
 from quorum.folders.cases import Case
-from quorum.folders.reading import CaseMasks, read_masks
-from quorum.folders.writing import MaskWriter, NewMask
+from quorum.folders.voxels.reading import CaseMasks, read_masks
+from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.dicom_masks.sources import series_headers
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap

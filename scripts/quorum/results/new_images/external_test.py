@@ -9,9 +9,9 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
-from quorum.folders.duplicates import join_duplicates
 from quorum.folders.facts import joined
 from quorum.folders.settings import SETTINGS_FILE
+from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.card import ModelCard
 from quorum.inference.external_test.matching import match_classes, match_structures

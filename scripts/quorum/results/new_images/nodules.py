@@ -12,11 +12,11 @@ from markupsafe import Markup
 from quorum.core.arrays import Array, paste
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import Row
-from quorum.folders import reading as folder_reading
 from quorum.folders.cases import Case
-from quorum.folders.grids import from_canonical
-from quorum.folders.reading import CaseImage
-from quorum.folders.writing import NewMask
+from quorum.folders.voxels import reading as folder_reading
+from quorum.folders.voxels.grids import from_canonical
+from quorum.folders.voxels.reading import CaseImage
+from quorum.folders.voxels.writing import NewMask
 from quorum.images.display import LUNG
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.legend import HU, Channel, Legend, Structure

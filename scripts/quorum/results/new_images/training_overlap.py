@@ -22,8 +22,8 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
-from quorum.folders.duplicates import PerceptualHash, find_duplicates, image_hash
-from quorum.folders.survey import ImageSurveyor
+from quorum.folders.voxels.duplicates import PerceptualHash, find_duplicates, image_hash
+from quorum.folders.voxels.survey import ImageSurveyor
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
 from quorum.results.prediction.ensembles import Ensemble

@@ -27,7 +27,7 @@ from quorum.data.samples.measuring import measure_listed
 from quorum.data.samples.pseudonyms import PROJECT_KEY_FILE, dropped_row, pseudonymize
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
-from quorum.folders.findings import split_findings
+from quorum.folders.parsers.findings import split_findings
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.resolution import Resolution, plan_resolution
 

@@ -21,8 +21,8 @@ from quorum.data.samples.description import DataSetDescription, read_description
 from quorum.data.samples.listing import samples_in
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, fold_name, never_trained_parts
-from quorum.folders.duplicates import PerceptualHash
-from quorum.folders.shortcut_baseline import SHORTCUT_ADVICE
+from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
+from quorum.folders.voxels.duplicates import PerceptualHash
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.fingerprint import extract_fingerprint
 

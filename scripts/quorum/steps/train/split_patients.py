@@ -22,7 +22,7 @@ from quorum.data.splits.stratification import (
     patient_sites,
     published_parts,
 )
-from quorum.folders.duplicates import join_duplicates
+from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.learning.training.records import load_record
 
 _NEW_SPLIT = "remove the folder split_patients from the results to make a new split"

@@ -14,7 +14,7 @@ from quorum.data.datasets.lidc_scans.labels import balls_on_grid
 from quorum.data.datasets.lidc_scans.recipe import Ball
 from quorum.data.datasets.lidc_scans.scans import LungScan, scan_name
 from quorum.data.samples.sample import ListedSample
-from quorum.folders.grids import by_same_form
+from quorum.folders.voxels.grids import by_same_form
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.image_files import read_image
 from quorum.screening.measurements.size import MIN_DIAMETER_MM

@@ -16,8 +16,8 @@ from quorum.core.yaml_files import Block
 from quorum.data.samples.fields import SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.data.samples.source import DATASETS, FolderSize, SourceConfig
+from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.settings import FolderSettings, read_settings
-from quorum.folders.shortcut_baseline import ShortcutBaseline
 from quorum.images.legend import Channel, Legend
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ class CaseSource(SourceConfig):
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing, from its headers."""
         from quorum.folders.cases import Case
-        from quorum.folders.reading import open_scans, read_grid
+        from quorum.folders.voxels.reading import open_scans, read_grid
         from quorum.images.orientation import find_orientation
 
         case = listed.recipe_as(Case)
@@ -129,8 +129,8 @@ class FolderSource(FolderSettings, CaseSource):
     def unlabelled_cases(self) -> list[Case]:
         """Return the folder's images that have no mask. Their voxels aren't read."""
         from quorum.folders.file_table import FolderQuery
-        from quorum.folders.grouping import unlabelled_cases
-        from quorum.folders.listing import list_files
+        from quorum.folders.files.grouping import unlabelled_cases
+        from quorum.folders.files.listing import list_files
 
         query = FolderQuery(self.require_root(), read_settings(self.require_root(), self))
         return unlabelled_cases(list_files(query), query)
@@ -167,7 +167,7 @@ class FolderSource(FolderSettings, CaseSource):
 
     def role_warnings(self) -> tuple[str, ...]:
         """Return the description's warnings, without their examples."""
-        from quorum.folders.checks import without_example
+        from quorum.folders.issues.checks import without_example
         from quorum.folders.summary import label_warnings
 
         description = self._description
@@ -180,7 +180,7 @@ class FolderSource(FolderSettings, CaseSource):
     def shortcuts(self, listed: Sequence[ListedSample]) -> ShortcutBaseline | None:
         """Return how well the labels can be predicted from the files' size, site and the like."""
         from quorum.folders.cases import Case
-        from quorum.folders.shortcuts import find_shortcuts
+        from quorum.folders.issues.shortcuts import find_shortcuts
 
         cases = [sample.recipe_as(Case) for sample in listed]
         duplicates: dict[int, list[str]] = {}

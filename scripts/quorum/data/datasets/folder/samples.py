@@ -13,8 +13,14 @@ from quorum.data.samples.fields import CT_IMAGE, TEXT, SampleField
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
-from quorum.folders.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
-from quorum.folders.shortcuts import with_acquisition
+from quorum.folders.issues.shortcuts import with_acquisition
+from quorum.folders.voxels.reading import (
+    CaseImage,
+    CaseMasks,
+    open_scans,
+    read_channels,
+    read_masks,
+)
 from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend

@@ -20,14 +20,14 @@ from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder.splits_file import SplitsFile
 from quorum.data.samples.pseudonyms import PROJECT_KEY_FILE
 from quorum.data.samples.source import FolderSize
-from quorum.folders import listing
-from quorum.folders.declarations import read_declaration
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
+from quorum.folders.files import listing
 from quorum.folders.names import plain_name, published_part
-from quorum.folders.outlines import file_of
+from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.parsers.outlines import file_of
+from quorum.folders.parsers.spreadsheets import find_spreadsheets
 from quorum.folders.settings import FolderSettings, read_settings
-from quorum.folders.spreadsheets import find_spreadsheets
 from quorum.images.volume_files import detached_data_files
 
 # ASSUME: a job of a few minutes reads this much (choice).

@@ -10,8 +10,8 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.class_names import class_order, positive_last
-from quorum.folders.findings import NO_FINDING, split_findings
+from quorum.folders.parsers.findings import NO_FINDING, split_findings
+from quorum.folders.tables.class_names import class_order, positive_last
 
 _FIX = "correct task.label"
 

@@ -12,10 +12,10 @@ import pandas as pd
 from quorum.core.errors import DropReason, InputError
 from quorum.folders.cases import ONLY_READER, Case, MaskSource
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.formats.dicom import DicomIndex, index_folder, segments_by_series
-from quorum.folders.grouping import mask_source
+from quorum.folders.files.formats.dicom import DicomIndex, index_folder, segments_by_series
+from quorum.folders.files.grouping import mask_source
+from quorum.folders.masks.segments import fill_absent, match_segment
 from quorum.folders.names import plain_name
-from quorum.folders.segments import fill_absent, match_segment
 from quorum.images.legend import RELATIVE, Channel, Legend, Structure
 from quorum_other_modalities.datasets.brain.regions import REGIONS
 

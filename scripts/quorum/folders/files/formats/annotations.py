@@ -1,0 +1,285 @@
+"""Annotation tools' formats. COCO and labelme are read; of others, we name the export to choose."""
+
+import os
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+from quorum.core.errors import InputError, reading
+from quorum.core.logs import LOG
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.names import PART_NAME, image_stem
+from quorum.folders.parsers.declarations import MALFORMED, read_json_object
+from quorum.folders.parsers.outlines import CocoFile, file_of, read_coco
+
+_NUM_OPENED_FILES = 20
+_HEAD_BYTES = 1 << 14
+_LABELME = re.compile(r'"shapes"\s*:\s*\[')
+_COCO = re.compile(r'"(?:file_name|category_id|supercategory|licenses)"\s*:')
+_TO_COCO = "convert it to COCO, for example with Datumaro"
+
+
+class ForeignFormat(NamedTuple):
+    """A format that isn't read: its files' suffixes, what these start with, and what to do."""
+
+    name: str
+    suffixes: tuple[str, ...]
+    signature: str
+    fix: str
+
+
+FOREIGN_FORMATS = (
+    ForeignFormat(
+        "CVAT's XML",
+        (".xml",),
+        r"<annotations>\s*<version>",
+        "export it from CVAT as 'COCO 1.0' or 'Segmentation mask 1.1'",
+    ),
+    ForeignFormat(
+        "Label Studio's JSON",
+        (".json",),
+        r'"from_name"|"(?:polygon|brush|rectangle)labels"',
+        "export polygons from Label Studio as 'COCO', and brush strokes as 'Brush labels to PNG'",
+    ),
+    ForeignFormat("MIT LabelMe's XML", (".xml",), r"<annotation>.*<(?:pt|nrows)>", _TO_COCO),
+    ForeignFormat(
+        "Pascal VOC's boxes",
+        (".xml",),
+        r"<annotation\b.*<bndbox>",
+        "export outlines as COCO, or list the boxes in a CSV",
+    ),
+    ForeignFormat(
+        "YOLO's text format", (".txt",), r"\A\d+(?: +[01]\.\d+(?:e-\d+)?){4,}\s", _TO_COCO
+    ),
+    ForeignFormat(
+        "the VGG Image Annotator's format",
+        (".json", ".csv"),
+        r'"_via_|shape_attributes',
+        "export it from VIA as COCO",
+    ),
+    ForeignFormat(
+        "Supervisely's JSON", (".json",), r'"classTitle"', "export it from Supervisely as COCO"
+    ),
+    ForeignFormat("V7 Darwin's JSON", (".json",), r"darwin-json", "export it from V7 as COCO"),
+    ForeignFormat("Datumaro's JSON", (".json",), r'"items"\s*:.*"label_id"', _TO_COCO),
+    ForeignFormat(
+        "GeoJSON, as QuPath writes it",
+        (".geojson", ".json"),
+        r'"type"\s*:\s*"Feature(?:Collection)?"',
+        "export label images with QuPath's LabeledImageServer",
+    ),
+    ForeignFormat(
+        "the XML of ASAP or Aperio ImageScope",
+        (".xml",),
+        r"<ASAP_Annotations|<Annotations MicronsPerPixel",
+        "convert it to label images, for example with QuPath",
+    ),
+    ForeignFormat(
+        "ImageJ's ROI format",
+        (".roi", "roiset.zip"),
+        "",
+        "save masks from ImageJ with Edit > Selection > Create Mask",
+    ),
+    ForeignFormat(
+        "3D Slicer's markups",
+        (".mrk.json", ".fcsv"),
+        "",
+        "draw segments in 3D Slicer's Segment Editor, and save them as .seg.nrrd",
+    ),
+    ForeignFormat(
+        "OsiriX's or Horos' ROI format",
+        (".xml", ".rois_series"),
+        r"<key>ROIs</key>|streamtyped",
+        "export the ROIs as DICOM RTSTRUCT, or as masks",
+    ),
+    ForeignFormat(
+        "LIDC's XML",
+        (".xml",),
+        r"<LidcReadMessage",
+        "use the study lidc, or the collection's DICOM SEG files",
+    ),
+    ForeignFormat(
+        "a table of run-length encodings, as on Kaggle",
+        (".csv",),
+        r"\A[^\n]*(?i:EncodedPixels|\brle(?:_mask)?\b)",
+        "decode each row to a PNG file, as the competition describes",
+    ),
+    ForeignFormat(
+        "COCO's panoptic format", (".json",), r'"segments_info"', "export COCO's instances instead"
+    ),
+    ForeignFormat(
+        "COCO without outlines",
+        (".json",),
+        r'\A(?!.*"segmentation"\s*:\s*(?:\[\s*\[|\{)).*"category_id".*"bbox"',
+        "export polygons or masks, or list the boxes in a CSV",
+    ),
+)
+
+
+def list_files(query: FolderQuery) -> FileTable | None:
+    """Return the images that COCO or labelme files annotate, and these files as their masks.
+
+    Several files that annotate one image are its readers', unless each has other categories.
+
+    Raises:
+        InputError: If a COCO file is damaged.
+    """
+    named = find_outlines(query)
+    if not named:
+        return None
+    index = _ImageIndex(query.image_paths)
+    path_of = {mask: index.find(name, file_of(mask)) for mask, name in named.items()}
+    image_of = {mask: path_of[mask] or name for mask, name in named.items()}
+    images = dict.fromkeys(image_of.values())
+    stems = Counter(Path(image).stem for image in images)
+    has_readers = len(images) < len(image_of) and _share_categories(query.root, image_of)
+
+    rows: dict[str, FileRow] = {}
+    for mask, image in image_of.items():
+        stem = Path(image).stem
+        case = stem if stems[stem] == 1 else str(PurePosixPath(image).with_suffix(""))
+        file = PurePosixPath(file_of(mask))
+        # A labelme file is named after its image, which says nothing of its part or reader.
+        file_name = file.stem.replace(stem, "") if str(file) == mask else file.stem
+        words = re.findall(r"[^\W_]+", f"{file.parent} {file_name}")
+        part = _part(str(Path(image).parent)) or _part(" ".join(words))
+        if path_of[mask]:
+            rows.setdefault(image, FileRow(image, "image", case, part=part))
+        reader = " ".join(word for word in words if not _part(word)) if has_readers else ""
+        rows[mask] = FileRow(mask, "mask", case, reader=reader, merge=not has_readers)
+    formats = {"labelme" if file_of(mask) == mask else "COCO" for mask in named}
+    return FileTable(list(rows.values()), " and ".join(sorted(formats)))
+
+
+def find_outlines(query: FolderQuery) -> dict[str, str]:
+    """Return the masks in a folder's COCO and labelme files, each with its image as they name it.
+
+    Raises:
+        InputError: If a COCO file is damaged.
+    """
+    paths = [path for path in query.paths if path.lower().endswith(".json")]
+    heads = (_head(query.root / path) for path in _sample_paths(paths))
+    if not any(_LABELME.search(head) or _COCO.search(head) for head in heads):
+        return {}
+    names = {}
+    for path in paths:
+        head = _head(query.root / path)
+        if _LABELME.search(head):
+            names[path] = _labelme_image(query.root / path)
+        elif _COCO.search(head) and (file := _read_outlined_coco(query.root / path)):
+            for number, image in file.images.items():
+                names[f"{path}#{number}"] = str(image.get("file_name"))
+    return {mask: name.replace("\\", "/") for mask, name in names.items()}
+
+
+def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat, str] | None:
+    """Return the format of some annotation files that aren't read, and one of these files."""
+    suffixes = tuple({suffix for known in FOREIGN_FORMATS for suffix in known.suffixes})
+    by_suffix = defaultdict(list)
+    for path in paths:
+        if path.lower().endswith(suffixes):
+            by_suffix[path.rpartition(".")[2]].append(path)
+    heads = {
+        path: _head(root / path) for group in by_suffix.values() for path in _sample_paths(group)
+    }
+    for known in FOREIGN_FORMATS:
+        for path, head in heads.items():
+            if path.lower().endswith(known.suffixes) and re.search(known.signature, head, re.S):
+                return known, path
+    return None
+
+
+def refuse_foreign_format(query: FolderQuery) -> None:
+    """Raise an `InputError` that names the format of a folder's annotations, if it is known."""
+    if foreign := find_foreign_format(query.root, query.paths):
+        known, path = foreign
+        raise InputError(
+            f"{query.root / path} is in {known.name}, which Quorum doesn't read",
+            "masks as images, COCO, labelme, SEG or RTSTRUCT",
+            f"{known.fix}; or, if the folder has masks too, name them with --images and --masks",
+        )
+
+
+class _ImageIndex:
+    """Finds the images that annotation files name, often by their paths on another machine."""
+
+    def __init__(self, paths: Iterable[str]) -> None:
+        self._by_stem = defaultdict(list)
+        for path in paths:
+            self._by_stem[image_stem(Path(path))].append(PurePosixPath(path))
+
+    def find(self, name: str, annotation_path: str) -> str | None:
+        """Return the image whose path fits best; None if there is none, or two fit equally."""
+        named = PurePosixPath(name)
+        annotation = PurePosixPath(annotation_path)
+
+        def fit(image: PurePosixPath) -> tuple[int, ...]:
+            return (
+                str(image) == os.path.normpath(annotation.parent / named),
+                _num_shared(image.parts[::-1], named.parts[::-1]),
+                # instances_train.json annotates the images in train.
+                any(f"_{folder}" in f"_{annotation.stem}" for folder in image.parent.parts),
+                _num_shared(image.parts, annotation.parts),
+                image.stem == annotation.stem,
+            )
+
+        candidates = self._by_stem.get(named.stem) or self._by_stem.get(annotation.stem, [])
+        ranked = sorted(candidates, key=fit, reverse=True)
+        is_clear = len(ranked) == 1 or (len(ranked) > 1 and fit(ranked[0]) > fit(ranked[1]))
+        return str(ranked[0]) if is_clear else None
+
+
+def _share_categories(root: Path, image_of: Mapping[str, str]) -> bool:
+    """Return whether two files that annotate one image have a category in common, in any image."""
+    categories = {}
+    for file in {file_of(mask) for mask in image_of} - image_of.keys():
+        categories[file] = set().union(*read_coco(root / file).annotations.values())
+    # A labelme file doesn't list the categories that it lacks.
+    pairs = ((image, categories.get(file_of(mask), {""})) for mask, image in image_of.items())
+    return max(Counter((image, name) for image, names in pairs for name in names).values()) > 1
+
+
+def _part(path: str) -> str:
+    """Return the part of the split that a path names, as train and instances_val2017.json do."""
+    return next(filter(PART_NAME.fullmatch, re.findall("[a-z]+", path.lower())), "")
+
+
+def _labelme_image(path: Path) -> str:
+    try:
+        return str(read_json_object(path).get("imagePath") or path.name)
+    except InputError:
+        # Its image is found by the file's name, and its mask is reported as unusable.
+        return path.name
+
+
+def _read_outlined_coco(path: Path) -> CocoFile | None:
+    if not {"images", "annotations", "categories"} <= read_json_object(path).keys():
+        return None
+    with reading(path, "COCO's format", "export it again", MALFORMED):
+        file = read_coco(path)
+    if file.annotations and file.boxed_categories:
+        names = ", ".join(sorted(file.boxed_categories))
+        LOG.warning("warning: %s has no outlines of %s, so these aren't used", path.name, names)
+    return file if file.annotations else None
+
+
+def _sample_paths(paths: Sequence[str]) -> list[str]:
+    """Return a few of many files: the highest in the folder, and others from all over it."""
+    highest = sorted(paths, key=lambda path: path.count("/"))[:_NUM_OPENED_FILES]
+    return list(dict.fromkeys([*highest, *paths[:: len(paths) // _NUM_OPENED_FILES + 1]]))
+
+
+def _head(path: Path) -> str:
+    try:
+        with open(path, "rb") as stream:
+            return stream.read(_HEAD_BYTES).decode(errors="replace")
+    except OSError:
+        return ""
+
+
+def _num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
+    """Return how many parts two paths start with alike."""
+    pairs = enumerate(zip(parts, others, strict=False))
+    return next((k for k, (part, other) in pairs if part != other), min(len(parts), len(others)))

@@ -1,0 +1,298 @@
+"""A spreadsheet with a row per image: its patient, masks, class and more."""
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.errors import InputError
+from quorum.folders.cases import Case
+from quorum.folders.facts import Fact
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
+from quorum.folders.parsers.spreadsheets import CsvFile, Spreadsheet, column_name
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.tables.columns import (
+    CLASS_COLUMNS,
+    IMAGE_COLUMNS,
+    MASK_COLUMNS,
+    find_column,
+    find_columns,
+    standard_columns,
+    with_standard_names,
+)
+from quorum.folders.tables.identifiers import are_short_numbers
+from quorum.folders.tables.labels import find_findings
+from quorum.folders.tables.table_join import find_join, join_example, join_fact, parse_choice
+from quorum.images.legend import Structure
+from quorum.images.suffixes import IMAGE_SUFFIXES
+
+_SUFFIXES = (*IMAGE_SUFFIXES, ".dcm")
+_SPECIAL_COLUMNS = ("image", "patient", "class", "part", "site")
+
+
+class _Listing(NamedTuple):
+    """A table of images with our names for its columns, and the user's names for two of them."""
+
+    table: pd.DataFrame
+    image_column: str
+    patient_column: str | None
+
+
+def list_files(query: FolderQuery) -> FileTable | None:
+    """Return the files that a table lists, unless it merely says more about the images.
+
+    Raises:
+        InputError: If there are several tables, or a row has no image of its own.
+    """
+    if not any(find_column(file.columns, IMAGE_COLUMNS) for file in query.spreadsheets):
+        return None
+    files = _FileIndex(query)
+    tables = _find_tables(query, files)
+    if not tables:
+        return None
+    table = _join_tables({file: listing.table for file, listing in tables.items()}, files)
+    file = next(iter(tables))
+    other_columns = _other_columns(table.columns)
+    images = [files.find(cell) for cell in table["image"]]
+    names = [image_stem(Path(image)) or Path(image).stem for image in images]
+    if len(set(names)) < len(names):
+        names = images
+
+    rows = []
+    for index, cells in enumerate(table.to_dict("records")):
+        image = FileRow(images[index], "image", names[index])
+        image.cells = {name: cells[name] for name in other_columns}
+        image.patient = cells.get("patient", "")
+        image.category = cells.get("class", "")
+        image.site = cells.get("site", "")
+        first_folder = image.path.partition("/")[0]
+        image.part = cells.get("part", first_folder if PART_NAME.fullmatch(first_folder) else "")
+        masks = [
+            FileRow(files.find(cells[name], image.path), "mask", image.case, reader=_reader(name))
+            for name in _mask_columns(table.columns)
+            if cells[name]
+        ]
+        for row in (image, *masks):
+            if not os.path.exists(query.root / row.path):
+                row.reason = "missing file"
+                row.detail = f"line {table.index[index]} names {query.root / row.path}"
+            rows.append(row)
+    patient_column = tables[file].patient_column
+    return FileTable(
+        rows,
+        f"your table {file.name}",
+        patient_origin=f"the column {patient_column} of {file.name}" if patient_column else "",
+        listed_in=[file.name for file in tables],
+        table_facts=list(_join_facts(tables, images)),
+    )
+
+
+def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure]) -> None:
+    """Refuse a column `label` that picks one of the masks' several labels, as in PyRadiomics.
+
+    Raises:
+        InputError: If all its numbers are labels of the structures.
+    """
+    labels = {structure.label for structure in structures}
+    cells = (case.labels.get("label") for case in cases)
+    chosen = {cell for cell in cells if isinstance(cell, int | float) and not np.isnan(cell)}
+    if len(labels) < 2 or not chosen or not chosen <= labels:
+        return
+    remedy = "save each mask with only its row's label, as 1"
+    if len(chosen) == 1:
+        background = [0, *sorted(labels - chosen)]
+        lines = f"`structures: {{roi: {int(min(chosen))}}}` and `background: {background}`"
+        remedy = f"add the lines {lines} to {SETTINGS_FILE} in the folder"
+    raise InputError(
+        f"the table's column label seems to choose among the masks' {len(labels)} labels",
+        "structures that are declared for all masks",
+        f"{remedy}; or rename the column, to use all labels",
+    )
+
+
+def _find_tables(query: FolderQuery, index: "_FileIndex") -> dict[Spreadsheet, _Listing]:
+    """Return the tables that list images."""
+    tables = {}
+    for file in query.spreadsheets:
+        listing = _read_listing(file, query) if find_column(file.columns, IMAGE_COLUMNS) else None
+        if listing is None:
+            continue
+        table = listing.table
+        has_targets = bool(_mask_columns(table.columns))
+        if "image" in file.columns:
+            lists_images = has_targets or "class" in file.columns or not index.has_masks
+        else:
+            has_targets |= not index.has_masks and _has_labels(table, query.settings)
+            paths = (query.root / index.find(cell) for cell in table["image"])
+            lists_images = has_targets and any(map(os.path.isfile, paths))
+        if lists_images:
+            tables[file] = listing
+    tables = {file: table for file, table in tables.items() if isinstance(file, CsvFile)} or tables
+    return {file: table for file, table in tables.items() if "image" in file.columns} or tables
+
+
+def _read_listing(file: Spreadsheet, query: FolderQuery) -> _Listing | None:
+    table = file.read()
+    image_column = _image_column(file, table, query)
+    if image_column is None:
+        return None
+    names = {"image": image_column}
+    for name in _columns_of_files(table, MASK_COLUMNS)[:1]:
+        if set(_mask_columns(table.columns)) <= {name}:
+            names["mask"] = name
+    patient_column = standard_columns(table).get("patient")
+    return _Listing(with_standard_names(table, **names), image_column, patient_column)
+
+
+def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) -> str | None:
+    """Return the column that lists the images; None if the table is to be joined by another."""
+    named = find_columns(table, IMAGE_COLUMNS)
+    if choice := (query.settings.join_by or {}).get(file.name):
+        chosen, place = parse_choice(choice)
+        return chosen if chosen in named and place in ("", "file name", "path") else None
+    candidates = _columns_of_files(table, IMAGE_COLUMNS) or named
+    if not candidates:
+        return None
+    may_count_rows = are_short_numbers(table[candidates[0]])
+    if len(candidates) > 1 or may_count_rows:
+        paths = (path for path in query.paths if path.lower().endswith(_SUFFIXES))
+        images = {path: FileRow(path, "image") for path in paths if not is_mask_name(path)}
+        join = find_join(images, file, table, query.settings)
+        if join and join.column in candidates:
+            return join.column
+        if join and may_count_rows:
+            return None
+    return candidates[0]
+
+
+def _columns_of_files(table: pd.DataFrame, patterns: Sequence[str]) -> list[str]:
+    named = find_columns(table, patterns)
+    return [name for name in named if table[name].str.lower().str.endswith(_SUFFIXES).any()]
+
+
+def _join_facts(tables: Mapping[Spreadsheet, _Listing], images: Sequence[str]) -> Iterator[Fact]:
+    """Yield how each table was joined, given the images of all their rows."""
+    start = 0
+    for file, (table, column, _) in tables.items():
+        if len(table):
+            example = join_example(images[start], table["image"].iloc[0], table.index[0])
+            yield join_fact(file.name, column, "the images", example)
+        start += len(table)
+
+
+def _has_labels(table: pd.DataFrame, settings: FolderSettings) -> bool:
+    named = filter(None, [settings.class_column, *(settings.findings or ())])
+    if find_column(table.columns, CLASS_COLUMNS) or any(
+        column_name(name) in table for name in named
+    ):
+        return True
+    # A single column of 0 and 1 may be a remark on images whose folders are their classes.
+    columns = {name: table[name].tolist() for name in _other_columns(table.columns)}
+    return len(find_findings(columns)) > 1
+
+
+def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: "_FileIndex") -> pd.DataFrame:
+    """Return the only table, or train.csv and test.csv as one, indexed by their lines."""
+    file, *other_files = tables
+    table = tables[file]
+    if other_files:
+        parts = {sheet: names[-1] for sheet in tables if (names := PART_NAME.findall(sheet.name))}
+        if len(parts) < len(tables):
+            both = f"{file.name} and {other_files[0].name}"
+            raise InputError(
+                f"there are two tables of images, {both}", "a single table", "merge the tables"
+            )
+        table = pd.concat(tables[sheet].assign(part=part) for sheet, part in parts.items())
+        # A column that one part lacks is unknown there, whatever a blank cell means.
+        unknown = dict.fromkeys(_other_columns(table.columns), "n/a")
+        table = table.fillna(unknown).fillna("")
+    if "part" in table:
+        table = table.assign(image=list(map(index.find_in_part, table["image"], table["part"])))
+    _require_one_row_per_image(table, file.path)
+    if {"patient", "part"} <= set(table):
+        known = table[table["patient"] != ""]
+        num_parts = known["part"].map(published_part).groupby(known["patient"]).nunique()
+        if (num_parts > 1).any():
+            raise InputError(
+                f"{file.path} has the patient {num_parts.idxmax()} in several parts",
+                "each patient in one part, so that test patients are unseen in training",
+                "correct the column part, or remove it",
+            )
+    return table
+
+
+def _require_one_row_per_image(table: pd.DataFrame, path: Path) -> None:
+    num_without_image = (table["image"] == "").sum()
+    num_repeated = table["image"].duplicated().sum()
+    if table.empty or num_without_image or num_repeated:
+        raise InputError(
+            f"{path} has {len(table)} rows, of which {num_without_image} name no image and "
+            f"{num_repeated} repeat an earlier row's image",
+            "one row per image, with a column mask_<reader> for each of several masks",
+            "correct the table",
+        )
+
+
+def _mask_columns(columns: Iterable[str]) -> list[str]:
+    return [name for name in columns if name == "mask" or name.startswith("mask_")]
+
+
+def _reader(mask_column: str) -> str:
+    return mask_column.removeprefix("mask").removeprefix("_")
+
+
+def _other_columns(columns: Iterable[str]) -> list[str]:
+    """Return the user's own columns: those that have no meaning for this format."""
+    known = {*_SPECIAL_COLUMNS, *_mask_columns(columns)}
+    return [name for name in columns if name not in known]
+
+
+class _FileIndex:
+    """Finds the files that a table's cells name."""
+
+    def __init__(self, query: FolderQuery) -> None:
+        self._root = query.root
+        self._by_role_and_name: dict[tuple[bool, str], list[str]] = defaultdict(list)
+        for path in query.paths:
+            if path.lower().endswith(_SUFFIXES):
+                file = Path(path)
+                stem = image_stem(file) or file.stem
+                # Excel turns 007 into 7.
+                for name in {file.name, stem, re.sub(r"^0+(?=\d+$)", "", stem)}:
+                    self._by_role_and_name[is_mask_name(path), name].append(path)
+        self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
+
+    def find_in_part(self, cell: str, part: str) -> str:
+        """Return the path in a part's folder, if several images have a name; else the cell."""
+        namesakes = self._by_role_and_name.get((False, cell), [])
+        in_part = [path for path in namesakes if part.lower() in PART_NAME.findall(path.lower())]
+        return in_part[0] if len(namesakes) > 1 and len(in_part) == 1 else cell
+
+    def find(self, cell: str, mask_of: str | None = None) -> str:
+        """Return the path of an image, or of an image's mask; the cell itself if there is none.
+
+        The table may come from Windows, or from a computer where its folder was elsewhere. So
+        leading folders are removed one by one, until the rest exists below the root. A bare name,
+        even without its extension, is found in any folder, if only one has it.
+        """
+        parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
+        path = Path(cell)
+        relative = path.relative_to(self._root) if path.is_relative_to(self._root) else path
+        candidates = [
+            relative.as_posix(),
+            *("/".join(parts[start:]) for start in range(len(parts))),
+        ]
+        namesakes = self._by_role_and_name.get((mask_of is not None, cell), [])
+        if len(namesakes) == 1:
+            candidates += namesakes
+        # A missing masks/1.png must not become its own image, 1.png.
+        existing = (
+            name for name in candidates if os.path.lexists(self._root / name) and name != mask_of
+        )
+        return next(existing, candidates[0])

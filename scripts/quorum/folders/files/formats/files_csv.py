@@ -1,0 +1,79 @@
+"""A table of files, as `quorum inspect` writes it and a user hands it back."""
+
+import os
+import typing
+
+from quorum.core.errors import InputError, check_name
+from quorum.folders.file_table import (
+    COLUMNS,
+    FileRow,
+    FileTable,
+    FolderQuery,
+    Role,
+    may_be_dicom,
+)
+from quorum.folders.parsers.outlines import file_of
+from quorum.folders.parsers.patterns import WILDCARDS
+from quorum.folders.parsers.spreadsheets import Spreadsheet, sniff_csv
+from quorum.folders.tables.columns import with_standard_names
+
+_CASE_COLUMNS = ("patient", "class", "part", "site")
+_YES = ("yes", "true", "1")
+
+
+def list_files(query: FolderQuery) -> FileTable | None:
+    """Return the rows of the setting `files`, or of a CSV with the columns path and role.
+
+    Raises:
+        InputError: If a role is unknown, or the rows of a case contradict each other.
+    """
+    file = _find_table(query)
+    if file is None:
+        return None
+    table = with_standard_names(file.read())
+    other_columns = [name for name in table if name not in COLUMNS]
+    cells = table.reindex(columns=[*COLUMNS, *other_columns], fill_value="").to_dict("records")
+    rows = []
+    for line, values in zip(table.index, cells, strict=True):
+        role: Role = values["role"] or "unused"
+        check_name(role, typing.get_args(Role), "role", f"correct line {line} of {file.path}")
+        row = FileRow(values["path"].replace("\\", "/"), role, segment=values["segment"])
+        for name in WILDCARDS:
+            setattr(row, "category" if name == "class" else name, values[name])
+        row.merge = values["merge"].lower() in _YES
+        row.cells = {name: values[name] for name in other_columns}
+        if role == "unused":
+            row.reason = values["reason"] or f"{file.path.name} says so"
+        elif not os.path.isfile(query.root / file_of(row.path)):
+            row.reason, row.detail = "missing file", f"line {line} names {row.path}"
+        rows.append(row)
+
+    used = table[table["role"].isin(["image", "mask"])].reindex(columns=COLUMNS, fill_value="")
+    for name in _CASE_COLUMNS:
+        counts = used[(used["case"] != "") & (used[name] != "")].groupby("case")[name].nunique()
+        if (counts > 1).any():
+            raise InputError(
+                f"the rows of the case {counts.idxmax()} in {file.path} differ in their {name}",
+                f"one {name} for each case",
+                "correct them, or give the cases different names",
+            )
+    has_dicom = any(row.role != "unused" and may_be_dicom(row.path) for row in rows)
+    return FileTable(rows, f"your table {file.name}", has_dicom=has_dicom, listed_in=[file.name])
+
+
+def _find_table(query: FolderQuery) -> Spreadsheet | None:
+    if not query.settings.files:
+        return next(filter(_lists_files, query.spreadsheets), None)
+    path = query.root / os.path.expanduser(query.settings.files)
+    file = sniff_csv(path)
+    if file is None or not _lists_files(file):
+        raise InputError(
+            f"{path} is not a table of files",
+            "a CSV with the columns path and role, as `quorum inspect` writes it",
+            "correct the setting `files`",
+        )
+    return file
+
+
+def _lists_files(file: Spreadsheet) -> bool:
+    return {"path", "role"} <= set(file.columns)

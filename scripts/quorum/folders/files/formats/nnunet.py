@@ -1,0 +1,53 @@
+"""nnU-Net's raw format and the Medical Segmentation Decathlon's: imagesTr and labelsTr."""
+
+import re
+
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns
+from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.settings import FolderSettings
+
+_PARTS = {"Tr": "train", "Ts": "test"}
+CHANNEL_NUMBER = re.compile(r"(?<=.)_(\d{4})$")
+"""How the name of a channel's file ends, such as `_0000`."""
+
+
+def list_files(query: FolderQuery) -> FileTable | None:
+    """Return the images and masks. `labelsTr_ann` holds those of the reader ann.
+
+    Raises:
+        InputError: If dataset.json is wrong.
+    """
+    folders = {path.partition("/")[0] for path in query.image_paths}
+    if "imagesTr" not in folders or not any(name.startswith("labelsTr") for name in folders):
+        return None
+    ending = read_declaration(query.root).file_ending or ".*"
+    # Next to labelsTr itself, labelsTr_old is more likely a backup than a reader.
+    reader = "" if "labelsTr" in folders else "_{reader}"
+    patterns = FolderSettings.with_patterns(
+        images=[
+            {"pattern": f"images{suffix}/{{case}}{ending}", "part": part}
+            for suffix, part in _PARTS.items()
+        ],
+        masks=[
+            {"pattern": f"labels{suffix}{reader}/{{case}}{ending}", "part": part}
+            for suffix, part in _PARTS.items()
+        ],
+    )
+    table = FileTable(match_patterns(query, patterns, strict=False), "nnU-Net's format")
+    _split_channels(table.with_role("image"), table.with_role("mask"))
+    return table
+
+
+def _split_channels(images: list[FileRow], masks: list[FileRow]) -> None:
+    """Move the numbers of channels out of the cases' names.
+
+    The Decathlon's names have none, but may end in four digits all the same. Its masks then do too.
+    """
+    first_channels = {row.case for row in images if row.case.endswith("_0000")}
+    if all(row.case in first_channels for row in masks):
+        for row in masks:
+            row.case = CHANNEL_NUMBER.sub("", row.case)
+    if {row.case for row in masks}.isdisjoint(row.case for row in images):
+        for row in images:
+            if number := CHANNEL_NUMBER.search(row.case):
+                row.case, row.channel = CHANNEL_NUMBER.sub("", row.case), number[1]

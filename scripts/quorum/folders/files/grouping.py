@@ -1,0 +1,297 @@
+"""Group the rows of a table of files into cases."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from operator import attrgetter
+from pathlib import Path
+from typing import TypeAlias
+
+from quorum.core.errors import DropReason, InputError
+from quorum.folders.cases import Case, CaseLabel, MaskSource
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.names import (
+    image_stem,
+    natural_order,
+    published_part,
+    unique_plain_names,
+)
+from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.settings import OpenQuestionError, pattern_line
+from quorum.folders.tables.columns import CLINICAL_COLUMNS, find_columns
+
+CASE_FIELDS = ("case", "patient", "category", "part", "site")
+"""The fields of a `FileRow` that tell its case from others."""
+FOR_PREDICTION = "kept for prediction"
+NO_MASK = "no mask"
+NO_LABEL = "no label"
+
+RowsByCase: TypeAlias = dict[str, list[FileRow]]
+_Identity: TypeAlias = tuple[str, ...]
+"""The values of the `CASE_FIELDS`."""
+
+_identity = attrgetter(*CASE_FIELDS)
+
+
+def assign_cases(table: FileTable) -> RowsByCase:
+    """Give each row with a role the unique name of its case, and return the rows by that name.
+
+    A mask belongs to the image that has the same values in all `CASE_FIELDS` that both have.
+
+    Raises:
+        InputError: If no mask belongs to an image, or two files have the same place in a case.
+    """
+    images = table.with_role("image")
+    leaders = images or table.with_role("mask")
+    followers = table.with_role("field_of_view") + (table.with_role("mask") if images else [])
+    groups = _group(leaders)
+    _join(followers, groups, table)
+
+    rows_by_case = dict(zip(_unique_names(groups), groups.values(), strict=True))
+    for name, rows in rows_by_case.items():
+        _require_distinct_roles(name, rows, table)
+    return rows_by_case
+
+
+def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQuery) -> None:
+    """Give a reason to the rows of each case that lacks its image, a channel, or a target."""
+    channel_sets = Counter(frozenset(_channels(rows)) for rows in rows_by_case.values())
+    del channel_sets[frozenset()]
+    usual = max(
+        channel_sets, key=lambda names: (channel_sets[names], len(names)), default=frozenset()
+    )
+    needs_images = query.needs_images is not False and bool(usual)
+    has_labels = bool(table.findings) or any(row.category for row in table.rows)
+    lacking = NO_LABEL if has_labels and not table.with_role("mask") else NO_MASK
+    for rows in rows_by_case.values():
+        first = rows[0]
+        channels = _channels(rows)
+        # Without classes or findings, an experiment may name any other column as its label.
+        is_labelled = _is_labelled(first, table.findings) if has_labels else _has_own_column(first)
+        has_target = is_labelled or any(row.role == "mask" for row in rows)
+        dropped = None
+        if not has_target and published_part(first.part) == "test":
+            for row in rows:
+                row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
+        elif not has_target:
+            dropped = DropReason(lacking, f"no mask or class belongs to {first.path}")
+        elif needs_images and not channels:
+            dropped = DropReason("no image", f"the mask {first.path} has none")
+        elif needs_images and (missing := usual - channels):
+            dropped = DropReason("missing channel", f"it lacks the channel {min(missing)}")
+        elif channels > usual:
+            for row in rows:
+                if row.role == "image" and row.channel not in usual:
+                    row.set_unused("most cases lack this channel")
+        if dropped and not any(row.reason for row in rows):
+            for row in rows:
+                row.reason, row.detail = dropped
+
+
+def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
+    """Return the cases of a table from `listing.list_files`, including the excluded ones."""
+    rows_by_case = defaultdict(list)
+    for row in table.rows:
+        if row.role != "unused":
+            rows_by_case[row.case].append(row)
+    parts = {published_part(rows[0].part) for rows in rows_by_case.values()}
+    has_sites = any(rows[0].site for rows in rows_by_case.values())
+    declared_channels = read_declaration(query.root).channel_names
+    has_classes = any(rows[0].category for rows in rows_by_case.values())
+
+    def to_case(name: str, rows: Sequence[FileRow]) -> Case:
+        first = rows[0]
+        channels = _rows_by_channel(rows, list(query.settings.channels or ()))
+        files = [slices[0] for slices in channels.values()]
+        channel_names = tuple(row.channel or row.modality for row in files)
+        are_named = any(name and not name.isdigit() for name in channel_names)
+        labels: dict[str, CaseLabel] = dict(first.labels)
+        labels |= {"class": first.category} if has_classes else {}
+        labels |= {"site": first.site} if has_sites else {}
+        fields = [str(query.root / row.path) for row in rows if row.role == "field_of_view"]
+        return Case(
+            name=name,
+            patient=first.patient,
+            images=tuple(row.series or str(query.root / row.path) for row in files),
+            series_files=tuple(
+                tuple(row.path for row in slices)
+                for slices in channels.values()
+                if slices[0].series
+            ),
+            masks=tuple(mask_source(row, query.root) for row in rows if row.role == "mask"),
+            field_of_view=fields[0] if fields else None,
+            channel_names=channel_names if are_named else declared_channels,
+            spacing_mm=query.settings.spacing_mm,
+            category=first.category or None,
+            # A test set is only one next to other images.
+            published_part=None if parts == {"test"} else published_part(first.part) or None,
+            labels=labels,
+            data_kind=first.data_kind,
+            dropped=next((DropReason(row.reason, row.detail) for row in rows if row.reason), None),
+        )
+
+    return [to_case(name, rows) for name, rows in rows_by_case.items()]
+
+
+def unlabelled_cases(table: FileTable, query: FolderQuery) -> list[Case]:
+    """Return the images without a mask or class in a table from `listing.list_files`, as cases."""
+    rows = [
+        replace(row, role="image", reason="", detail="")
+        for row in table.rows
+        if row.reason == FOR_PREDICTION or (row.role, row.reason) == ("image", NO_MASK)
+    ]
+    return to_cases(replace(table, rows=rows), query)
+
+
+def mask_source(row: FileRow, root: Path) -> MaskSource:
+    """Return the mask that a row stands for."""
+    return MaskSource(
+        str(root / row.path),
+        reader=row.reader,
+        structure=row.structure or row.segment,
+        values=row.numbers,
+        coding=row.coding,
+        repeat=row.repeat,
+        segment=row.segment,
+    )
+
+
+def _is_labelled(row: FileRow, findings: Iterable[str]) -> bool:
+    has_known_finding = any(row.labels[name] in (0, 1) for name in findings)
+    return bool(row.category) or has_known_finding
+
+
+def _has_own_column(row: FileRow) -> bool:
+    return len(find_columns(row.labels, CLINICAL_COLUMNS)) < len(row.labels)
+
+
+def _group(rows: Iterable[FileRow]) -> dict[_Identity, list[FileRow]]:
+    """Return the rows by case. If nothing says that files belong together, each is a case."""
+    groups = defaultdict(list)
+    for row in rows:
+        groups[_identity(row)].append(row)
+    for identity, members in list(groups.items()):
+        first = members[0]
+        are_joined = first.case or first.channel or first.reader or first.structure or first.merge
+        if are_joined or first.repeat or (first.patient and len(members) == 1):
+            continue
+        del groups[identity]
+        stems = [image_stem(Path(row.path)) or Path(row.path).stem for row in members]
+        are_unique = len(set(stems)) == len(stems)
+        for row, stem in zip(members, stems, strict=True):
+            row.case = stem if are_unique else row.path
+            groups[_identity(row)].append(row)
+    return dict(groups)
+
+
+def _join(
+    followers: Sequence[FileRow], groups: dict[_Identity, list[FileRow]], table: FileTable
+) -> None:
+    """Add masks and fields of view to their cases. A mask that has none starts a new case."""
+    identities = list(groups)
+    is_known = [any(values) for values in zip(*identities, strict=True)]
+    indexes: dict[tuple[bool, ...], dict[_Identity, list[_Identity]]] = {}
+    orphans = []
+    for row in followers:
+        identity = _identity(row)
+        candidates = [identity]
+        if identity not in groups:
+            is_shared = tuple(map(all, zip(identity, is_known, strict=False)))
+            if is_shared not in indexes:
+                indexes[is_shared] = defaultdict(list)
+                for other in identities:
+                    indexes[is_shared][_select(other, is_shared)].append(other)
+            candidates = indexes[is_shared].get(_select(identity, is_shared), [])
+        if len(candidates) > 1:
+            first, second = (groups[key][0].path for key in candidates[:2])
+            raise InputError(
+                f"{row.path} may belong to {first} or to {second}",
+                "wildcards that say which image each mask belongs to",
+                "use the same wildcards in both patterns, or {channel} for the files of one image",
+            )
+        if candidates:
+            groups[candidates[0]].append(row)
+        else:
+            orphans.append(row)
+
+    for role in ("mask", "field_of_view"):
+        lost = [row for row in orphans if row.role == role]
+        if table.patterns and lost and len(lost) == len(table.with_role(role)):
+            raise _unpaired_error(lost[0], groups[identities[0]][0])
+    for row in orphans:
+        if row.role == "field_of_view":
+            row.set_unused("no image")
+    groups |= _group(row for row in orphans if row.role == "mask")
+
+
+def _select(identity: _Identity, is_selected: Sequence[bool]) -> _Identity:
+    return tuple(value for value, is_in in zip(identity, is_selected, strict=False) if is_in)
+
+
+def _unpaired_error(row: FileRow, image: FileRow) -> InputError:
+    def values(row: FileRow) -> str:
+        pairs = zip(("case", "patient", "class", "part", "site"), _identity(row), strict=True)
+        return ", ".join(f"{name} {value}" for name, value in pairs if value)
+
+    return InputError(
+        f"no {row.role.replace('_', ' ')} belongs to an image: {row.path} has {values(row)}, "
+        f"but {image.path} has {values(image) or 'no wildcard'}",
+        "the same values for the files of a case",
+        r"correct the patterns; a regular expression limits a wildcard, as in {case,\d+}",
+    )
+
+
+def _unique_names(groups: Mapping[_Identity, Sequence[FileRow]]) -> list[str]:
+    """Return each case's name. If names recur, they start with what tells the cases apart."""
+    names = [case or patient or "case" for case, patient, *_ in groups]
+    for values in list(zip(*groups, strict=True))[1:]:
+        num_distinct = len(set(names))
+        if num_distinct == len(names):
+            break
+        longer = [f"{value}_{name}" for value, name in zip(values, names, strict=True)]
+        if len(set(longer)) > num_distinct:
+            names = longer
+    return unique_plain_names(names)
+
+
+def _require_distinct_roles(name: str, rows: Sequence[FileRow], table: FileTable) -> None:
+    first_with_key: dict[tuple[str, ...], FileRow] = {}
+    for row in rows:
+        key = (row.role, row.channel, row.reader, row.repeat, row.structure or row.segment)
+        other = first_with_key.setdefault(key, row)
+        if (row.series or row.path) == (other.series or other.path) or row.reason:
+            continue
+        if row.role != "mask":
+            raise InputError(
+                f"{other.path} and {row.path} are both the {row.role.replace('_', ' ')} of {name}",
+                "one file or series for each case and channel",
+                "tell them apart, for example with {case} or {channel}",
+            )
+        if not (row.merge or other.merge):
+            raise _unmerged_error(name, other, row, table)
+
+
+def _unmerged_error(name: str, first: FileRow, second: FileRow, table: FileTable) -> InputError:
+    what = f"{first.path} and {second.path} are masks of {name} with the same reader and structure"
+    expected = "a {reader}, {repeat} or {structure} that tells them apart, or to merge them"
+    if not (table.patterns and table.patterns.masks):
+        return InputError(what, expected, "fill in one of these columns, or merge with yes")
+    merged = [
+        {**(entry if isinstance(entry, dict) else {"pattern": entry}), "merge": True}
+        for entry in table.patterns.masks
+    ]
+    return OpenQuestionError(what, expected, pattern_line("masks", merged))
+
+
+def _channels(rows: Iterable[FileRow]) -> set[str]:
+    return {row.channel for row in rows if row.role == "image"}
+
+
+def _rows_by_channel(rows: Iterable[FileRow], declared: Sequence[str]) -> dict[str, list[FileRow]]:
+    """Return the images' rows by channel: in the order of the setting channels, or sorted."""
+    channels = defaultdict(list)
+    for row in rows:
+        if row.role == "image":
+            channels[row.channel].append(row)
+    order = declared if set(declared) == set(channels) else sorted(channels, key=natural_order)
+    return {name: channels[name] for name in order}

@@ -1,0 +1,133 @@
+"""Fill the table of a folder's files: from patterns, from a format, or from an ordinary layout."""
+
+from collections.abc import Callable
+
+from quorum.core.errors import InputError
+from quorum.core.walking import ACCESS_ADVICE
+from quorum.folders.file_table import (
+    TABLE_NAME,
+    FileRow,
+    FileTable,
+    FolderQuery,
+    match_patterns,
+    unsupported_format_error,
+)
+from quorum.folders.files import grouping, layouts, patients
+from quorum.folders.files.formats import (
+    annotations,
+    bids,
+    case_table,
+    datalist,
+    dicom,
+    files_csv,
+    nnunet,
+    patient_table,
+)
+from quorum.folders.names import UNSUPPORTED_SUFFIXES
+from quorum.folders.parsers.outlines import file_of
+from quorum.folders.settings import UnclearRolesError
+from quorum.images.suffixes import IMAGE_SUFFIXES
+
+FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
+    case_table.list_files,
+    datalist.list_files,
+    nnunet.list_files,
+    bids.list_files,
+    annotations.list_files,
+    layouts.list_pairs,
+    dicom.list_files,
+    patient_table.list_files,
+    layouts.list_masks_or_classes,
+)
+"""The first that recognises a folder reads it."""
+
+NO_ROLE = "outside the layout"
+NOT_AN_IMAGE = "not an image"
+
+
+def find_roles(query: FolderQuery) -> FileTable:
+    """Return the files that have a role. This is quick: it doesn't read all DICOM headers.
+
+    Raises:
+        UnclearRolesError: If there are no patterns, and the folder has no ordinary layout.
+        InputError: If it is missing or has no images, or a pattern matches nothing.
+    """
+    if not query.root.is_dir():
+        raise InputError(
+            f"there is no folder {query.root}", "a folder of images", "correct the path"
+        )
+    has_patterns = query.settings.images or query.settings.masks
+    if table := files_csv.list_files(query):
+        if has_patterns:
+            raise InputError(
+                f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}",
+                "either patterns or a table",
+                "remove the table, or the settings images and masks",
+            )
+        return table
+    if has_patterns:
+        rows = match_patterns(query, query.settings)
+        has_dicom = any(not row.path.lower().endswith((*IMAGE_SUFFIXES, ".json")) for row in rows)
+        return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
+    for list_format in FORMATS:
+        if table := list_format(query):
+            if query.settings.field_of_view:
+                _add_fields_of_view(table, query)
+            return table
+    raise _no_layout_error(query)
+
+
+def list_files(query: FolderQuery) -> FileTable:
+    """Return a row for every readable file. Each row with a role has a case and a patient.
+
+    Raises:
+        InputError: As `find_roles` does, or if the files don't add up to cases.
+    """
+    table = find_roles(query)
+    if table.has_dicom:
+        dicom.read_headers(table, query)
+    if query.needs_images and not table.with_role("image"):
+        raise InputError(
+            f"{query.root} has masks, but no images ({table.origin})",
+            "images to learn from",
+            "add the images, or give the pattern of their paths with --images",
+        )
+    rows_by_case = grouping.assign_cases(table)
+    patients.assign_patients(rows_by_case, table, query)
+    grouping.mark_incomplete(rows_by_case, table, query)
+
+    listed = {file_of(row.path) for row in table.rows}
+    listed.update(entry.path for entry in query.unreadable)
+    table.rows += [
+        FileRow(path, "unused", reason=_why_unused(path))
+        for path in query.paths
+        if path not in listed
+    ]
+    return table
+
+
+def _add_fields_of_view(table: FileTable, query: FolderQuery) -> None:
+    fields = match_patterns(query, query.settings)
+    paths = {row.path for row in fields}
+    table.rows = [row for row in table.rows if row.path not in paths] + fields
+
+
+def _why_unused(path: str) -> str:
+    if path.lower().endswith((*IMAGE_SUFFIXES, ".dcm")):
+        return NO_ROLE
+    return "unsupported format" if path.lower().endswith(UNSUPPORTED_SUFFIXES) else NOT_AN_IMAGE
+
+
+def _no_layout_error(query: FolderQuery) -> InputError:
+    if query.image_paths:
+        return UnclearRolesError(f"it is unclear which files in {query.root} are images or masks")
+    if others := [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]:
+        return unsupported_format_error(others[0])
+    if query.unreadable:
+        what = f"the folder {query.root} has no images that can be opened"
+        return InputError(what, "access to its files", ACCESS_ADVICE)
+    return InputError(
+        f"the folder {query.root} has no images",
+        "NIfTI, NRRD, MetaImage, DICOM, or 2D images such as PNG",
+        "correct the path, or unpack its archives",
+    )

@@ -1,0 +1,490 @@
+"""Look for signs that a folder's files have the wrong roles, however these came about."""
+
+import contextlib
+import functools
+import math
+import re
+import statistics
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import combinations, filterfalse, islice, permutations
+from pathlib import Path
+from typing import TypeAlias
+
+import numpy as np
+
+from quorum.core.arrays import IntArray
+from quorum.core.errors import Dropped
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.file_table import FileTable
+from quorum.folders.files.file_tree import are_masks
+from quorum.folders.files.formats.annotations import find_foreign_format
+from quorum.folders.files.listing import NO_ROLE
+from quorum.folders.files.patients import ASSUMED, patients_in_names
+from quorum.folders.names import group_similar_paths, image_stem
+from quorum.folders.settings import OpenQuestionError
+from quorum.folders.voxels.reading import CaseMasks
+from quorum.folders.voxels.survey import CaseSurvey
+from quorum.images.mask import Mask
+from quorum.images.sparse_masks import are_strokes, skipped_in_structures
+
+# ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
+_MIN_READERS_DICE = 0.3
+_MIN_SHARE_OF_OTHERS = 0.5
+# ASSUME: masks with a Dice of 0.5 show the same thing, and those below 0.1 different things.
+_SAME_DICE = 0.5
+_DIFFERENT_DICE = 0.1
+# ASSUME: readers' contours cross. If one mask is always inside the other, but for 2 % of it, and
+# their Dice is below 0.75, they may be a structure and its part (choice).
+_MIN_NESTED_SHARE = 0.98
+_MAX_NESTED_DICE = 0.75
+# ASSUME: a structure is clearly larger than another from twice its size on (choice).
+_CLEAR_RATIO = 2
+_CASES_PER_SOURCE = 5
+_MIN_SYSTEMATIC_CASES = 3
+_MAX_READ_GROUPS = 10
+# ASSUME: at most a tenth of a mask is outside the field of view (choice).
+_MAX_SHARE_OUT_OF_VIEW = 0.1
+# ASSUME: skipping slices is systematic if a quarter of the cases show it. A single case may have
+# two flat lesions, one above the other (choice).
+_MIN_SKIPPING_SHARE = 0.25
+_DICOM_CASES_FOR_SKIPPING = 8
+_MAX_NAMED_CASES = 20
+# ASSUME: a separately labelled collection has at least a seventh of all cases (choice).
+_MIN_COLLECTION_SHARE = 1 / 7
+_ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
+
+_MasksByReader: TypeAlias = Mapping[str, Mapping[str, Mask]]
+"""A case's masks that aren't empty, by reader and structure."""
+_Pairs: TypeAlias = Sequence[tuple[Mask, Mask]]
+ReadMasks: TypeAlias = Callable[[Case], CaseMasks]
+ReadByReader: TypeAlias = Callable[[Case], _MasksByReader]
+
+
+def cached_reader(cases: Sequence[Case], read_masks: ReadMasks) -> ReadByReader:
+    """Return a function that reads the masks of these cases, and keeps a few for the next check."""
+    case_by_name = {case.name: case for case in cases}
+
+    @functools.lru_cache(maxsize=4 * _CASES_PER_SOURCE)
+    def read_by_name(name: str) -> _MasksByReader:
+        return _read_by_reader(case_by_name[name], read_masks)
+
+    return lambda case: read_by_name(case.name)
+
+
+def check_masks(
+    cases: Sequence[Case], table: FileTable, root: Path, read_masks: ReadMasks, read: ReadByReader
+) -> list[str]:
+    """Return a sentence for each sign that masks aren't what they were taken for.
+
+    Only a few cases are read for this.
+    """
+    compared = [read(case) for case in _cases_to_compare(cases)]
+    warnings = [
+        *_unread_annotations(table, root),
+        *_disagreeing_readers(compared),
+        *_swapped_between_readers(compared),
+        *_swapped_between_sites(cases, read),
+        *_masks_out_of_view(cases, read_masks),
+    ]
+    if any(row.structure and not row.segment for row in table.rows):
+        warnings += _coinciding_structures([read(case) for case in _sample_evenly(cases)])
+    if not table.is_guessed and any(row.merge for row in table.rows):
+        warnings += _merged_readings(cases, read_masks)
+    return warnings
+
+
+def check_skipped_slices(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks
+) -> list[str]:
+    """Return a sentence if a few masks skip slices, which are then taken as background.
+
+    All files that the survey has read are tested, and DICOM's masks in a few cases.
+
+    Raises:
+        InputError: If many masks are on every few slices only, and the others are simply empty.
+    """
+    volumes = _volumes(cases, surveys)
+    surveyed = [case for case in volumes if surveys[case.name].masks]
+    in_dicom = [case for case in volumes if not surveys[case.name].masks]
+    sampled = _sample_evenly(in_dicom, _DICOM_CASES_FOR_SKIPPING)
+    examined = [*surveyed, *sampled]
+    suspects = [
+        case
+        for case in surveyed
+        if any(file.skips_slices for file in surveys[case.name].masks.values())
+    ]
+    skipping = [case for case in (*suspects, *sampled) if _skips_slices(case, read_masks)]
+    if skipping and len(skipping) >= _MIN_SKIPPING_SHARE * len(examined):
+        raise OpenQuestionError(
+            f"the masks have empty slices between labelled ones in {len(skipping)} of "
+            f"{len(examined)} examined cases, so a model would learn structures that are too small",
+            "to be told whether these slices were skipped",
+            "empty_slices: not_drawn",
+            "empty_slices: background",
+        )
+    if not skipping:
+        return []
+    return [
+        "empty slices between labelled ones count as background, unless you set `empty_slices: "
+        f"not_drawn`, in {_count_and_name(skipping)}"
+    ]
+
+
+def check_key_slices(
+    cases: Sequence[Case],
+    surveys: Mapping[str, CaseSurvey],
+    read_masks: ReadMasks,
+    read: ReadByReader,
+) -> list[str]:
+    """Return a sentence if readers seem to draw one slice of each volume. Only a few are read."""
+    sampled = _sample_evenly(_volumes(cases, surveys))
+    if not _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
+        return []
+    return [
+        "a structure seems to be labelled on one slice per volume, and counts as absent from the "
+        "others; if you skipped those, fill them with a label of their own, and name it in `ignore`"
+    ]
+
+
+def check_strokes(cases: Sequence[Case], read: ReadByReader) -> list[str]:
+    """Return a sentence if masks look like scribbles on an unlabelled 0. Only a few are read."""
+    labelled = [case for case in cases if case.masks and len(case.legend.structures) > 1]
+    sampled = _sample_evenly([case for case in labelled if not case.legend.ignored])
+    if not _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
+        return []
+    return [
+        "the masks look like scribbles, but everything around the strokes counts as background; if "
+        "0 is unlabelled, add the lines `ignore: 0` and `background: N`, where N is the label of "
+        "your strokes on the background"
+    ]
+
+
+def check_single_slices(
+    cases: Sequence[Case],
+    surveys: Mapping[str, CaseSurvey],
+    read_masks: ReadMasks,
+    read: ReadByReader,
+) -> list[str]:
+    """Return a sentence if `empty_slices: not_drawn` can't apply, because a mask has one slice."""
+    single = [
+        case for case in _volumes(cases, surveys) if _has_single_slice(case, read_masks, read)
+    ]
+    if not single:
+        return []
+    return [
+        "a structure is labelled on one slice only, so the other slices count as background unless "
+        f"they have the ignored label, in {_count_and_name(single)}"
+    ]
+
+
+def check_partial_labels(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> list[str]:
+    """Return a sentence if the label maps seem to come from collections with different structures.
+
+    The signs are two common structures that meet less than half as often as by chance, and two
+    that many cases lack together. A lesion that only some patients have is neither.
+    """
+    names, has = _labelled_structures(cases, surveys)
+    together = has.T @ has
+    counts = together.diagonal()
+    min_cases = max(_MIN_SYSTEMATIC_CASES, _MIN_COLLECTION_SHARE * len(has))
+    common = np.flatnonzero((counts >= min_cases) & (len(has) - counts >= min_cases))
+    apart, paired = [], []
+    for first, second in combinations(common, 2):
+        num_both = together[first, second]
+        if 2 * num_both * len(has) < counts[first] * counts[second]:
+            apart.append(
+                f"{counts[first]} cases have {names[first]} and {counts[second]} have "
+                f"{names[second]}, but {num_both or 'none'} have both"
+            )
+        elif num_both == counts[first] == counts[second]:
+            num_neither = len(has) - num_both
+            paired.append(f"{num_neither} cases have neither {names[first]} nor {names[second]}")
+    advice = (
+        "a missing structure is learned and scored as absent, so if the cases are only partly "
+        "labelled, add the line `missing: not_drawn`, and otherwise `missing: absent`"
+    )
+    return [f"{sign}; {advice}" for sign in (apart + paired)[:1]]
+
+
+def has_sparse_masks(case: Case, read_masks: ReadMasks) -> bool:
+    """Return whether a case has usable masks that are scribbles, or on every few slices."""
+    try:
+        return bool(case.masks) and read_masks(case).is_sparse
+    except Dropped:
+        return False
+
+
+def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
+    """Yield a sentence if unused files look like masks."""
+    unused = [row.path for row in table.rows if row.reason == NO_ROLE]
+    groups = group_similar_paths(path for path in unused if image_stem(Path(path)))[
+        :_MAX_READ_GROUPS
+    ]
+    if masks := [path for paths in groups if are_masks(root, paths) for path in paths]:
+        yield f"{len(masks)} unused files look like masks, such as {masks[0]}"
+
+
+def shared_patients(table: FileTable) -> Iterator[str]:
+    """Yield a sentence for each way in which a patient may be in training and test."""
+    if names_in_parts := table.patients_in_several_parts:
+        yield f"{len(names_in_parts)} patients' names are in several published parts, which stay"
+    names = dict.fromkeys(row.patient for row in table.rows if row.role != "unused")
+    if table.patient_origin == ASSUMED and (patient_of := patients_in_names(names)):
+        name, patient = next(iter(patient_of.items()))
+        yield f"cases seem to share patients, but no pattern says so, such as {name} ({patient})"
+
+
+def without_example(warning: str) -> str:
+    """Return a warning without the file or case that it names, for pages that are shared."""
+    return warning.partition(", such as ")[0]
+
+
+def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
+    paths = [row.path for row in table.with_role("unused")]
+    if foreign := find_foreign_format(root, paths):
+        known, path = foreign
+        yield f"{path} wasn't read, because it is in {known.name}"
+    elif path := next(filter(_ANNOTATION_FILE.search, paths), ""):
+        yield f"some unused files look like annotations, such as {path}"
+
+
+def _read_by_reader(case: Case, read_masks: ReadMasks) -> _MasksByReader:
+    by_reader: dict[str, dict[str, Mask]] = defaultdict(dict)
+    # Whoever uses the case reports why it can't be read.
+    with contextlib.suppress(Dropped):
+        for structure, masks in read_masks(case).by_structure.items():
+            for reader, mask in masks.items():
+                by_reader[reader] |= {structure: mask} if mask.num_voxels else {}
+    return by_reader
+
+
+def _labelled_structures(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]
+) -> tuple[list[str], IntArray]:
+    """Return the structures of one label each, and 1 or 0 for each (case with any, structure)."""
+    structures = cases[0].legend.structures if cases else ()
+    label_of = {item.name: item.values[0] for item in structures if len(item.values) == 1}
+    rows = []
+    for case in cases:
+        labels = {label for file in surveys[case.name].masks.values() for label in file.labels}
+        if not labels.isdisjoint(label_of.values()):
+            rows.append([label in labels for label in label_of.values()])
+    return list(label_of), np.array(rows, int).reshape(len(rows), len(label_of))
+
+
+def _volumes(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> list[Case]:
+    return [case for case in cases if case.masks and min(surveys[case.name].shape_vox) > 1]
+
+
+def _count_and_name(cases: Sequence[Case]) -> str:
+    names = ", ".join(case.name for case in cases[:_MAX_NAMED_CASES])
+    return f"{len(cases)} of the cases, such as {names}"
+
+
+def _holds_for_most(cases: Sequence[Case], condition: Callable[[Case], bool]) -> bool:
+    """Return whether a condition holds for over half of the cases; stop once it fails for half."""
+    half = math.ceil(len(cases) / 2)
+    exceptions = list(islice(filterfalse(condition, cases), half))
+    return len(exceptions) < half
+
+
+def _has_only_strokes(by_reader: _MasksByReader) -> bool:
+    return any(are_strokes(list(masks.values())) for masks in by_reader.values())
+
+
+def _has_single_slice(case: Case, read_masks: ReadMasks, read: ReadByReader) -> bool:
+    """Return whether a structure is on one slice, in a case that counts as fully labelled."""
+    everything = (mask for masks in read(case).values() for mask in masks.values())
+    is_flat = any(min(mask.inside.shape) == 1 for mask in everything)
+    return is_flat and not has_sparse_masks(case, read_masks)
+
+
+def _skips_slices(case: Case, read_masks: ReadMasks) -> bool:
+    """Return whether a reader skipped slices of a case, without marking them as ignored."""
+    try:
+        masks = read_masks(case)
+    except Dropped:
+        return False
+    for reader in case.legend.readers:
+        structures = masks.structures_of(reader)
+        if skipped := skipped_in_structures(structures):
+            box = Mask.merge(skipped.shape, structures).box
+            if masks.ignored is None or not masks.ignored[box][skipped.within(box)].any():
+                return True
+    return False
+
+
+def _sample_evenly(cases: Sequence[Case], count: int = _CASES_PER_SOURCE) -> Sequence[Case]:
+    return cases[:: max(1, len(cases) // count)][:count]
+
+
+def _cases_by_reader(cases: Sequence[Case]) -> dict[str, list[Case]]:
+    by_reader = defaultdict(list)
+    for case in cases:
+        for reader in dict.fromkeys(source.reader for source in case.masks):
+            by_reader[reader].append(case)
+    return by_reader
+
+
+def _cases_to_compare(cases: Sequence[Case]) -> list[Case]:
+    """Return a few cases of each reader that others have labelled too."""
+    shared = [case for case in cases if len({source.reader for source in case.masks}) > 1]
+    chosen = (case for group in _cases_by_reader(shared).values() for case in _sample_evenly(group))
+    return list({case.name: case for case in chosen}.values())
+
+
+def empty_readers(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
+    """Yield a sentence for each reader whose masks are all empty."""
+    by_reader = _cases_by_reader(cases)
+    for reader, reader_cases in by_reader.items():
+        if all(read(case).get(reader) == {} for case in reader_cases):
+            whose = f" of {reader}" if len(by_reader) > 1 else ""
+            yield f"the masks{whose} are empty in all {len(reader_cases)} cases"
+
+
+def _masks_out_of_view(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[str]:
+    for case in _sample_evenly([case for case in cases if case.field_of_view]):
+        with contextlib.suppress(Dropped):
+            masks = read_masks(case)
+            everything = (
+                mask for by_reader in masks.by_structure.values() for mask in by_reader.values()
+            )
+            union = Mask.merge(masks.geometry.shape, everything)
+            if masks.ignored is not None and union.num_voxels:
+                share = masks.ignored[union.box][union.inside].mean()
+                if share > _MAX_SHARE_OUT_OF_VIEW:
+                    yield f"masks are outside their field of view, such as those of {case.name}"
+                    return
+
+
+def _union(masks: Mapping[str, Mask]) -> Mask:
+    return Mask.merge(next(iter(masks.values())).shape, masks.values())
+
+
+def _disagreeing_readers(compared: Sequence[_MasksByReader]) -> Iterator[str]:
+    pairs = defaultdict(list)
+    for by_reader in compared:
+        unions = {reader: _union(masks) for reader, masks in sorted(by_reader.items()) if masks}
+        for first, second in combinations(unions, 2):
+            pairs[first, second].append((unions[first], unions[second]))
+    dice = {names: _median_dice(both) for names, both in pairs.items()}
+
+    if len(dice) == 1 and min(dice.values()) < _MIN_READERS_DICE:
+        ((first, second), value), *_ = dice.items()
+        yield f"the readers {first} and {second} hardly agree: their median Dice is {value:.2f}"
+        return
+    for reader in sorted({name for names in dice for name in names}):
+        best = max(value for names, value in dice.items() if reader in names)
+        others = [value for names, value in dice.items() if reader not in names]
+        if best < max(_MIN_READERS_DICE, _MIN_SHARE_OF_OTHERS * statistics.median(others or [0])):
+            yield f"the reader {reader} is far from all others: the best median Dice is {best:.2f}"
+            return
+    for (first, second), both in pairs.items():
+        if len(both) < _MIN_SYSTEMATIC_CASES:
+            continue
+        if dice[first, second] < _DIFFERENT_DICE:
+            yield f"the readers {first} and {second} drew different things"
+            return
+        if len(pairs) == 1 and _are_nested(both):
+            yield f"the masks of {first} and {second} are nested, like a structure and its part"
+
+
+def _swapped_between_readers(compared: Sequence[_MasksByReader]) -> Iterator[str]:
+    """Yield the first structure that one reader always has where another has a different one."""
+    matches = defaultdict(list)
+    for by_reader in compared:
+        for reader, other in combinations(sorted(by_reader), 2):
+            for structure, mask in by_reader[reader].items():
+                if by_reader[other]:
+                    matches[reader, other, structure].append(
+                        _match(structure, mask, by_reader[other])
+                    )
+    for (reader, other, structure), names in matches.items():
+        is_systematic = len(set(names)) == 1 and len(names) >= min(
+            len(compared), _MIN_SYSTEMATIC_CASES
+        )
+        if is_systematic and names[0] != structure:
+            yield f"labels seem swapped: {reader} has {structure} where {other} has {names[0]}"
+            return
+
+
+def _match(structure: str, mask: Mask, others: Mapping[str, Mask]) -> str:
+    """Return the other reader's name for a mask; its own, unless another clearly fits instead."""
+    if structure in others and mask.dice(others[structure]) >= _DIFFERENT_DICE:
+        return structure
+    return next((name for name in others if mask.dice(others[name]) >= _SAME_DICE), structure)
+
+
+def _swapped_between_sites(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
+    """Yield two structures whose order of size is reversed between two sites, or two parts."""
+    by_source = defaultdict(list)
+    for case in cases:
+        if case.masks and len(case.legend.structures) > 1:
+            by_source[str(case.labels.get("site") or case.published_part)].append(case)
+    sources = {name: group for name, group in by_source.items() if len(group) >= _CASES_PER_SOURCE}
+    if len(sources) < 2:
+        return
+    source_of_order: dict[tuple[str, str], str] = {}
+    for source, group in sources.items():
+        for larger, smaller in sorted(
+            set.intersection(*map(_orders, map(read, _sample_evenly(group))))
+        ):
+            source_of_order[larger, smaller] = source
+            if other := source_of_order.get((smaller, larger)):
+                yield (
+                    f"labels seem swapped: {larger} is much larger than {smaller} in {source}, "
+                    f"but much smaller in {other}"
+                )
+                return
+
+
+def _orders(by_reader: _MasksByReader) -> set[tuple[str, str]]:
+    """Return the pairs of structures of which the first is clearly the larger."""
+    sizes = {name: mask.num_voxels for masks in by_reader.values() for name, mask in masks.items()}
+    return {(a, b) for a, b in permutations(sizes, 2) if sizes[a] >= _CLEAR_RATIO * sizes[b]}
+
+
+def _coinciding_structures(sampled: Sequence[_MasksByReader]) -> Iterator[str]:
+    """Yield the first two files that were taken for structures, but overlap as readers do."""
+    pairs = defaultdict(list)
+    for masks in (masks for by_reader in sampled for masks in by_reader.values()):
+        for name, other in combinations(masks, 2):
+            pairs[name, other].append((masks[name], masks[other]))
+    for (name, other), both in pairs.items():
+        if (dice := _median_dice(both)) >= _SAME_DICE and not _are_nested(both):
+            yield f"the structures {name} and {other} have a Dice of {dice:.2f}, as readers do"
+            return
+
+
+def _merged_readings(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[str]:
+    """Yield a sentence if files that are merged into one mask overlap as readers' masks do."""
+    merged = [(case, pair) for case in cases if (pair := _merged_files(case))]
+    pairs = []
+    for case, sources in merged[:_CASES_PER_SOURCE]:
+        files = [_read_by_reader(replace(case, masks=(source,)), read_masks) for source in sources]
+        masks = [mask for file in files for by_name in file.values() for mask in by_name.values()]
+        if len(masks) == 2:
+            pairs.append((masks[0], masks[1]))
+    if pairs and (dice := _median_dice(pairs)) >= _SAME_DICE and not _are_nested(pairs):
+        yield f"files that are merged into one mask have a Dice of {dice:.2f}, as readers do"
+
+
+def _merged_files(case: Case) -> tuple[MaskSource, MaskSource] | None:
+    """Return two files that are parts of one reader's mask of a structure, if there are such."""
+    first_of: dict[tuple[str, str], MaskSource] = {}
+    for source in case.masks:
+        first = first_of.setdefault((source.reader, source.structure), source)
+        if first.path != source.path:
+            return first, source
+    return None
+
+
+def _median_dice(pairs: _Pairs) -> float:
+    return statistics.median(mask.dice(other) for mask, other in pairs)
+
+
+def _are_nested(pairs: _Pairs) -> bool:
+    is_inside = all(mask.containment(other) >= _MIN_NESTED_SHARE for mask, other in pairs)
+    return is_inside and _median_dice(pairs) < _MAX_NESTED_DICE

@@ -1,0 +1,243 @@
+"""Decide each channel's name and unit, and whether a new image has the same."""
+
+import math
+import re
+import statistics
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
+from pathlib import Path
+
+from quorum.core.errors import Dropped, InputError
+from quorum.folders.cases import Case
+from quorum.folders.masks.label_names import match_names
+from quorum.folders.settings import SETTINGS_FILE, OpenQuestionError
+from quorum.folders.voxels.survey import FAT_HU, CaseSurvey, ChannelValues
+from quorum.images.identical_channels import group_identical
+from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Channel
+from quorum.images.suffixes import RASTER_SUFFIXES
+
+# What a channel's name says, in lower case. nnU-Net leaves the values of `noNorm` as they are.
+_UNIT_BY_NAME = {"suv": "SUV", "adc": ABSOLUTE, "nonorm": ABSOLUTE}
+_MR_NAME = re.compile(r"mri?|flair|t[12](w|c|ce|gd|n|f)?")
+_STANDARD_UNITS = {unit.lower(): unit for unit in (HU, EIGHT_BIT, RELATIVE)}
+_MAX_HU = 32767
+_MODALITIES = ("CT", "MR", "PT")
+# ASSUME: values that are a hundred times higher or lower are in another unit (choice).
+_MAX_MAGNITUDE_RATIO = 100
+
+
+def count_channels(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> tuple[int, ...]:
+    """Return the numbers of channels that an image may have. The first is the folder's."""
+    counts = Counter(len(surveys[case.name].channels) for case in cases if case.images)
+    if len(COLOURS) in counts and _are_2d_images(cases, surveys):
+        return (len(COLOURS), 1)
+    return tuple(count for count, _ in counts.most_common(1))
+
+
+def describe_channels(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], declared: Mapping[str, str] | None
+) -> dict[Channel, str]:
+    """Return the channels of some cases with images, each with where its unit comes from.
+
+    Raises:
+        InputError: If the images differ in their unit or modality.
+    """
+    num_channels = count_channels(cases, surveys)[0]
+    names = list(declared or _channel_names(cases, surveys, num_channels))
+    if len(names) != num_channels:
+        raise InputError(
+            f"`channels` names {len(names)} channels, but the images have {num_channels}",
+            "a name and a unit for each",
+            f"correct it in {SETTINGS_FILE}",
+        )
+    channels = {}
+    for index, name in enumerate(names):
+        # A grey 2D image among coloured ones has one channel for all three.
+        values = {
+            case.name: surveys[case.name].channels[index % len(surveys[case.name].channels)]
+            for case in cases
+        }
+        if declared:
+            unit = _STANDARD_UNITS.get(declared[name].lower(), declared[name])
+            origin = "your settings"
+        elif cases[0].is_series:
+            unit = HU if name == "CT" else RELATIVE
+            origin = "DICOM's Modality"
+        else:
+            unit, origin = _find_unit(name, values, names)
+        channels[_channel(name, unit, list(values.values()))] = origin
+    return channels
+
+
+def find_identical(surveys: Iterable[CaseSurvey], num_channels: int) -> tuple[tuple[int, ...], ...]:
+    """Return the groups of channels that are the same in some image, as in `Legend`."""
+    groups: set[tuple[int, ...]] = set()
+    for survey in surveys:
+        groups.update(group_identical(channel.digest for channel in survey.channels))
+        if len(survey.channels) < num_channels:
+            # A grey image among coloured ones.
+            groups.add(tuple(range(num_channels)))
+    return tuple(sorted(groups))
+
+
+def inherit_scaling(channels: Sequence[Channel], earlier: Sequence[Channel]) -> tuple[Channel, ...]:
+    """Return channels that are scaled like their namesakes in an earlier study, where they can be.
+
+    A study's single channel counts as the namesake of any. Bytes and values of an unnamed unit can
+    be scaled image by image, but nothing becomes HU or bytes, and a CT stays one.
+    """
+    by_name = {channel.name: channel for channel in earlier}
+    namesakes = match_names([channel.name for channel in channels], by_name)
+    single = earlier[0] if len(earlier) == 1 else None
+
+    def inherit(channel: Channel) -> Channel:
+        other = by_name[namesakes[channel.name]] if channel.name in namesakes else single
+        if other is None:
+            return channel
+        is_rescaled = other.unit == RELATIVE and channel.unit in (EIGHT_BIT, ABSOLUTE)
+        if is_rescaled or other.unit == channel.unit:
+            return replace(channel, unit=other.unit, magnitude=other.magnitude)
+        return channel
+
+    return tuple(map(inherit, channels))
+
+
+def require_same_unit(channel: Channel, values: ChannelValues, modality: str | None = None) -> None:
+    """Check that a new image's channel is of the kind that a model was trained on.
+
+    Raises:
+        Dropped: If it has another unit, bit depth or DICOM modality.
+    """
+    if modality in _MODALITIES and channel.name in _MODALITIES and modality != channel.name:
+        raise Dropped(
+            "other unit", f"it is {modality}, but the model was trained on {channel.name}"
+        )
+    value_range = f"values from {values.low:.5g} to {values.high:.5g} ({modality or values.dtype})"
+    has_new_air = values.has_air and channel.has_air is False
+    if channel.unit == HU and modality:
+        is_alike = modality == "CT"
+    elif channel.unit == HU:
+        is_alike = _can_be_hu(values) and (values.has_fat or not channel.has_fat)
+    elif channel.unit == EIGHT_BIT:
+        is_alike = values.are_whole and values.low >= 0 and values.high <= 255
+    elif channel.is_physical:
+        ratio = max(values.high, -values.low) / channel.magnitude
+        is_alike = 1 / _MAX_MAGNITUDE_RATIO < ratio < _MAX_MAGNITUDE_RATIO and not has_new_air
+    else:
+        is_alike = not has_new_air
+        value_range += ", as in CT"
+    if not is_alike:
+        unit = channel.unit
+        if channel.is_physical:
+            unit += f" values of up to about {channel.magnitude:g}"
+        detail = (
+            f"its channel {channel.name} has {value_range}, but the model was trained on: {unit}"
+        )
+        raise Dropped("other unit", detail)
+
+
+def _are_2d_images(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> bool:
+    return all(
+        len(case.images) == 1
+        and (
+            surveys[case.name].shape_vox[0] == 1
+            or Path(case.images[0]).suffix.lower() in RASTER_SUFFIXES
+        )
+        for case in cases
+        if case.images
+    )
+
+
+def _channel_names(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], num_channels: int
+) -> list[str]:
+    modalities = sorted({case.channel_names[0] for case in cases if case.is_series})
+    if len(modalities) > 1:
+        what = f"the series are of several modalities: {', '.join(modalities)}"
+        raise OpenQuestionError(
+            what,
+            "one, chosen with a pattern for images, or a common scale",
+            _line(["image"], RELATIVE),
+        )
+    names = list(cases[0].channel_names)
+    if num_channels == len(COLOURS) and _are_2d_images(cases, surveys):
+        return list(COLOURS)
+    if len(names) != num_channels or not all(names):
+        names = ["image"] * num_channels
+    return [f"{name} {k}" if names.count(name) > 1 else name for k, name in enumerate(names)]
+
+
+def _find_unit(
+    name: str, values: Mapping[str, ChannelValues], all_names: Sequence[str]
+) -> tuple[str, str]:
+    """Return a channel's unit and the evidence for it, given its values in each case."""
+    word = name.split()[0].lower()
+    if _MR_NAME.fullmatch(word):
+        return RELATIVE, "its name: MR is scaled image by image"
+    are_bytes = [image.dtype == "uint8" for image in values.values()]
+    if all(are_bytes):
+        return EIGHT_BIT, "the type of all images"
+    if any(are_bytes) and not any(image.has_air for image in values.values()):
+        return RELATIVE, "the images differ in bit depth, so each is scaled by itself"
+
+    if word in _UNIT_BY_NAME:
+        _require_one_magnitude(values, all_names)
+        return _UNIT_BY_NAME[word], "its name"
+    with_air = [case for case, image in values.items() if image.has_air]
+    not_hu = [case for case, image in values.items() if not (image.has_fat and _can_be_hu(image))]
+    is_mostly_ct = word == "ct" or 2 * len(with_air) >= len(values)
+    if with_air and (not_hu or not is_mostly_ct):
+        other = (not_hu or [case for case in values if case not in with_air])[0]
+        raise OpenQuestionError(
+            f"{len(with_air)} of {len(values)} images have air below -500 as in CT, such as "
+            f"{with_air[0]}, but the values of {other} don't look like HU "
+            f"({values[other].low:.4g} to {values[other].high:.4g})",
+            "one unit, or that each image is scaled by itself",
+            _line(all_names, HU),
+            _line(all_names, RELATIVE),
+        )
+    if with_air:
+        return HU, f"{len(with_air)} of {len(values)} images have air below -500"
+    if word != "ct":
+        return RELATIVE, "assumed: no file names a unit, and no image has the air of a CT"
+    if all(map(_can_be_hu, values.values())):
+        return HU, "its name"
+    _require_one_magnitude(values, all_names)
+    return ABSOLUTE, "it is called CT, but its values aren't HU"
+
+
+def _require_one_magnitude(values: Mapping[str, ChannelValues], all_names: Sequence[str]) -> None:
+    """Raise an `InputError` for a leap among images' highest values, as from SUV to Bq/ml."""
+    ascending = sorted((image.high, case) for case, image in values.items() if image.high > 0)
+    for (lower, case), (higher, other) in pairwise(ascending):
+        if higher > _MAX_MAGNITUDE_RATIO * lower:
+            raise OpenQuestionError(
+                f"the values of {case} reach {lower:.4g}, but those of {other} {higher:.4g}",
+                "one unit, or that each image is scaled by itself",
+                _line(all_names, RELATIVE),
+            )
+
+
+def _can_be_hu(values: ChannelValues) -> bool:
+    if values.has_air:
+        return True
+    has_hu_range = values.dtype != "uint8" and values.high <= _MAX_HU and not values.lacks_intercept
+    return has_hu_range and (values.are_whole or values.low < FAT_HU)
+
+
+def _channel(name: str, unit: str, values: Sequence[ChannelValues]) -> Channel:
+    with_air = {image.has_air for image in values}
+    has_air = with_air.pop() if len(with_air) == 1 else None
+    if unit == HU:
+        return Channel(name, unit, has_air=has_air, has_fat=all(image.has_fat for image in values))
+    if unit in _STANDARD_UNITS.values():
+        return Channel(name, unit, has_air=has_air)
+    # A power of ten, so that one more image seldom changes the samples of all others.
+    highest = statistics.median(max(image.high, -image.low) for image in values)
+    return Channel(name, unit, 10.0 ** round(math.log10(highest or 1)), has_air)
+
+
+def _line(names: Sequence[str], unit: str) -> str:
+    return "channels: {" + ", ".join(f"{name}: {unit}" for name in names) + "}"

@@ -1,0 +1,44 @@
+"""Say what was done to mask files before they were used, and which headers are in doubt."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import Path
+
+from quorum.folders.cases import Case
+from quorum.folders.facts import Fact, counted
+from quorum.folders.voxels.survey import MaskValues
+
+
+def preprocessing_facts(
+    cases: Sequence[Case], files: Mapping[str, MaskValues], readers: Collection[str]
+) -> Iterator[Fact]:
+    """Yield how many of some readers' mask files were thresholded, regridded or unusable."""
+    sources = (source for case in cases for source in case.masks if source.reader in readers)
+    thresholds = {source.path: source.cut for source in sources}
+    for threshold, count in Counter(filter(None, thresholds.values())).items():
+        yield Fact("soft masks", f"{count} with {threshold}", "the same for all; see `scale_of`")
+    placements: Counter[str] = Counter(
+        files[path].placement for path in thresholds if path in files
+    )
+    del placements["as stored"]
+    if placements:
+        yield Fact("masks on other grids", counted(placements), "placed by their world coordinates")
+    unusable = (file for case in cases for file in case.unusable if file.reader in readers)
+    if faults := {file.path: file.reason for file in unusable}:
+        yield Fact("unusable masks", counted(Counter(faults.values())), "they count as missing")
+
+
+def conflict_warnings(images: Mapping[str, str], masks: Mapping[str, MaskValues]) -> list[str]:
+    """Return a warning for each way in which NIfTI headers contradict themselves.
+
+    Args:
+        images: The `Geometry.conflict` of each image file that has one, by path.
+        masks: What the mask files hold, by path.
+    """
+    conflicts = {**images, **{path: file.conflict for path, file in masks.items() if file.conflict}}
+    examples = {conflict: path for path, conflict in sorted(conflicts.items(), reverse=True)}
+    return [
+        f"the {conflict}: check left and right in {count} of the files, "
+        f"such as {Path(examples[conflict]).name}"
+        for conflict, count in sorted(Counter(conflicts.values()).items())
+    ]

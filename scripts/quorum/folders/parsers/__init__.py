@@ -1,0 +1,1 @@
+"""Parse one file, name or value. Nothing here knows about cases."""

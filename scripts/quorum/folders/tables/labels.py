@@ -1,0 +1,303 @@
+"""Decide what a classifier learns from a folder: each case's class, or its findings."""
+
+import difflib
+import json
+import math
+import re
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TypeAlias
+
+from quorum.core.errors import InputError, check_name
+from quorum.folders.facts import Fact, counted, joined
+from quorum.folders.file_table import FileRow, FileTable
+from quorum.folders.parsers.findings import SEPARATOR, split_findings, standard_classes
+from quorum.folders.parsers.spreadsheets import column_name
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.tables.cells import (
+    Mark,
+    are_measurements,
+    is_missing,
+    parse_column,
+    plain_number,
+    read_marks,
+    spelling_key,
+    usual_spellings,
+)
+from quorum.folders.tables.columns import (
+    BOX_COLUMNS,
+    CLASS_COLUMNS,
+    CLINICAL_COLUMNS,
+    COUNTER_COLUMNS,
+    find_column,
+    find_columns,
+)
+
+Columns: TypeAlias = Mapping[str, Sequence[str]]
+"""The cells of a table, by the name of their column."""
+
+# These may hold 0 and 1 too, but aren't findings.
+_BOOKKEEPING_COLUMNS = ("k?fold", "(is)?(train|val|valid|test)", "id", *COUNTER_COLUMNS)
+_NO_BOXES = "Quorum doesn't learn from boxes"
+_TARGETS = {"positive": 1.0, "negative": 0.0, "unknown": math.nan}
+# ASSUME: a class may be a typing error if a class that is five times as frequent has nearly the
+# same letters (choice).
+_TYPO_RARITY = 5
+_TYPO_SIMILARITY = 0.8
+_MAX_COMPARED_CLASSES = 100
+
+
+def assign_labels(rows: Sequence[FileRow], table: FileTable, settings: FolderSettings) -> None:
+    """Turn cells into `category` and `labels`, and note in the table how they were understood.
+
+    Args:
+        rows: The first row of each case. They are changed in place.
+        table: The table that they are in.
+        settings: What the user said about the columns and cells.
+
+    Raises:
+        InputError: If the settings name a column that doesn't suit, or there is nothing to learn
+            but a quantity or boxes.
+    """
+    names = dict.fromkeys(name for row in rows for name in row.cells or ())
+    columns = {name: [(row.cells or {}).get(name, "") for row in rows] for name in names}
+    class_column, findings = _choose_targets(columns, rows, table, settings)
+    for name, cells in columns.items():
+        is_withheld = name in table.private_columns and not find_column([name], CLINICAL_COLUMNS)
+        if name not in findings and not is_withheld:
+            for row, value in zip(rows, parse_column(cells), strict=True):
+                row.labels[name] = value
+    if findings:
+        _assign_findings(rows, {name: columns[name] for name in findings}, table, settings)
+        return
+    if class_column:
+        table.class_origin = f"the column {class_column}"
+        for row, cell in zip(rows, columns[class_column], strict=True):
+            row.category = cell
+    _assign_classes(rows, table, settings)
+
+
+def find_findings(columns: Columns) -> list[str]:
+    """Return the columns that say for each case whether it has a finding."""
+    findings = []
+    for name, cells in columns.items():
+        marks = set((read_marks(cells) or {}).values())
+        has_answers = bool(marks & {"positive", "negative"})
+        if has_answers and not find_column([name], CLINICAL_COLUMNS + _BOOKKEEPING_COLUMNS):
+            findings.append(name)
+    return findings
+
+
+def rename_line(new_names: Mapping[str, str | None], settings: FolderSettings) -> str:
+    """Return the line of a quorum.yaml that renames some classes, besides those that it does."""
+    earlier = (settings.rename_classes or {}).items()
+    renamed = {old: new and new_names.get(new, new) for old, new in earlier} | dict(new_names)
+    return f"rename_classes: {json.dumps(renamed, ensure_ascii=False)}"
+
+
+def _choose_targets(
+    columns: Columns, rows: Sequence[FileRow], table: FileTable, settings: FolderSettings
+) -> tuple[str | None, list[str]]:
+    """Return the column of classes, or those of findings; neither if `category` stays as it is."""
+    if settings.findings:
+        return None, [_require_column(name, columns, "findings") for name in settings.findings]
+    if settings.class_column and column_name(settings.class_column) != "class":
+        return _require_column(settings.class_column, columns, "class_column"), []
+    if not columns or table.with_role("mask") or any(row.category for row in rows):
+        return None, []
+    if class_column := find_column(columns, CLASS_COLUMNS):
+        return class_column, []
+    if findings := find_findings(columns):
+        return None, findings
+    return _only_class_column(columns, table), []
+
+
+def _only_class_column(columns: Columns, table: FileTable) -> str | None:
+    """Return the only column that can have the classes; warn if there are several."""
+    boxes = find_columns(columns, BOX_COLUMNS)
+    skipped = {*boxes, *find_columns(columns, _BOOKKEEPING_COLUMNS)}
+    columns = {name: cells for name, cells in columns.items() if name not in skipped}
+    if boxes and len(find_columns(columns, CLINICAL_COLUMNS)) == len(columns):
+        raise InputError(
+            f"the folder's only labels are in the column {boxes[0]}, but {_NO_BOXES}",
+            "masks, classes or findings",
+            "save the boxes as masks, or add a column class",
+        )
+    if boxes:
+        table.label_facts.append(Fact("warning", _NO_BOXES, f"the column {boxes[0]}"))
+    if len(columns) <= 1:
+        return next(iter(columns), None)
+    doubt = f"it is unclear which column has the classes: {joined(columns)}"
+    if quantities := [name for name, cells in columns.items() if are_measurements(cells)]:
+        if all(name in quantities or find_column([name], CLINICAL_COLUMNS) for name in columns):
+            # No other column can be meant, so this one is refused as regression.
+            return quantities[0]
+        doubt += f"; predicting {joined(quantities)} is regression, which Quorum doesn't do"
+    table.label_facts.append(Fact("warning", doubt, "name it with `class_column`"))
+    return None
+
+
+def _require_column(name: str, columns: Columns, setting: str) -> str:
+    check_name(column_name(name), columns, "column", f"correct `{setting}` in {SETTINGS_FILE}")
+    return column_name(name)
+
+
+def _new_names(settings: FolderSettings) -> dict[str, str]:
+    """Map each renamed class's `spelling_key` to its new name, which is empty to leave it out."""
+    return {spelling_key(old): new or "" for old, new in (settings.rename_classes or {}).items()}
+
+
+def _assign_findings(
+    rows: Sequence[FileRow], columns: Columns, table: FileTable, settings: FolderSettings
+) -> None:
+    marks_of = {name: _marks_of_cases(name, cells, rows) for name, cells in columns.items()}
+    table_has_zeros = any("negative" in marks for marks in marks_of.values())
+    new_names = _new_names(settings)
+    for column, marks in marks_of.items():
+        name = new_names.get(spelling_key(column), column)
+        if not name:
+            continue
+        if name in table.findings:
+            what = f"two findings are called {name}"
+            raise InputError(what, "one column for each", "correct `rename_classes`")
+        meanings = _ambiguous_marks(set(marks), settings, table_has_zeros=table_has_zeros)
+        for row, mark in zip(rows, marks, strict=True):
+            row.labels[name] = _TARGETS[meanings.get(mark, mark)]
+        table.findings[name] = _explain(meanings) or f"the column {column}"
+    for row in rows:
+        row.category = ""
+
+
+def _marks_of_cases(name: str, cells: Sequence[str], rows: Sequence[FileRow]) -> list[Mark]:
+    """Return each case's mark. A case that no table lists is unknown, whatever a blank means."""
+    mark_of = read_marks(cells)
+    if mark_of is None:
+        raise InputError(
+            f"the column {name} has the cells {joined(sorted(set(cells) - {''}))}",
+            "1, 0, -1, yes, no or a blank for a finding",
+            "correct them, or remove the column from `findings`",
+        )
+    return [
+        mark_of[cell] if name in (row.cells or {}) else "unknown"
+        for row, cell in zip(rows, cells, strict=True)
+    ]
+
+
+def _ambiguous_marks(
+    marks: Collection[Mark], settings: FolderSettings, *, table_has_zeros: bool
+) -> dict[Mark, Mark]:
+    """Return what the blanks and the -1 in a column mean, as far as it has any."""
+    # ASSUME: beside zeros, -1 is uncertain and a blank isn't assessed, as in CheXpert (Irvin 2019,
+    # arXiv 1901.07031). Without zeros, one of the two is how the writer says no.
+    minus_one: Mark = "unknown" if table_has_zeros else "negative"
+    minus_one = settings.uncertain_cells or minus_one
+    says_no = "negative" in marks or ("-1" in marks and not table_has_zeros)
+    blank: Mark = settings.blank_cells or ("unknown" if says_no else "negative")
+    meanings: dict[Mark, Mark] = {"blank": blank, "-1": minus_one}
+    return {mark: meaning for mark, meaning in meanings.items() if mark in marks}
+
+
+def _explain(meanings: Mapping[Mark, Mark]) -> str:
+    setting_of = {"blank": "blank_cells", "-1": "uncertain_cells"}
+    return "; ".join(
+        f"{mark} is {meaning}, see `{setting_of[mark]}`" for mark, meaning in meanings.items()
+    )
+
+
+def _assign_classes(rows: Sequence[FileRow], table: FileTable, settings: FolderSettings) -> None:
+    new_names = _new_names(settings)
+    if "-1" not in new_names:
+        _resolve_ambiguous_marks([row for row in rows if row.cells is not None], table, settings)
+    written = Counter(row.category for row in rows if row.category)
+    has_zeros = "0" in map(plain_number, written)
+    has_lower_grades = "-2" in map(plain_number, written)
+
+    def is_unknown(cell: str) -> bool:
+        if spelling_key(cell) in new_names or (cell == "-" and "+" in written):
+            return False
+        is_uncertain = plain_number(cell) == "-1" and has_zeros and not has_lower_grades
+        return is_uncertain or is_missing(cell)
+
+    unknown = {f"`{cell}`": count for cell, count in written.items() if is_unknown(cell)}
+    if unknown:
+        origin = "to keep one as a class, name it in `rename_classes`"
+        table.label_facts.append(Fact("cells without a class", counted(unknown), origin))
+    known = [cell for cell in written.elements() if not is_unknown(cell)]
+    class_of = _merge_spellings(known, new_names, table)
+    classes = [class_of[cell] for cell in known if class_of[cell]]
+    if any(row.cells is not None for row in rows) and are_measurements(classes):
+        _refuse_regression(classes, table)
+        class_of = {}
+    table.label_facts += _typing_errors(Counter(classes), settings)
+    for row in rows:
+        row.category = class_of.get(row.category, "")
+
+
+def _resolve_ambiguous_marks(
+    rows: Sequence[FileRow], table: FileTable, settings: FolderSettings
+) -> None:
+    """Read a column of classes that has only 1, 0, -1 and blanks as a finding's column is read."""
+    cells = {plain_number(row.category) for row in rows if not is_missing(row.category)}
+    mark_of = read_marks(row.category for row in rows)
+    if not (mark_of and {"1"} <= cells <= {"1", "0", "-1"}):
+        return
+    meanings = _ambiguous_marks(mark_of.values(), settings, table_has_zeros="0" in cells)
+    class_of = {"positive": "1", "negative": "0", "unknown": ""}
+    for row in rows:
+        if meaning := meanings.get(mark_of[row.category]):
+            row.category = class_of[meaning]
+    if meanings:
+        table.label_facts.append(Fact("cells", "1 is positive, 0 negative", _explain(meanings)))
+
+
+def _merge_spellings(
+    cells: Sequence[str], new_names: Mapping[str, str], table: FileTable
+) -> dict[str, str]:
+    """Return the class of each cell. If a cell lists several findings, each is treated alone."""
+    listed = standard_classes(set(cells))
+    names = [name for cell in cells for name in split_findings(listed[cell])]
+    renamed = {name: new_names.get(spelling_key(name), name) for name in names}
+    usual = usual_spellings(renamed[name] for name in names)
+    final = {name: usual[new_name] for name, new_name in sorted(renamed.items())}
+    changes = [
+        f"`{name}` is {new_name or 'left out'}"
+        for name, new_name in final.items()
+        if plain_number(name) != new_name
+    ]
+    if changes:
+        origin = "their spelling, and `rename_classes`" if new_names else "their spelling"
+        table.label_facts.append(Fact("merged classes", joined(changes), origin))
+    return {
+        cell: SEPARATOR.join(sorted({final[name] for name in split_findings(text)} - {""}))
+        for cell, text in listed.items()
+    }
+
+
+def _refuse_regression(cells: Sequence[str], table: FileTable) -> None:
+    """Raise an `InputError`, or only warn if there are masks to learn from."""
+    what = (
+        f"{table.class_origin or 'the column class'} has {len(set(cells))} different numbers, so "
+        "predicting it is regression, which Quorum doesn't do"
+    )
+    if not table.with_role("mask"):
+        raise InputError(
+            what,
+            "classes, or a few grades",
+            "write a class's name into each cell, such as `under 50`, or choose another column "
+            f"with `class_column` in {SETTINGS_FILE}",
+        )
+    table.label_facts.append(Fact("warning", what, "only the masks are learned"))
+
+
+def _typing_errors(counts: Counter[str], settings: FolderSettings) -> Iterator[Fact]:
+    """Yield a warning for each rare class that is spelled nearly like a frequent one."""
+    names = [name for name, _ in counts.most_common(_MAX_COMPARED_CLASSES)]
+    # Grades differ in one character, as `grade 2` and `stage III` do.
+    words = [name for name in names if not re.search(r"[\d|]|\b([IV]+|\w)$", name)]
+    for name in words:
+        frequent = [other for other in words if counts[other] >= _TYPO_RARITY * counts[name]]
+        for meant in difflib.get_close_matches(name, frequent, 1, _TYPO_SIMILARITY):
+            # A prefix makes the opposite, as in `atypical`.
+            if not (name.endswith(meant) or meant.endswith(name)):
+                remedy = f"if it is {meant}, add `{rename_line({name: meant}, settings)}`"
+                yield Fact("warning", f"`{name}` is taken as a class of its own", remedy)

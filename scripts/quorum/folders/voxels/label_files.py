@@ -1,0 +1,308 @@
+"""Read and write masks in image files: label maps, palettes, colours, and 3D Slicer's segments."""
+
+import re
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from itertools import count
+from pathlib import Path
+
+import numpy as np
+import scipy  # Loads its parts on first use.
+from PIL import Image, ImageOps
+
+from quorum.core.arrays import Array, distinct_values
+from quorum.core.errors import Dropped
+from quorum.folders.cases import MaskSource
+from quorum.folders.parsers.declarations import read_instance_classes
+from quorum.folders.parsers.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
+from quorum.folders.parsers.soft_masks import WHITE, SoftValues, Threshold, are_soft
+from quorum.images import tiff_files
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_raster_image, write_volume
+from quorum.images.legend import FIRST_COLOUR
+from quorum.images.suffixes import LOSSY_SUFFIXES, NRRD_SUFFIXES, RASTER_SUFFIXES
+from quorum.images.usable_files import read_usable_image
+from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
+
+# A header's scale factor turns the label 2 into 1.9999999.
+_LABEL_ROUNDING = 1e-3
+# Scaled to 8 bits, the labels 1 and 2 come back as 0.996 and 2.0. Signed, these have 127 steps.
+_MIN_STORED_STEPS = 127
+_MAX_SCALING_ERROR = 0.45
+_MAX_LABEL = 1 << 30
+# ASSUME: a file is a mask if it has few different values, or if nearly all of its voxels are black,
+# white, or like their neighbour (choice).
+_MAX_PLAIN_VALUES = 20
+_MAX_GREY_SHARE = 0.02
+_MAX_CHANGING_SHARE = 0.5
+# ASSUME: JPEG moves the channels of a grey apart by at most this (choice).
+_MAX_TINT = 16
+_MAX_COLOURS = 64
+# ASSUME: more colours than this that form no area are blends at the edges (choice).
+_MAX_THIN_COLOURS = 8
+_TABLE_ENTRY = re.compile(r'<Label Key="(\d{1,9})"[^<>]*>\s*(?:<!\[CDATA\[)?([^<\]]+)')
+
+
+@dataclass(frozen=True, eq=False)
+class LabelFile:
+    """The content of a mask file."""
+
+    layers: Array
+    """Integers, (layer, z, y, x). Only `segments` that overlap need more than one layer."""
+    geometry: Geometry
+    segments: tuple[NamedLabel, ...] = ()
+    palette: dict[int, int] = field(default_factory=dict)
+    """If the labels are a palette's indices: the colour of each that occurs, as a label."""
+    ignored: tuple[int, ...] = ()
+    """The labels that its format reserves for voxels to ignore."""
+
+
+class NeedsThreshold(Dropped):
+    """A file has soft values, and no `Threshold` was decided for it."""
+
+    def __init__(self, path: str, values: Array) -> None:
+        soft_values = SoftValues.of(values, is_lossy=_is_lossy(path))
+        value_range = f"values from {soft_values.low:.4g} to {soft_values.high:.4g}"
+        if len(values) > 1:
+            reason = "4D mask"
+            what = f"{len(values)} frames with {value_range}; 4D masks aren't read: save each frame"
+        else:
+            reason, what = "unclear mask", f"soft {value_range}, not labels"
+        advice = "if they are probabilities, declare their scale with `scale_of`"
+        super().__init__(reason, f"{path} has {what}; {advice}")
+        self.soft_values = soft_values
+
+
+def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
+    """Return the labels in a mask file.
+
+    Args:
+        source: The file, with its `coding` and `cut`.
+        known: Values that are labels for sure, and not the grey levels of a soft edge.
+
+    Raises:
+        Dropped: If it is damaged, or isn't a mask; `NeedsThreshold` if its values are soft.
+    """
+    path = source.path
+    if has_outlines(path):
+        layers, segments = read_outlines(path)
+        geometry = Geometry.regular((1, *layers.shape[1:]), (1, 1, 1))
+        return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
+    values, geometry = read_usable_image(path)
+    values = _round_if_whole(values)
+    segments = _slicer_segments(Path(path), len(values)) or _label_table(Path(path))
+    if segments and values.dtype.kind != "f":
+        return LabelFile(values, geometry, segments + _unnamed_labels(values, segments))
+
+    is_raster = path.lower().endswith(RASTER_SUFFIXES)
+    if is_raster and geometry.shape[0] == 1 and not tiff_files.is_array(Path(path)):
+        with open(path, "rb") as stream, Image.open(stream) as stored:
+            image_2d = ImageOps.exif_transpose(stored)
+        if image_2d.mode == "P" and source.coding == "labels" and not source.cut:
+            indices = np.asarray(image_2d)[None, None]
+            if not (_is_one_channel(values, path) and are_soft(values[0], known)):
+                return LabelFile(indices, geometry, palette=_palette(indices, values))
+        if "A" in image_2d.mode:
+            values = _apply_alpha(values, np.asarray(image_2d.getchannel("A")))
+
+    if _is_one_channel(values, path):
+        values = values[:1]
+    elif is_raster and len(values) == 3 and values.dtype.kind != "f":
+        return LabelFile(_by_colour(values, path)[None], geometry)
+    if (classes := read_instance_classes(Path(path))) is not None:
+        return LabelFile(_by_class(values[0], classes, path)[None], geometry)
+    if source.cut:
+        return _apply_threshold(source.cut, values, geometry, path)
+    if len(values) > 1 or (_is_lossy(path) and values.any()) or are_soft(values[0], known):
+        raise NeedsThreshold(path, values)
+    return LabelFile(values, geometry)
+
+
+def channel_segment(index: int, label: int) -> NamedLabel:
+    """Return the segment that is one channel of a mask file."""
+    return NamedLabel(f"channel {index}", index, label)
+
+
+def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
+    """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any."""
+    is_raster = path.name.lower().endswith(RASTER_SUFFIXES)
+    if is_raster and int(labels.max()) >= FIRST_COLOUR:
+        red_green_blue = labels[..., None] >> np.array([16, 8, 0]) & WHITE
+        is_colour = labels[..., None] >= FIRST_COLOUR
+        labels = np.where(is_colour, red_green_blue, labels[..., None])
+    if labels.min() >= 0:
+        labels = labels.astype(np.min_scalar_type(int(labels.max())))
+    if not is_raster:
+        write_volume(path, labels, geometry, "segmented by Quorum")
+        return
+    write_raster_image(path, *map(Image.fromarray, labels))
+
+
+def looks_like_mask(path: Path) -> bool:
+    """Return whether an image file has labels, or hardly any grey values."""
+    try:
+        image, _ = read_usable_image(path)
+    except Dropped:
+        return False
+    values = _round_if_whole(image)
+    levels = distinct_values(values)
+    if len(levels) <= _MAX_PLAIN_VALUES:
+        return True
+    if levels[0] == 0 and levels[-1] in (1, WHITE):
+        is_grey = np.abs(values / levels[-1] - 0.5) < 0.4
+        if is_grey.mean() < _MAX_GREY_SHARE:
+            return True
+    is_marked = values[..., 1:] != 0
+    changes = np.count_nonzero(is_marked & (values[..., 1:] != values[..., :-1]))
+    has_areas = changes <= _MAX_CHANGING_SHARE * np.count_nonzero(is_marked)
+    return bool(levels[0] == 0 and len(values) == 1 and has_areas and not are_soft(values[0]))
+
+
+def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
+    if not path.name.lower().endswith(NRRD_SUFFIXES):
+        return ()
+    fields = read_fields(path)
+    segments = []
+    for index in count():
+        name = fields.get(f"Segment{index}_Name")
+        if name is None:
+            break
+        # Before 3D Slicer 4.11, each segment had a layer of its own.
+        layer = fields.get(f"Segment{index}_Layer", str(index))
+        value = fields.get(f"Segment{index}_LabelValue", "1")
+        if not (layer.isdecimal() and value.isdecimal() and int(layer) < num_layers):
+            raise Dropped("unreadable", f"{path}: its segment {name} has no layer or label")
+        segments.append(NamedLabel(name, int(layer), int(value)))
+    return tuple(segments)
+
+
+def _label_table(path: Path) -> tuple[NamedLabel, ...]:
+    """Return the names in a NIfTI file's extension, as TotalSegmentator and Workbench write it."""
+    entries = _TABLE_ENTRY.findall(read_nifti_extensions(path)) if is_nifti(path) else []
+    return tuple(NamedLabel(name, 0, int(key)) for key, name in entries if int(key))
+
+
+def _unnamed_labels(layers: Array, segments: Collection[NamedLabel]) -> tuple[NamedLabel, ...]:
+    named = {(segment.layer, segment.value) for segment in segments}
+    return tuple(
+        NamedLabel(f"label {value}", layer, value)
+        for layer, labels in enumerate(layers)
+        for value in map(int, distinct_values(labels)[:WHITE])
+        if value and (layer, value) not in named
+    )
+
+
+def _by_class(objects: Array, classes: dict[int, int], path: str) -> Array:
+    """Return a map of objects as one of their classes, counted from 1."""
+    present = distinct_values(objects)
+    if unknown := sorted(set(present.tolist()) - {0, *classes}):
+        raise Dropped("unknown labels", f"the side file of {path} lacks the object {unknown[0]}")
+    labels: Array = np.array([classes.get(label, -1) + 1 for label in present.tolist()], np.int32)
+    return labels.take(np.searchsorted(present, objects))
+
+
+def _apply_alpha(values: Array, alpha: Array) -> Array:
+    """Return a mask (channel, 1, y, x) without its transparent pixels."""
+    is_opaque = alpha > alpha.max() / 2
+    is_black_ink = not is_opaque.all() and not values[..., is_opaque].any()
+    visible: Array = np.where(is_opaque, np.uint8(WHITE) if is_black_ink else values, 0 * values)
+    return visible
+
+
+def _round_if_whole(values: Array) -> Array:
+    if values.dtype.kind != "f":
+        return values
+    finite: Array = np.nan_to_num(values.astype(np.float32), copy=False)
+    if not _are_whole(finite):
+        return finite
+    whole: Array = np.rint(finite, out=finite).clip(-_MAX_LABEL, _MAX_LABEL, out=finite)
+    return whole.astype(np.uint8 if 0 <= whole.min() <= whole.max() <= WHITE else np.int32)
+
+
+def _are_whole(values: Array) -> bool:
+    """Return whether floats (channel, z, y, x) are whole numbers, but for a header's scale factor.
+
+    Scaling moves all voxels of a label alike. Probabilities have several values near 0 and 1.
+    """
+    tolerance = min(float(np.ptp(values)) / _MIN_STORED_STEPS, _MAX_SCALING_ERROR)
+    slices = values.reshape(-1, *values.shape[2:])
+    is_exact = True
+    for plane in slices:
+        error = np.abs(plane - np.rint(plane)).max()
+        if error > max(tolerance, _LABEL_ROUNDING):
+            return False
+        is_exact &= bool(error <= _LABEL_ROUNDING)
+    if is_exact:
+        return True
+    levels = np.unique(np.concatenate([np.unique(plane) for plane in slices]))
+    return len(np.unique(np.rint(levels))) == len(levels)
+
+
+def _is_one_channel(values: Array, path: str) -> bool:
+    if _is_lossy(path):
+        return bool(np.ptp(values, axis=0).max() <= _MAX_TINT)
+    return all(np.array_equal(channel, values[0]) for channel in values[1:])
+
+
+def _palette(indices: Array, colours: Array) -> dict[int, int]:
+    used, first_pixels = np.unique(indices, return_index=True)
+    labels = _colour_labels(colours.reshape(3, -1)[:, first_pixels])
+    return dict(zip(used.tolist(), labels.tolist(), strict=True))
+
+
+def _apply_threshold(
+    threshold: Threshold, values: Array, geometry: Geometry, path: str
+) -> LabelFile:
+    """Return a file's labels. Channels that are thresholded one by one become segments."""
+    if not threshold.fits(values):
+        raise Dropped(
+            "unclear mask", f"{path} reaches {values.max():.4g}, unlike the other {threshold}"
+        )
+    layers = threshold.apply(values)
+    channels = range(len(layers)) if len(layers) > 1 else ()
+    segments = tuple(channel_segment(index, threshold.label) for index in channels)
+    return LabelFile(layers, geometry, segments)
+
+
+def _colour_labels(colours: Array) -> Array:
+    """Return the label of each colour (3, ...). That of a grey is its level."""
+    red, green, blue = colours.astype(np.int32)
+    is_grey = (red == green) & (green == blue)
+    labels: Array = np.where(is_grey, red, FIRST_COLOUR + (red << 16 | green << 8 | blue))
+    return labels
+
+
+def _only_smoothed_colour(colours: Array, path: str) -> int | None:
+    """Return a mask's (3, z, y, x) colour as a label, if all others blend it with black."""
+    brightness = colours.max(axis=0)
+    if _is_lossy(path) or not are_soft(brightness):
+        return None
+    pixels = colours.reshape(3, -1)
+    full = pixels[:, brightness.argmax()]
+    blends = np.outer(full / full.max(), brightness)
+    return int(_colour_labels(full)) if np.abs(pixels - blends).max() <= 2 else None
+
+
+def _by_colour(colours: Array, path: str) -> Array:
+    """Return the labels (z, y, x) of a coloured mask (3, z, y, x)."""
+    if colour := _only_smoothed_colour(colours, path):
+        return np.where(colours.max(axis=0) > colours.max() / 2, colour, 0)
+    labels = _colour_labels(colours)
+    num_colours = len(distinct_values(labels))
+    has_blends = (
+        num_colours > _MAX_THIN_COLOURS
+        and num_colours - len(np.unique(labels[_is_flat(labels)])) > _MAX_THIN_COLOURS
+    )
+    if _is_lossy(path) or num_colours > _MAX_COLOURS or has_blends:
+        raise Dropped("coloured mask", f"{path} has blended colours; save it as PNG, unsmoothed")
+    return labels
+
+
+def _is_flat(values: Array) -> Array:
+    """Return which pixels equal their eight neighbours in the slice: they are in an area."""
+    is_flat: Array = scipy.ndimage.morphological_gradient(values, (1, 3, 3)) == 0
+    return is_flat
+
+
+def _is_lossy(path: str) -> bool:
+    return path.lower().endswith(LOSSY_SUFFIXES)

@@ -1,0 +1,395 @@
+"""Read a described case's image and masks, on the grid and in the units of its files."""
+
+import contextlib
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import islice
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+import numpy as np
+import pandas as pd
+import scipy  # Loads its parts on first use.
+
+from quorum.core.arrays import Array, BoolArray, distinct_values
+from quorum.core.errors import Dropped
+from quorum.core.logs import LOG
+from quorum.folders.cases import Case, MaskSource, UnusableMask
+from quorum.folders.names import image_suffix
+from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.voxels.grids import (
+    CaseGrid,
+    channels_on_grid,
+    enclosing_grid,
+    has_spacing,
+    labels_on_grid,
+)
+from quorum.folders.voxels.label_files import LabelFile, read_labels
+from quorum.images.dicom_masks.reading import read_segments
+from quorum.images.geometry import Geometry
+from quorum.images.legend import COLOURS, HU, Legend, format_label
+from quorum.images.mask import Mask
+from quorum.images.padding import PADDING_BELOW_HU
+from quorum.images.scans import Scan, ScanIndex
+from quorum.images.sparse_masks import is_sparse, skipped_in_structures
+from quorum.images.suffixes import SLICER_SUFFIX
+from quorum.images.usable_files import read_usable_geometry, read_usable_image
+from quorum.images.whole_series import even_geometry, read_series
+
+Headers: TypeAlias = Mapping[str, Geometry]
+"""The geometry of files, by their paths."""
+
+_NO_HEADERS: Headers = MappingProxyType({})
+_MAX_NAMED_LABELS = 5
+_MAX_LISTED_LABEL = 1 << 16
+# ASSUME: a channel that misses less than a tenth of the grid only misses its margin (choice).
+_MIN_COVERED_SHARE = 0.9
+
+
+class CaseImage(NamedTuple):
+    """A case's image.
+
+    Attributes:
+        values: (channel, z, y, x).
+        coverage: (z, y, x), false where a value is missing, or is a CT's padding.
+        geometry: That of its `grid_file`, as stored.
+    """
+
+    values: Array
+    coverage: BoolArray
+    geometry: Geometry
+
+
+@dataclass(frozen=True, eq=False)
+class CaseMasks:
+    """All masks of a case."""
+
+    geometry: Geometry
+    """That of its image as stored or, without one, of its masks."""
+    by_structure: dict[str, dict[str, Mask]]
+    """By structure and reader. A reader who didn't draw a structure is missing."""
+    ignored: BoolArray | None
+    """(z, y, x): the voxels that any reader marked as unknown; None if there are none."""
+    file_format: str
+    """That of the first mask: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`."""
+    scan: Scan | None
+    """The DICOM series that they were drawn on, if any."""
+    unusable: tuple[UnusableMask, ...] = ()
+    """The files that couldn't be used. What they hold counts as unlabelled."""
+
+    @property
+    def is_sparse(self) -> bool:
+        """Whether the masks are scribbles, or on every few slices."""
+        if self.ignored is None:
+            return False
+        everything = (mask for masks in self.by_structure.values() for mask in masks.values())
+        is_segmented = Mask.merge(self.geometry.shape, everything).to_array()
+        return is_sparse(is_segmented & ~self.ignored, self.ignored)
+
+    def without(self, readers: Collection[str]) -> "CaseMasks":
+        """Return the masks of all but some readers or models."""
+        by_structure = {
+            structure: {reader: mask for reader, mask in masks.items() if reader not in readers}
+            for structure, masks in self.by_structure.items()
+        }
+        return replace(self, by_structure=by_structure)
+
+    def structures_of(self, reader: str) -> list[Mask]:
+        """Return a reader's mask of each structure that they drew."""
+        return [masks[reader] for masks in self.by_structure.values() if reader in masks]
+
+
+def open_scans(case: Case, root: Path, checked: ScanIndex | None = None) -> list[Scan]:
+    """Return a case's DICOM series, if any. Those that aren't among the `checked` are checked now.
+
+    Raises:
+        Dropped: If one is unusable.
+    """
+    scans = []
+    for uid, paths in zip(case.images, case.series_files, strict=False):
+        if checked is not None and uid in checked:
+            scans.append(checked.scan(uid))
+            continue
+        files = pd.DataFrame({"path": list(paths)}).assign(
+            images_uid=uid, series_uid=uid, kind="dicom", data_kind=case.data_kind
+        )
+        scans.append(ScanIndex(files=files, root=root).scan(uid))
+    return scans
+
+
+def read_grid(case: Case, scans: Sequence[Scan], known: Headers = _NO_HEADERS) -> CaseGrid:
+    """Return the grid of a case's image and masks, from headers; `scans` are its `open_scans`.
+
+    Without an image, it is that of the first mask whose header can be read. Headers that are
+    `known` aren't read again.
+
+    Raises:
+        Dropped: If the image, or every mask, is unusable.
+    """
+    if scans:
+        geometry = even_geometry(scans[0])
+        return CaseGrid(case.images[0], geometry, geometry)
+    if case.images:
+        path = grid_file(case, known)
+        geometry = known.get(path) or read_usable_geometry(path)
+    else:
+        headers = dict(read_mask_headers(case, known))
+        path = next(iter(headers), case.masks[0].path)
+        geometry = headers.get(path) or _read_mask_header(path)
+        if has_spacing(path, geometry):
+            return enclosing_grid(path, headers)
+    geometry = _with_spacing(geometry, path, case)
+    return CaseGrid(path, geometry, geometry)
+
+
+def read_mask_headers(case: Case, known: Headers = _NO_HEADERS) -> Iterator[tuple[str, Geometry]]:
+    """Yield the path and the geometry of each mask file whose header is `known` or readable."""
+    for path in case.mask_files:
+        with contextlib.suppress(Dropped):
+            yield path, known.get(path) or _read_mask_header(path)
+
+
+def grid_file(case: Case, known: Headers = _NO_HEADERS) -> str:
+    """Return the image file or series that defines a case's grid: the channel that was drawn on.
+
+    Without masks, it is the channel that the legend's masks were drawn on. Headers that are `known`
+    aren't read again.
+    """
+    if len(case.images) == 1 or case.is_series:
+        return case.images[0]
+    if not case.masks:
+        for path, channel in zip(case.images, case.legend.channels, strict=False):
+            if channel.name == case.legend.grid_channel:
+                return path
+    for _, mask_geometry in islice(read_mask_headers(case, known), 1):
+        for path in case.images:
+            geometry = known.get(path) or read_usable_geometry(path)
+            if sorted(geometry.shape) == sorted(mask_geometry.shape):
+                return path
+    return case.images[0]
+
+
+def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseImage:
+    """Return a case's image. All channels are on the grid of its `grid_file`.
+
+    It logs a warning for a channel that leaves much of that grid empty.
+
+    Args:
+        case: What to read. It must have `images`.
+        root: The folder that the files of its series are relative to.
+        scans: Its `open_scans`, if they are open already.
+
+    Raises:
+        Dropped: If a file is unusable, or the files don't fit together.
+    """
+    series = [read_series(scan) for scan in scans or open_scans(case, root)]
+    if series:
+        files = [(volume.values[None], volume.geometry) for volume in series]
+    else:
+        files = [read_usable_image(path) for path in case.images]
+    headers = {path: geometry for path, (_, geometry) in zip(case.images, files, strict=True)}
+    grid_path = grid_file(case, headers)
+    grid = headers[grid_path]
+    names = [channel.name for channel in case.legend.channels]
+    channels = []
+    for number, (path, (array, geometry)) in enumerate(zip(case.images, files, strict=True)):
+        on_grid, share = channels_on_grid(array, geometry, path, grid, grid_path)
+        channels.append(on_grid)
+        if share < _MIN_COVERED_SHARE:
+            LOG.warning(
+                "warning: the channel %s covers only %.0f %% of %s; elsewhere, it is filled with "
+                "its lowest value",
+                names[number] if len(names) == len(files) else number,
+                100 * share,
+                case.name,
+            )
+    values = np.concatenate(channels) if len(channels) > 1 else channels[0]
+    if series:
+        return CaseImage(_in_colour_if_expected(values, case.legend), series[0].coverage, grid)
+    return to_case_image(values, _with_spacing(grid, grid_path, case), case.legend)
+
+
+def to_case_image(values: Array, geometry: Geometry, legend: Legend) -> CaseImage:
+    """Return values (channel, z, y, x) as an image of a data set, with their coverage."""
+    values = _in_colour_if_expected(values, legend)
+    coverage = np.asarray(np.isfinite(values).all(axis=0))
+    for channel, channel_values in zip(legend.channels, values, strict=False):
+        if channel.unit == HU:
+            coverage &= channel_values >= PADDING_BELOW_HU
+    return CaseImage(values, coverage, geometry)
+
+
+def read_masks(
+    case: Case, root: Path, scans: Sequence[Scan] = (), known: Headers = _NO_HEADERS
+) -> CaseMasks:
+    """Return all of a case's masks, without decoding its image.
+
+    A file that is damaged, doesn't fit the image or has unknown labels counts as unlabelled.
+
+    Args:
+        case: What to read.
+        root: The folder that the files of its series are relative to.
+        scans: Its `open_scans`, if they are open already.
+        known: The headers that were read already.
+
+    Raises:
+        Dropped: If no mask is usable.
+    """
+    scans = scans or open_scans(case, root)
+    grid = read_grid(case, scans, known)
+    shape = grid.geometry.shape
+    parts: dict[tuple[str, str], list[Mask]] = defaultdict(list)
+    ignored_parts = []
+    for path in case.mask_files:
+        sources = [source for source in case.masks if source.path == path]
+        try:
+            if sources[0].is_dicom:
+                masks = _read_dicom_file(sources, scans[0], grid.geometry)
+            else:
+                masks, ignored_part = _read_label_file(sources, case.legend, grid)
+                ignored_parts.append(ignored_part)
+        except Dropped as fault:
+            case = case.without_file(path, fault)
+            continue
+        for source, mask in zip(sources, masks, strict=True):
+            parts[source.structure, source.reader].append(mask)
+
+    # One part of a mask isn't the mask.
+    by_structure = {
+        structure.name: {
+            reader: Mask.merge(shape, parts[structure.name, reader])
+            for reader in case.legend.readers
+            if (structure.name, reader) in parts
+            and not any(file.concerns(reader, structure.name) for file in case.unusable)
+        }
+        for structure in case.legend.structures
+    }
+    if not any(by_structure.values()):
+        replace(case, masks=()).require_a_usable_mask()
+    if case.field_of_view:
+        ignored_parts.append(_outside(case.field_of_view, grid))
+    ignored = Mask.merge(shape, ignored_parts)
+    case_masks = CaseMasks(
+        geometry=grid.geometry,
+        by_structure=by_structure,
+        ignored=ignored.to_array() if ignored.num_voxels else None,
+        file_format=_file_format(case.masks[0]) if case.masks else "",
+        scan=scans[0] if scans else None,
+        unusable=case.unusable,
+    )
+    if case.legend.has_skipped_slices:
+        return _with_skipped_slices_ignored(case_masks, case)
+    return case_masks
+
+
+def known_labels(legend: Legend) -> set[int]:
+    """Return all values that a legend gives a meaning."""
+    values = {value for structure in legend.structures for value in structure.values}
+    return values | {*legend.background, *legend.ignored}
+
+
+def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> None:
+    """Raise `Dropped` if a legend doesn't explain all labels of a file."""
+    known = known_labels(legend)
+    if unknown := [format_label(label) for label in labels if label not in known]:
+        names = ", ".join(structure.name for structure in legend.structures)
+        listed = ", ".join(unknown[:_MAX_NAMED_LABELS])
+        expected = ", ".join(map(format_label, sorted(known)))
+        raise Dropped("unknown labels", f"{path} has [{listed}]; known are [{expected}] ({names})")
+
+
+def _with_skipped_slices_ignored(masks: CaseMasks, case: Case) -> CaseMasks:
+    ignored = masks.ignored
+    for reader in {source.reader for source in case.masks if not source.is_model}:
+        if skipped := skipped_in_structures(masks.structures_of(reader)):
+            ignored = skipped.to_array() if ignored is None else ignored | skipped.to_array()
+    return replace(masks, ignored=ignored)
+
+
+def _in_colour_if_expected(values: Array, legend: Legend) -> Array:
+    if len(values) == 1 and tuple(channel.name for channel in legend.channels) == COLOURS:
+        return values.repeat(len(COLOURS), axis=0)
+    return values
+
+
+def _read_mask_header(path: str) -> Geometry:
+    return (
+        read_labels(MaskSource(path)).geometry if has_outlines(path) else read_usable_geometry(path)
+    )
+
+
+def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: Geometry) -> list[Mask]:
+    numbers = {number for source in sources for number in source.values or ()}
+    segments = read_segments(Path(sources[0].path), scan, numbers)
+    return [
+        Mask.merge(grid.shape, [segments[number] for number in source.values or ()])
+        for source in sources
+    ]
+
+
+def _outside(field_of_view: str, grid: CaseGrid) -> Mask:
+    """Return the voxels where a field of view has less than half of its highest value."""
+    values, geometry = read_usable_image(field_of_view)
+    inside = LabelFile((values[:1] > values.max() / 2).astype(np.uint8), geometry)
+    layers, _ = labels_on_grid(inside, field_of_view, grid, 0)
+    return Mask.of(layers[0] == 0)
+
+
+def _read_label_file(
+    sources: Sequence[MaskSource], legend: Legend, grid: CaseGrid
+) -> tuple[list[Mask], Mask]:
+    """Return the mask of each source in one file, and the file's ignored voxels."""
+    first = sources[0]
+    used_labels = {label for source in sources for label in source.values or ()}
+    file = read_labels(first, known_labels(legend) | used_labels)
+    layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
+    by_label = [split_labels(layer, set(legend.background) - used_labels) for layer in layers]
+    ignored = () if first.is_model else (*legend.ignored, *file.ignored)
+    has_listed_labels = all(source.values is not None for source in sources)
+    if has_listed_labels and not (file.segments or first.is_model):
+        require_known_labels(first.path, sorted(by_label[0].keys() - used_labels), legend)
+
+    def merge(layer: int, labels: Collection[int]) -> Mask:
+        mask_of = by_label[layer] if layer < len(by_label) else {}
+        return Mask.merge(
+            grid.geometry.shape, [mask_of[label] for label in labels if label in mask_of]
+        )
+
+    masks = []
+    for source in sources:
+        labels = by_label[0].keys() - ignored if source.values is None else source.values
+        masks.append(merge(source.layer, labels))
+    return masks, merge(0, ignored)
+
+
+def split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
+    """Return the mask of each label in a map (z, y, x), without an array of its size for each."""
+    values = [value for value in distinct_values(labels).tolist() if value not in background]
+    boxes = []
+    if values and labels.min() >= 0 and values[-1] < _MAX_LISTED_LABEL:
+        boxes = scipy.ndimage.find_objects(labels, values[-1])
+    masks = {}
+    for value in values:
+        if boxes and value:
+            box = boxes[value - 1]
+            masks[value] = Mask(labels.shape, box, labels[box] == value)
+        else:
+            masks[value] = Mask.of(labels == value)
+    return masks
+
+
+def _with_spacing(geometry: Geometry, path: str, case: Case) -> Geometry:
+    if case.spacing_mm is None or has_spacing(path, geometry):
+        return geometry
+    return Geometry.regular(geometry.shape, case.spacing_mm).with_nifti(geometry.nifti)
+
+
+def _file_format(source: MaskSource) -> str:
+    if source.is_dicom:
+        return source.coding
+    if has_outlines(source.path):
+        return ".png"
+    is_slicers = source.path.lower().endswith(SLICER_SUFFIX)
+    return SLICER_SUFFIX if is_slicers else image_suffix(Path(source.path))

@@ -1,0 +1,568 @@
+"""Read each file of a case once, and keep the few numbers that say what it holds."""
+
+import contextlib
+import json
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from itertools import groupby, pairwise
+from pathlib import Path
+from typing import Self, TypeVar
+
+import numpy as np
+from pydicom.dataset import Dataset
+
+from quorum.core.arrays import Array, FloatArray, distinct_values
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.core.logs import progress
+from quorum.folders.cases import ONLY_READER, Case, MaskSource
+from quorum.folders.file_table import may_be_dicom
+from quorum.folders.parsers.outlines import NamedLabel
+from quorum.folders.parsers.soft_masks import WHITE, Scale, SoftValues, Threshold, choose_threshold
+from quorum.folders.settings import OpenQuestionError
+from quorum.folders.voxels.duplicates import (
+    PerceptualHash,
+    central_slices,
+    image_hash,
+    perceptual_hash,
+)
+from quorum.folders.voxels.grids import (
+    CaseGrid,
+    Placement,
+    has_spacing,
+    labels_on_grid,
+)
+from quorum.folders.voxels.label_files import (
+    LabelFile,
+    NeedsThreshold,
+    channel_segment,
+    read_labels,
+)
+from quorum.folders.voxels.reading import (
+    Headers,
+    open_scans,
+    read_grid,
+    read_mask_headers,
+    split_labels,
+)
+from quorum.images.dicom.files import read_identity
+from quorum.images.geometry import Geometry
+from quorum.images.identical_channels import channel_digest
+from quorum.images.legend import FIRST_COLOUR, Plane
+from quorum.images.limits import BadFile
+from quorum.images.mask import Mask
+from quorum.images.orientation import find_orientation, upright_orientation
+from quorum.images.scans import Scan
+from quorum.images.sparse_masks import skipped_in_structures
+from quorum.images.usable_files import read_usable_image
+from quorum.images.volume_files import is_nifti
+
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
+
+# ASSUME: an image with a thousandth of its values below -500 is a CT that shows air (choice).
+_AIR_HU = -500
+_MIN_AIR_SHARE = 1e-3
+# ASSUME: a CT with fat has a hundredth of its values below -50. An MR has fewer, even where its
+# interpolation overshoots (choice).
+FAT_HU = -50
+_MIN_FAT_SHARE = 0.01
+# ASSUME: without its intercept, a CT has a tenth of its values near 1024, as soft tissue (choice).
+_STORED_TISSUE_RANGE = (824, 1224)
+_MIN_STORED_TISSUE_SHARE = 0.1
+_MIN_FRAMES_DICE = 0.5
+# ASSUME: a model writes soft values if a tenth of its files show it. In the others, it may have
+# found nothing (choice).
+_MIN_SOFT_SHARE = 0.1
+
+
+@dataclass(frozen=True)
+class ChannelValues:
+    """The values in one channel of one image."""
+
+    dtype: str
+    low: float
+    high: float
+    has_air: bool
+    has_fat: bool
+    """Whether it has values as low as fat's in CT, or lower."""
+    are_whole: bool
+    lacks_intercept: bool
+    """Whether it has a CT's padding, but is 1024 too high."""
+    digest: bytes = b""
+    """Its `channel_digest`, if the image has other channels too."""
+
+    @classmethod
+    def of(cls, values: Array, *, has_others: bool = False) -> Self:
+        """Summarise a channel. If its image `has_others`, it gets a digest to compare them.
+
+        Raises:
+            Dropped: If none of its values is a number.
+        """
+        digest = channel_digest(values) if has_others else b""
+        is_float = values.dtype.kind == "f"
+        if is_float:
+            values = values[np.isfinite(values)]
+        if not values.size:
+            raise Dropped("empty image", "it has no values")
+        has_air = np.count_nonzero(values < _AIR_HU) >= _MIN_AIR_SHARE * values.size
+        has_fat = has_air or np.count_nonzero(values < FAT_HU) >= _MIN_FAT_SHARE * values.size
+        lacks_intercept = has_air and _lacks_intercept(values)
+        return cls(
+            dtype=values.dtype.name,
+            low=float(values.min()),
+            high=float(values.max()),
+            has_air=bool(has_air and not lacks_intercept),
+            has_fat=bool(has_fat),
+            lacks_intercept=bool(lacks_intercept),
+            are_whole=not is_float or np.array_equal(values, np.rint(values)),
+            digest=digest,
+        )
+
+
+@dataclass(frozen=True)
+class MaskValues:
+    """The values in one mask file; see `LabelFile`."""
+
+    labels: tuple[int, ...]
+    corner_label: int | None
+    """The label in all corners, if they have the same."""
+    filling_labels: frozenset[int]
+    """The labels other than 0 that fill whole slices of a volume, with other slices in between."""
+    segments: tuple[NamedLabel, ...]
+    palette: dict[int, int]
+    placement: Placement
+    num_frames: int
+    """The number of its layers if they show one structure as it moves; otherwise 0."""
+    skips_slices: bool
+    """Whether a label is on every few slices only; false unless the survey sought these."""
+    conflict: str | None
+    """See `Geometry.conflict`."""
+
+    @classmethod
+    def of(
+        cls, file: LabelFile, path: str, placed: Array, placement: Placement, *, skips_slices: bool
+    ) -> Self:
+        """Summarise a file, whose layers are `placed` on its case's grid."""
+        labels = distinct_values(file.layers).tolist()
+        corners = set(placed[0][np.ix_([0, -1], [0, -1], [0, -1])].ravel().tolist())
+        return cls(
+            labels=tuple(label for label in labels if label not in file.ignored) or (0,),
+            corner_label=corners.pop() if len(corners) == 1 else None,
+            filling_labels=_filling_labels(placed[0]),
+            segments=file.segments,
+            palette=file.palette,
+            placement=placement,
+            num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,
+            skips_slices=skips_slices,
+            conflict=file.geometry.conflict,
+        )
+
+
+@dataclass(frozen=True, eq=False)
+class CaseSurvey:
+    """What a case's files hold."""
+
+    shape_vox: tuple[int, ...]
+    """Along the axes z, y and x that a network gets, like `spacing_mm`."""
+    spacing_mm: tuple[float, ...]
+    direction: FloatArray
+    """Where these axes point, as in `Geometry`."""
+    has_spacing: bool
+    channels: tuple[ChannelValues, ...]
+    """Empty without an image. Of a DICOM series, only the central slices are decoded."""
+    perceptual_hash: PerceptualHash | None
+    masks: dict[str, MaskValues] = field(default_factory=dict)
+    """By path, for all usable files but DICOM's."""
+    scanner: str = ""
+    """The manufacturer and the model, if the image is DICOM."""
+    conflicts: dict[str, str] = field(default_factory=dict)
+    """The `Geometry.conflict` of each image file that has one, by path."""
+
+    @property
+    def geometry(self) -> Geometry:
+        """The image's grid, without its position."""
+        return Geometry.regular(self.shape_vox, self.spacing_mm, direction=self.direction)
+
+    def reoriented(self, planes: Sequence[Plane]) -> Self:
+        """Return it with the axes that it has in a data set with these planes."""
+        grid = find_orientation(self.geometry, planes).apply_to_geometry(self.geometry)
+        return replace(
+            self, shape_vox=grid.shape, spacing_mm=grid.spacing_mm, direction=grid.direction
+        )
+
+
+@dataclass(frozen=True, eq=False)
+class SurveyedImage:
+    """What a case's image holds, whatever its masks are. All is empty if it has no image."""
+
+    scans: Sequence[Scan]
+    """Its DICOM series."""
+    headers: Headers
+    """Those of its files, unless it is in DICOM series."""
+    channels: tuple[ChannelValues, ...]
+    perceptual_hash: PerceptualHash | None
+    scanner: str
+    instance_uid: str
+
+
+class ImageSurveyor:
+    """Reads the images in the folder `root`: each once, however many descriptions are tried."""
+
+    def __init__(self, root: Path) -> None:
+        self.root = root
+        self._surveyed: dict[Hashable, SurveyedImage] = {}
+
+    def survey(self, case: Case) -> SurveyedImage:
+        """Return what a case's image holds.
+
+        Raises:
+            Dropped: If it is unusable.
+        """
+        image_key = (case.images, case.series_files, case.data_kind)
+        if image_key not in self._surveyed:
+            self._surveyed[image_key] = _survey_image(case, self.root)
+        return self._surveyed[image_key]
+
+
+@dataclass(frozen=True, eq=False)
+class SurveyedMasks:
+    """A case whose masks have their `cut` and `coding`, or are `unusable`; and what they hold."""
+
+    case: Case
+    files: dict[str, MaskValues]
+    soft: dict[str, SoftValues]
+    """The files that are unusable until they have a threshold."""
+
+
+@dataclass(frozen=True)
+class MaskSurveyor:
+    """Reads the masks of all readers, or of one model.
+
+    Attributes:
+        known: The values that are declared as labels.
+        background: The label of where a mask doesn't reach.
+        scales: The declared scales of soft values, by reader or model.
+        threads: Number of cases to read at a time.
+        seeks_skipped_slices: Whether to find out which files have labels on every few slices only.
+    """
+
+    known: Collection[int]
+    background: int
+    scales: Mapping[str, Scale]
+    threads: int
+    seeks_skipped_slices: bool = False
+
+    def survey(self, cases: Sequence[Case], grids: Mapping[str, CaseGrid]) -> list[SurveyedMasks]:
+        """Read the cases' masks, and again those whose values prove to be soft, or colours.
+
+        Raises:
+            InputError: If the scale of a model's soft values is unclear.
+        """
+        first = _map(lambda case: self._read(case, grids[case.name]), cases, self.threads, "masks")
+        thresholds = self._choose_thresholds(cases, first)
+        files = [file for masks in first for file in masks.files.values()]
+        names_colours = max(self.known, default=0) >= FIRST_COLOUR
+        by_colour = names_colours or _are_palettes_arbitrary(files)
+
+        def settle(source: MaskSource, masks: SurveyedMasks) -> MaskSource:
+            file = masks.files.get(source.path)
+            if by_colour and file and file.palette:
+                source = replace(source, coding="colours")
+            return replace(source, cut=thresholds.get(source.path))
+
+        def read_again(pair: tuple[Case, SurveyedMasks]) -> SurveyedMasks:
+            case, masks = pair
+            settled = replace(case, masks=tuple(settle(source, masks) for source in case.masks))
+            return masks if settled.masks == case.masks else self._read(settled, grids[case.name])
+
+        second = _map(read_again, list(zip(cases, first, strict=True)), self.threads, "masks")
+        return _with_first_channels(second, self.background)
+
+    def _choose_thresholds(
+        self, cases: Sequence[Case], surveyed: Sequence[SurveyedMasks]
+    ) -> dict[str, Threshold]:
+        """Return the threshold of each file that gets one. All of a reader's get the same."""
+        soft = {path: soft_values for masks in surveyed for path, soft_values in masks.soft.items()}
+        highest = {
+            path: file.labels[-1] for masks in surveyed for path, file in masks.files.items()
+        }
+        paths_of = defaultdict(list)
+        for case in cases:
+            for source in case.masks:
+                if not source.is_dicom:
+                    paths_of[source.reader or ONLY_READER].append(source.path)
+
+        # Unlike a reader's, a model's files may be unsure everywhere.
+        is_model = any(source.is_model for case in cases for source in case.masks)
+        thresholds: dict[str, Threshold] = {}
+        for reader, paths in paths_of.items():
+            soft_values = {path: soft[path] for path in paths if path in soft}
+            declared = self.scales.get(reader)
+            if not (declared or is_model):
+                soft_values = {
+                    path: file for path, file in soft_values.items() if not file.may_be_image
+                }
+            is_systematic = is_model and len(soft_values) >= _MIN_SOFT_SHARE * len(paths)
+            threshold = (
+                choose_threshold(list(soft_values.values()), declared)
+                if soft_values or declared
+                else None
+            )
+            if threshold:
+                thresholds |= dict.fromkeys(
+                    paths if declared or is_systematic else soft_values, threshold
+                )
+                if 2 * len(soft_values) > len(paths):
+                    # A small mask's soft edge may have too few levels to tell.
+                    thresholds |= {
+                        path: threshold for path in paths if highest.get(path) == threshold.scale
+                    }
+            elif is_model and 2 * len(soft_values) > len(paths):
+                raise self._scale_question(reader, soft_values.values())
+        return thresholds
+
+    def _scale_question(self, model: str, files: Collection[SoftValues]) -> InputError:
+        low, high = min(file.low for file in files), max(file.high for file in files)
+        usual = [scale for scale in (100, WHITE, 1000, 65535) if scale >= high]
+        choices: Sequence[Scale] = ["logits"] if low < 0 else usual[:2] or [high]
+        return OpenQuestionError(
+            f"the masks of {model} have soft values from {low:.4g} to {high:.4g}",
+            "labels, or to be told which value is a probability of 1",
+            *(f"scale_of: {json.dumps({**self.scales, model: scale})}" for scale in choices),
+        )
+
+    def _read(self, case: Case, grid: CaseGrid) -> SurveyedMasks:
+        files = {}
+        soft = {}
+        sources = {source.path: source for source in case.masks if not source.is_dicom}
+        for path, source in sources.items():
+            try:
+                file = read_labels(source, self.known)
+                layers, placement = labels_on_grid(file, path, grid, self.background)
+            except Dropped as fault:
+                case = case.without_file(path, fault)
+                if isinstance(fault, NeedsThreshold):
+                    soft[path] = fault.soft_values
+                continue
+            skips_slices = self.seeks_skipped_slices and any(
+                _skips_slices(layer, self.background) for layer in layers
+            )
+            files[path] = MaskValues.of(file, path, layers, placement, skips_slices=skips_slices)
+        return SurveyedMasks(case, files, soft)
+
+
+def survey_cases(
+    cases: Sequence[Case], images: ImageSurveyor, surveyor: MaskSurveyor
+) -> tuple[list[Case], dict[str, CaseSurvey]]:
+    """Read cases as they are listed.
+
+    Returns:
+        All cases, of which those without a usable image or mask are `dropped`; and the surveys of
+        the others, by name.
+    """
+    opened = _map(lambda case: _open_case(case, images), cases, surveyor.threads, "cases read")
+    grids = {case.name: grid for case, grid, _ in opened if grid}
+    surveys = {case.name: survey for case, _, survey in opened if survey}
+    results = [case for case, _, _ in opened if case.dropped]
+    for masks in surveyor.survey([case for case, _, _ in opened if not case.dropped], grids):
+        case = masks.case
+        survey = replace(surveys.pop(case.name), masks=masks.files)
+        try:
+            case.require_a_usable_mask()
+            _refuse_frames(case, survey)
+            surveys[case.name] = survey
+        except Dropped as fault:
+            case = replace(case, dropped=DropReason(fault.reason, fault.detail))
+        results.append(case)
+    return results, surveys
+
+
+def _map(
+    work: Callable[[_Item], _Result], items: Sequence[_Item], threads: int, label: str
+) -> list[_Result]:
+    with ThreadPoolExecutor(threads) as pool:
+        return list(progress(pool.map(work, items), label, len(items)))
+
+
+def _open_case(
+    case: Case, images: ImageSurveyor
+) -> tuple[Case, CaseGrid | None, CaseSurvey | None]:
+    """Return a case with its grid and the survey of its image, or else as `dropped`."""
+    try:
+        image = images.survey(case)
+        case = replace(case, instance_uid=image.instance_uid)
+        headers = image.headers
+        if not case.images:
+            headers = dict(read_mask_headers(case))
+            case = _with_usual_grid_first(case, headers)
+        grid = read_grid(case, image.scans, headers)
+        return case, grid, _case_survey(case, image, grid)
+    except Dropped as fault:
+        return replace(case, dropped=DropReason(fault.reason, fault.detail)), None, None
+
+
+def _with_usual_grid_first(case: Case, headers: Headers) -> Case:
+    """Order masks by how many share their grid, so that an odd one doesn't define the case's."""
+    if len(case.mask_files) < 3:
+        return case
+    grids = {
+        path: (geometry.shape, *np.round([geometry.spacing_mm, geometry.origin_lps_mm], 1).flat)
+        for path, geometry in headers.items()
+    }
+    counts = Counter(grids.values())
+    masks = sorted(case.masks, key=lambda source: -counts[grids.get(source.path, ())])
+    return replace(case, masks=tuple(masks))
+
+
+def _survey_image(case: Case, root: Path) -> SurveyedImage:
+    scans = open_scans(case, root)
+    headers = {}
+    channels: list[ChannelValues] = []
+    content_hash = None
+    if scans:
+        slab = _central_slab(scans[0])
+        channels.append(ChannelValues.of(slab))
+        content_hash = perceptual_hash(slab)
+    else:
+        for path in case.images:
+            values, geometry = read_usable_image(path)
+            headers[path] = geometry
+            has_others = len(values) > 1 or len(case.images) > 1
+            channels += (ChannelValues.of(channel, has_others=has_others) for channel in values)
+            if path == case.images[0]:
+                content_hash = image_hash(upright_orientation(geometry).apply(values))
+    identity = _dicom_identity(case, root)
+    scanner = f"{identity.get('Manufacturer', '')} {identity.get('ManufacturerModelName', '')}"
+    instance_uid = "" if scans else str(identity.get("SOPInstanceUID") or "")
+    return SurveyedImage(
+        scans, headers, tuple(channels), content_hash, scanner.strip(), instance_uid
+    )
+
+
+def _dicom_identity(case: Case, root: Path) -> Dataset:
+    """Return the header of a case's first image file; an empty one unless that is DICOM."""
+    with contextlib.suppress(BadFile):
+        if case.is_series:
+            return read_identity(root / case.series_files[0][0])
+        if case.images and may_be_dicom(case.images[0]):
+            return read_identity(case.images[0])
+    return Dataset()
+
+
+def _case_survey(case: Case, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
+    upright = upright_orientation(grid.geometry).apply_to_geometry(grid.geometry)
+    return CaseSurvey(
+        shape_vox=upright.shape,
+        spacing_mm=upright.spacing_mm,
+        direction=upright.direction,
+        has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
+        channels=image.channels,
+        perceptual_hash=image.perceptual_hash,
+        scanner=image.scanner,
+        conflicts={
+            path: header.conflict for path, header in image.headers.items() if header.conflict
+        },
+    )
+
+
+def _with_first_channels(surveyed: Sequence[SurveyedMasks], background: int) -> list[SurveyedMasks]:
+    """Name the binary masks of a reader whose other files have a channel per structure.
+
+    Such a file has only the first channel: writers drop an axis of length one.
+    """
+
+    def sources(masks: SurveyedMasks) -> list[MaskSource]:
+        return [
+            mask for mask in masks.case.masks if mask.path in masks.files and not mask.structure
+        ]
+
+    readers = {
+        source.reader
+        for masks in surveyed
+        for source in sources(masks)
+        if source.cut and channel_segment(0, source.cut.label) in masks.files[source.path].segments
+    }
+    results = []
+    for masks in surveyed:
+        files = dict(masks.files)
+        for source in sources(masks):
+            file = files[source.path]
+            labels = set(file.labels) - {background}
+            if source.reader in readers and not file.segments and len(labels) == 1:
+                files[source.path] = replace(file, segments=(channel_segment(0, labels.pop()),))
+        results.append(replace(masks, files=files))
+    return results
+
+
+def _refuse_frames(case: Case, survey: CaseSurvey) -> None:
+    for path, file in survey.masks.items():
+        if file.num_frames == len(survey.channels) > len(case.images):
+            raise Dropped("time series", f"{path} and its image have {file.num_frames} frames")
+
+
+def _are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
+    """Return whether the colours of palettes count, because their indices mean nothing.
+
+    That is so after a PNG optimiser, which orders each file's colours anew.
+    """
+    palettes = [file.palette for file in files if file.palette]
+    if not palettes or any(len(set(palette.values())) < len(palette) for palette in palettes):
+        return False
+    entries = {entry for palette in palettes for entry in palette.items()}
+    colours = {colour for _, colour in entries}
+    has_plain_colours = any(not file.palette and file.labels[-1] >= FIRST_COLOUR for file in files)
+    return len(colours) < len(entries) or colours <= {0, WHITE} or has_plain_colours
+
+
+def _central_slab(scan: Scan) -> Array:
+    num_slices, num_rows, num_columns = scan.geometry.shape
+    slices = central_slices(num_slices)
+    try:
+        values, _ = scan.read([(slices.start, slices.stop), (0, num_rows), (0, num_columns)])
+    except InputError as error:
+        raise Dropped("unusable file", error.what) from error
+    return values[None]
+
+
+def _lacks_intercept(values: Array) -> bool:
+    lowest, highest = _STORED_TISSUE_RANGE
+    num_like_tissue = np.count_nonzero((values > lowest) & (values < highest))
+    if num_like_tissue < _MIN_STORED_TISSUE_SHARE * values.size:
+        return False
+    # Padding has one value, unlike the air around dense bone.
+    return not np.ptp(values[values < _AIR_HU])
+
+
+def _filling_labels(labels: Array) -> frozenset[int]:
+    if min(labels.shape) == 1:
+        return frozenset()
+    recurring = set()
+    for axis in range(3):
+        fillings = map(_only_label, np.moveaxis(labels, axis, 0))
+        num_runs = Counter(label for label, _ in groupby(fillings))
+        recurring |= {label for label, count in num_runs.items() if label and count > 1}
+    return frozenset(recurring)
+
+
+def _only_label(plane: Array) -> int:
+    """Return the label that a slice has everywhere, or else 0."""
+    label = int(plane[0, 0])
+    return label if label and (plane == label).all() else 0
+
+
+def _skips_slices(labels: Array, background: int) -> bool:
+    if min(labels.shape) == 1:
+        return False
+    return skipped_in_structures(list(split_labels(labels, {background}).values())) is not None
+
+
+def _are_frames(layers: Array, path: str) -> bool:
+    """Return whether the layers of a NIfTI file show one structure as it moves."""
+    if len(layers) == 1:
+        return False
+    pairs = pairwise(Mask.of(layer != 0) for layer in layers)
+    return is_nifti(Path(path)) and all(
+        mask.dice(other) > _MIN_FRAMES_DICE for mask, other in pairs
+    )

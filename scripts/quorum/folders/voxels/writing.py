@@ -1,0 +1,179 @@
+"""Write new masks of a case on its grid, in the format of the masks that it has."""
+
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+from pydicom.dataset import Dataset
+
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
+from quorum.core.errors import InputError
+from quorum.core.files import safe_file_name
+from quorum.core.logs import LOG
+from quorum.folders.parsers.soft_masks import WHITE
+from quorum.folders.voxels.label_files import write_labels
+from quorum.images.dicom_masks.sources import scan_headers
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_volume
+from quorum.images.legend import Legend, Structure
+from quorum.images.mask import Mask
+from quorum.images.scans import Scan
+from quorum.images.suffixes import LOSSY_SUFFIXES, RASTER_SUFFIXES, SLICER_SUFFIX
+
+_DICOM_FORMATS = ("SEG", "RTSTRUCT")
+
+
+class NewMask(NamedTuple):
+    """A structure's mask and its probability (z, y, x), in the box that begins at `start`."""
+
+    structure: Structure
+    mask: BoolArray
+    probability: FloatArray
+    start: IntArray
+
+    @staticmethod
+    def of(structure: Structure, mask: Mask) -> "NewMask":
+        """Return a mask whose voxels are all certain."""
+        certain = np.broadcast_to(np.float32(1), mask.inside.shape)
+        return NewMask(structure, mask.inside, certain, np.array([side.start for side in mask.box]))
+
+
+class MaskWriter:
+    """Writes the files of one case: `<name><suffix>`, or `<name>/<structure><suffix>`.
+
+    Args:
+        name: The case's name.
+        legend: The data set's, so that every case gets the same layout.
+        geometry: The case's grid.
+        file_format: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`. JPEG becomes PNG.
+        scan: For DICOM, the case's series.
+        headers: Instead of `scan`, the `series_headers` of a series whose files are deleted.
+        is_model: Whether a model made the masks alone, which DICOM records.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        legend: Legend,
+        geometry: Geometry,
+        file_format: str,
+        scan: Scan | None = None,
+        *,
+        headers: Sequence[Dataset] = (),
+        is_model: bool = False,
+    ) -> None:
+        self._is_model = is_model
+        self._name = safe_file_name(name)
+        self._structures = legend.structures
+        self._background = legend.background[0]
+        self._geometry = geometry
+        self._format = ".png" if file_format in LOSSY_SUFFIXES else file_format or ".nii.gz"
+        self._headers = headers
+        if scan and file_format in _DICOM_FORMATS:
+            try:
+                _require_highdicom()
+                self._headers = scan_headers(scan)
+            except InputError as error:
+                LOG.warning("warning: %s is written as NIfTI, because %s", name, error.what)
+                self._format = ".nii.gz"
+
+    def write_masks(self, folder: Path, masks: Iterable[NewMask], method: str) -> None:
+        """Write one DICOM file or label map or, for structures without labels, a file each.
+
+        `method` says in a few words how the masks were made.
+        """
+        if self._format in _DICOM_FORMATS:
+            self._write_dicom(self._path(folder, ".dcm"), masks, method)
+        elif self._format == SLICER_SUFFIX:
+            for new in masks:
+                self._write_slicer_segment(self._path(folder, self._format, new.structure), new)
+        elif all(structure.values for structure in self._structures):
+            write_labels(self._path(folder, self._format), self._label_map(masks), self._geometry)
+        else:
+            inside = np.uint8(WHITE if self._format in RASTER_SUFFIXES else 1)
+            for new in masks:
+                labels = paste(inside * new.mask, new.start, self._geometry.shape)
+                write_labels(
+                    self._path(folder, self._format, new.structure), labels, self._geometry
+                )
+
+    def write_probabilities(self, folder: Path, masks: Sequence[NewMask], method: str) -> None:
+        """Write a file per structure: from 0 to 1 in volumes, and from 0 to 255 in raster images.
+
+        For DICOM it is a fractional SEG, because an RTSTRUCT can't hold probabilities.
+        """
+        suffix = self._format.removeprefix(".seg")
+        for new in masks:
+            if self._format in _DICOM_FORMATS:
+                path = self._path(folder, ".dcm", new.structure)
+                self._write_dicom(path, [new], method, is_soft=True)
+                continue
+            path = self._path(folder, suffix, new.structure)
+            values = paste(new.probability, new.start, self._geometry.shape)
+            if suffix in RASTER_SUFFIXES:
+                write_labels(path, np.rint(WHITE * values).astype(np.uint8), self._geometry)
+            else:
+                write_volume(path, values, self._geometry, method)
+
+    def _path(self, folder: Path, suffix: str, structure: Structure | None = None) -> Path:
+        path = folder / f"{self._name}{suffix}"
+        if structure and len(self._structures) > 1:
+            path = folder / self._name / f"{safe_file_name(structure.name)}{suffix}"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        return path
+
+    def _label_map(self, masks: Iterable[NewMask]) -> Array:
+        """Return one label per voxel: the most probable, or the innermost of nested regions."""
+        values = [value for structure in self._structures for value in structure.values]
+        are_nested = len(set(values)) < len(values)
+        labels = np.full(self._geometry.shape, self._background, np.int32)
+        highest = np.zeros(self._geometry.shape, np.float32)
+        if are_nested:
+            masks = sorted(masks, key=lambda new: -len(new.structure.values))
+        for new in masks:
+            box = tuple(map(slice, new.start, new.start + new.mask.shape))
+            wins = new.mask if are_nested else new.mask & (new.probability > highest[box])
+            labels[box][wins] = new.structure.label
+            highest[box][wins] = new.probability[wins]
+        return labels
+
+    def _write_slicer_segment(self, path: Path, new: NewMask) -> None:
+        mask = paste(new.mask, new.start, self._geometry.shape)
+        fields = {
+            "ID": "Segment_1",
+            "Name": new.structure.name,
+            "LabelValue": "1",
+            "Layer": "0",
+            "Extent": " ".join(f"0 {length - 1}" for length in reversed(mask.shape)),
+        }
+        fields = {f"Segment0_{key}": value for key, value in fields.items()}
+        write_volume(path, mask, self._geometry, fields=fields)
+
+    def _write_dicom(
+        self, path: Path, masks: Iterable[NewMask], method: str, *, is_soft: bool = False
+    ) -> None:
+        # highdicom is slow to import, and other formats don't need it.
+        from quorum.images.dicom_masks.structures import NamedMask, write_rtstruct, write_seg
+
+        named = [
+            NamedMask(
+                new.structure.name,
+                new.probability if is_soft else new.mask,
+                self._geometry.continued(new.start, new.mask.shape),
+                "AUTOMATIC" if self._is_model else "SEMIAUTOMATIC",
+            )
+            for new in masks
+        ]
+        write = write_seg if is_soft or self._format == "SEG" else write_rtstruct
+        write(path, named, self._headers, method)
+
+
+def _require_highdicom() -> None:
+    # On Python 3.14, pip doesn't install it: see envs/requirements-read.txt.
+    try:
+        import highdicom  # noqa: F401
+    except ModuleNotFoundError as error:
+        remedy = f"pip install --no-deps {error.name}"
+        what = f"DICOM needs the package {error.name} ({remedy})"
+        raise InputError(what, "an installation that has it", f"run: {remedy}") from error
