@@ -255,6 +255,7 @@ def extrapolate(small: Run, medium: Run, large: Run) -> pd.DataFrame:
 def measure_cts(options: argparse.Namespace) -> pd.DataFrame:
     study = ["--configfile", str(ROOT / "config" / "studies" / "full.yaml")]
     study += ["--config", f"train_model={json.dumps(TRAINING)}", "source={joins_copies: false}"]
+    study.append(f"pathvars={{results: {RESULTS}}}")
     flags = [*study, "split_patients={num_folds: 4}", "run_folds=[0]"]
     # With little memory, the training streams its samples, as it does with 300 CTs.
     flags += ["predict_samples={flips: false}", "--set-resources", "train_model:mem_mb=1000"]

@@ -1,5 +1,6 @@
 """config/config.yaml is only the default study, and `--config` is never ignored silently."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -76,6 +77,32 @@ def test_a_folder_and_a_cohort_get_none_of_the_edits(edited, folder):
     alone = Study.from_config({"source": {"kind": "folder", "root": str(folder)}})
     assert load(data=folder).config.to_dict() == alone.config.to_dict()
     assert load("--config", "list_scans={collection: rider_lung_ct}").config.consensus == "majority"
+
+
+@pytest.mark.parametrize(
+    ("study", "flags", "results"),
+    [
+        (None, [], "results/studies/mine"),
+        ("full", [], "results/studies/mine_full"),
+        (None, ["--configfile", "long run.yaml"], "results/studies/mine_long_run"),
+        ("full", ["--configfile", "long run.yaml"], "results/studies/mine_full_long_run"),
+        ("hippocampus", [], "results/studies/mine_hippocampus"),
+        ("full", ["--configfile", "placed.yaml"], "placed"),
+        ("hippocampus", ["--config", "pathvars={results: chosen}"], "chosen"),
+    ],
+)
+def test_a_named_study_of_a_folder_has_its_own_results(folder, monkeypatch, study, flags, results):
+    monkeypatch.chdir(folder.parent)
+    Path("long run.yaml").write_text("train_model: {budget: 600}")
+    Path("placed.yaml").write_text("pathvars: {results: placed}")
+    assert load(*flags, study=study, data=folder).config.results == Path(results)
+
+
+@pytest.mark.slow
+def test_plain_snakemake_writes_a_named_study_of_a_folder_to_the_same_place(project, folder):
+    flags = ["-n", "samples", "--configfile", "config/studies/hippocampus.yaml"]
+    printed = snakemake(project, *flags, "--config", f"source={{kind: folder, root: {folder}}}")
+    assert set(re.findall(r"results/studies/(\w+)", printed.stdout)) == {"mine_hippocampus"}
 
 
 def test_a_folder_that_the_file_names_keeps_its_planner(edited, folder):

@@ -1,13 +1,6 @@
 # All rules of the study `STUDY`, in the order in which the data pass through them.
 from quorum.core.extensions import extension_files
 
-
-pathvars:
-    results=STUDY.config.pathvars.results,
-    logs=STUDY.config.pathvars.logs,
-    benchmarks=STUDY.config.pathvars.benchmarks,
-
-
 # With `--sdm conda apptainer`, the rules' conda environment is built inside this image.
 container: "docker://condaforge/miniforge3:25.3.1-0"
 

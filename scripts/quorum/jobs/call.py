@@ -22,7 +22,12 @@ from quorum.core.yaml_files import Block, merge, parse_yaml
 from quorum.jobs.gpus import GPU_SHARE
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.needs import ASSUME_NEEDED_FILES, find_prerequisites
-from quorum.jobs.precedence import DEFAULT_STUDY, with_default_study
+from quorum.jobs.precedence import (
+    DEFAULT_STUDY,
+    study_name,
+    with_default_study,
+    without_foreign_results,
+)
 from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.snakemake_internals import is_lock_error
 from quorum.jobs.study import Study, read_config_file
@@ -170,19 +175,24 @@ class SnakemakeCall:
             InputError: If a setting is wrong.
         """
         known = self._known_flags()
+        files = [Path(path) for path in known.configfile]
         content: Block = {}
-        for path in known.configfile:
-            content = merge(content, read_config_file(Path(path)))
+        for path in files:
+            content = merge(content, read_config_file(path))
+        command_line: Block = {}
         for assignment in known.config:
             key, _, value = assignment.partition("=")
             with reading(
                 f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError
             ):
-                content = merge(content, {key: parse_yaml(value)})
-        if not known.configfile:
+                setting = {key: parse_yaml(value)}
+            content = merge(content, setting)
+            command_line = merge(command_line, setting)
+        if not files:
             content = with_default_study(content)
+        content = without_foreign_results(content, files, command_line)
         with contextlib.chdir(self.folder):
-            return Study.from_config(content)
+            return Study.from_config(content, name=study_name(files))
 
     def cores_flags(self) -> list[str]:
         """Return a flag for all allotted cores, unless a profile or an executor limits the jobs."""

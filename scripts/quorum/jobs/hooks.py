@@ -36,7 +36,9 @@ from quorum.jobs.precedence import (
     check_named_files,
     command_line_warnings,
     default_study_warnings,
+    study_name,
     with_default_study,
+    without_foreign_results,
 )
 from quorum.jobs.profiles import Site
 from quorum.jobs.repeats import outdated_shard_warnings
@@ -50,6 +52,7 @@ from quorum.jobs.snakemake_internals import (
     has_own_config,
     in_module_folders,
     is_module,
+    use_folders,
 )
 from quorum.jobs.study import Study
 
@@ -69,11 +72,14 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
     with one_line_errors(), explaining_missing_packages():
         if not has_own_config(workflow):
             config.update(with_default_study(config))
-        check_named_files(command_line_files(workflow), config)
-        study = Study.from_config(config)
+        files = command_line_files(workflow)
+        check_named_files(files, config)
+        content = without_foreign_results(config, files, command_line_settings(workflow))
+        study = Study.from_config(content, name=study_name(files))
         if is_module(workflow):
             study = in_module_folders(workflow, study)
         refuse_other_results(study.config.results, study.config.source)
+    use_folders(workflow, study)
     return study
 
 

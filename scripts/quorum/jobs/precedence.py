@@ -13,6 +13,7 @@ from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, merge
 from quorum.data.samples.source import DATASETS
+from quorum.folders.names import plain_name
 from quorum.jobs.study import Study, read_config_file, start_from_setting
 
 DEFAULT_STUDY = CONFIG / "config.yaml"
@@ -41,6 +42,32 @@ def with_default_study(command_line: Block) -> Block:
     if _has_other_source(content):
         default = {key: default[key] for key in _BLOCKS_OF_ANY_SOURCE if key in default}
     return merge(default, command_line)
+
+
+def study_name(files: list[Path]) -> str:
+    """Return the name of the study in the files of `--study` and `--configfile`; "" for none."""
+    return "_".join(dict.fromkeys(plain_name(path.stem) for path in files))
+
+
+def without_foreign_results(content: Block, files: list[Path], command_line: Block) -> Block:
+    """Return a folder's settings without the results folder of another data set's study.
+
+    So `--data my_folder --study hippocampus` leaves results/studies/hippocampus alone.
+
+    Args:
+        content: The merged `files` and `command_line`.
+        files: Those of `--study` and `--configfile`.
+        command_line: The values of `--config`.
+    """
+    if not files or _source_kind(content) != "folder":
+        return content
+    pathvars: Block = {}
+    for layer in [*map(read_config_file, files), command_line]:
+        if not isinstance(layer.get("pathvars", {}), dict):
+            return content  # The validation says what is wrong.
+        if _source_kind(layer) in (None, "folder"):
+            pathvars |= layer.get("pathvars", {})
+    return content | {"pathvars": pathvars}
 
 
 def check_named_files(files: list[Path], content: Block) -> None:
@@ -98,10 +125,15 @@ def _names_other_data(content: Block) -> bool:
 
 
 def _has_other_source(content: Block) -> bool:
+    kind = _source_kind(content)
+    return kind is not None and not DATASETS.get(kind).is_lidc_nodules
+
+
+def _source_kind(content: Block) -> str | None:
     match content:
         case {"source": {"kind": str(kind)}}:
-            return not DATASETS.get(kind).is_lidc_nodules
-    return False
+            return kind
+    return None
 
 
 def _conflicts(study: Study, name: str, command_line: Block) -> Iterator[tuple[str, str]]:

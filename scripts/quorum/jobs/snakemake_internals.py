@@ -104,15 +104,20 @@ def in_module_folders(workflow: Any, study: "Study") -> "Study":
     those of checkpoints. So the prefix moves into the folders, and Snakemake adds none itself.
     """
     from snakemake.path_modifier import PathModifier
-    from snakemake.pathvars import Pathvars
 
     folders = study.config.pathvars
     workflow.register_pathvars(**folders.to_dict())
     folders = folders.replace(**{name: workflow.pathvars.apply(f"<{name}>") for name, _ in folders})
     study = study.with_folders(folders, workflow.modifier.path_modifier.replace_prefix)
     workflow.modifier.path_modifier = PathModifier(None, None, workflow)
-    workflow.pathvars.update(Pathvars.from_module(study.config.pathvars.to_dict()))
     return study
+
+
+def use_folders(workflow: Any, study: "Study") -> None:
+    """Give the rules a study's folders. The directive `pathvars` would yield to a config file's."""
+    from snakemake.pathvars import Pathvars
+
+    workflow.pathvars.update(Pathvars.from_module(study.config.pathvars.to_dict()))
 
 
 def has_locks(folder: Path) -> bool:

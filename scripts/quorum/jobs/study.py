@@ -14,6 +14,7 @@ from quorum.config.training import MIN_FOLDS_WITH_VALIDATION
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.paths import CONFIG, PROJECT, find_own_files
 from quorum.core.yaml_files import Block, load_yaml, merge
+from quorum.data.datasets.folder import FolderSource
 from quorum.data.download.catalog import ManualCollection, catalog_entry
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.jobs.earlier_study import EarlierStudy
@@ -67,13 +68,14 @@ class Study:
     _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def from_config(cls, content: Block, depth: int = 0) -> "Study":
+    def from_config(cls, content: Block, depth: int = 0, *, name: str = "") -> "Study":
         """Validate Snakemake's `config`, with all its experiments and the study that it needs.
 
         Args:
             content: The merged configuration files and `--config` values. They win over the
                 defaults of the data set, and of a study to start from.
             depth: The length of the chain of studies that need this one, to detect a cycle.
+            name: See `study_name`. It is appended to a folder's default results folder.
 
         Raises:
             InputError: If a setting is wrong, or settings contradict each other.
@@ -84,6 +86,8 @@ class Study:
         if source.root or source.series_rule == "find_images":
             source.require_root()
         defaults = source.study_defaults()
+        if name and isinstance(source, FolderSource):
+            defaults["pathvars"]["results"] += f"_{name}"
         earlier = None
         if path := start_from_setting(content, "study"):
             earlier = EarlierStudy.read(path, start_from_setting(content, "weights"))
