@@ -545,6 +545,11 @@ def test_models_with_another_order_of_channels_are_not_applied_together():
         Predictor(ensemble("T1", "T2"), ensemble("T2", "T1"), ())
 
 
+def test_an_array_whose_channels_may_be_first_or_last_is_refused():
+    with pytest.raises(InputError, match="first or its last axis"):
+        from_array(np.zeros((16, 20, 16)), None, num_channels=16)
+
+
 def test_an_array_with_one_channel_last_is_a_2d_image():
     in_memory = from_array(HU[0, :, :, None], None, num_channels=1)
     assert in_memory.axes.is_2d

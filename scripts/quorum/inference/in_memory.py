@@ -99,7 +99,7 @@ def from_array(
         num_channels: How many the model takes.
 
     Raises:
-        InputError: If its shape fits neither the spacing nor the channels.
+        InputError: If its shape fits neither the spacing nor the channels, or fits in two ways.
     """
     steps_mm = (1.0, 1.0, 1.0)
     if spacing_mm is not None:
@@ -118,6 +118,13 @@ def from_array(
 
     if array.ndim == num_axes:
         array = array[None]
+    elif array.shape[0] == array.shape[-1] == num_channels > 1:
+        raise InputError(
+            f"the array has the shape {array.shape}, so its first or its last axis may hold the "
+            f"model's {num_channels} channels",
+            "only one such axis",
+            "pass a path, or a SimpleITK or nibabel image",
+        )
     elif array.shape[0] != num_channels or array.shape[-1] == num_channels:
         array = np.moveaxis(array, -1, 0)
     is_2d = num_axes == 2

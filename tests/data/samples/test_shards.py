@@ -18,7 +18,7 @@ from shard_factory import CubeSpec, cube_fields, make_cube, make_shard
 from quorum.chest.rating_scales import RATINGS
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
-from quorum.data.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
+from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, box_field
 from quorum.data.samples.sample import MAX_READERS, Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import SampleSet, open_shards
@@ -32,7 +32,7 @@ SPACING_MM = (3, 0.5, 0.5)
 EXTRA_FIELDS = (
     SampleField("class", TEXT, meaning="what it shows"),
     SampleField("age", unit="years"),
-    SampleField("boxes", shape=BOXES, unit="voxel"),
+    box_field("boxes"),
     SampleField("depth", "float32", GRID, "m"),
 )
 
@@ -222,12 +222,22 @@ def uneven(tmp_path_factory):
     flat = bright_sample("flat", (1, 60, 100))
     folder = tmp_path_factory.mktemp("uneven")
     shards = {folder / "a.h5": [large, small], folder / "b.h5": [flat]}
-    fields = [SampleField("places", shape=BOXES, unit="voxel")]
+    fields = [box_field("places")]
     for path, samples in shards.items():
         with ShardWriter(path, spacing_mm=(1, 1, 1), fields=fields) as writer:
             for sample in samples:
                 writer.add(sample)
     return [large, small, flat], list(shards)
+
+
+@pytest.mark.parametrize("shape", [(None, 6), (6,), SMALL])
+def test_a_column_is_stored_as_it_is_though_it_has_the_shape_of_boxes_or_arrays(tmp_path, shape):
+    values = np.random.default_rng(0).random([length or 2 for length in shape])
+    flipped = Geometry.regular((4, 4, 4), (1, 1, 1), direction=np.diag([-1.0, -1.0, 1.0]))
+    sample = Sample("a", "a", np.ones((1, 4, 4, 4)), geometry=flipped, labels={"values": values})
+    with cube_writer(tmp_path / "a.h5", fields=[SampleField("values", shape=shape)]) as writer:
+        writer.add(sample)
+    assert np.array_equal(open_shards(tmp_path / "a.h5").columns["values"], [values])
 
 
 def test_plain_h5py_reads_samples_of_any_size(uneven):

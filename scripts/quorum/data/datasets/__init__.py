@@ -7,7 +7,7 @@ its methods.
 This file has what the data sets for detecting nodules in whole scans share.
 """
 
-from quorum.data.samples.fields import BOXES, SampleField
+from quorum.data.samples.fields import SampleField, box_field
 
 MIN_READERS = 3
 """As in LUNA16, a nodule that fewer readers marked is neither a target nor a false positive."""
@@ -19,7 +19,7 @@ MARGIN_VOX = 3
 TISSUE_HU = 40.0
 
 DETECTION_FIELDS = (
-    SampleField("nodules", "float64", BOXES, "voxel", "boxes around the nodules"),
+    box_field("nodules", "boxes around the nodules"),
     SampleField("marked_by", "float64", (None,), "", "readers who marked each nodule; nan: pasted"),
     SampleField(
         "texture", "float64", (None,), "", "each nodule's, 1: ground glass, 3: part-solid, 5: solid"

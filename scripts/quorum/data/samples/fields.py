@@ -7,8 +7,6 @@ from quorum.data.samples.sample import MAX_READERS
 
 GRID = "z y x"
 """The shape of an array with one value per voxel."""
-BOXES = (None, 6)
-"""The shape of any number of boxes: z0 y0 x0 z1 y1 x1, half-open, in voxels."""
 BY_READER = (MAX_READERS,)
 """The shape of one number per reader."""
 TEXT = "text"
@@ -23,9 +21,10 @@ class SampleField(NamedTuple):
         dtype: NumPy's name of its type, or `TEXT`; None for the type of the first sample's value.
         shape: For an array on the sample's grid, the names of its axes, ending in `GRID`.
             Otherwise the shape of one sample's value, such as () for a number or text. A first
-            length of None differs between samples, as in `BOXES`.
+            length of None differs between samples.
         unit: Its unit, if it has one.
         meaning: What it is, for people who open the shard.
+        is_boxes: Whether it is a `box_field`.
     """
 
     name: str
@@ -33,6 +32,7 @@ class SampleField(NamedTuple):
     shape: str | tuple[int | None, ...] = ()
     unit: str = ""
     meaning: str = ""
+    is_boxes: bool = False
 
     @property
     def is_array(self) -> bool:
@@ -86,6 +86,14 @@ CUBE_FIELDS = (
     SampleField("images_uid", TEXT, (), "", "SeriesInstanceUID of the images"),
 )
 """The fields of every cube around a nodule, as `quorum.data.samples.cubes` makes it."""
+
+
+def box_field(name: str, meaning: str = "") -> SampleField:
+    """Return a field of any number of boxes: z0 y0 x0 z1 y1 x1, half-open, in voxels.
+
+    They follow the image when it is reoriented, resampled or padded.
+    """
+    return SampleField(name, "float64", (None, 6), "voxel", meaning, is_boxes=True)
 
 
 def structure_fields(num_structures: int) -> tuple[SampleField, ...]:

@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 
 from quorum.core.arrays import Array, BoolArray, FloatArray
-from quorum.data.samples.fields import BOXES, SampleField
+from quorum.data.samples.fields import SampleField, box_field
 from quorum.data.samples.sample import Sample
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
@@ -15,9 +15,7 @@ from quorum.images.orientation import Orientation
 from quorum.images.resampling import resample_all
 from quorum.images.sample_grid import coverage_to_grid, image_to_grid, keeps_voxels, sample_grid
 
-FOREGROUND_LOCATIONS = SampleField(
-    "places", "float64", BOXES, "voxel", "some segmented voxels, equally many per structure"
-)
+FOREGROUND_LOCATIONS = box_field("places", "some segmented voxels, equally many per structure")
 """The field of whole images around which training crops are centred."""
 
 # ASSUME: this many segmented voxels per structure are enough to centre crops on (choice).
@@ -36,7 +34,7 @@ def reorient(
     for field in fields:
         if field.name in labels and field.is_array:
             labels[field.name] = orientation.apply(np.asarray(labels[field.name]))
-        elif field.name in labels and field.shape == BOXES:
+        elif field.name in labels and field.is_boxes:
             labels[field.name] = orientation.apply_to_boxes(labels[field.name], sample.shape_vox)
     masks = sample.masks
     return replace(
@@ -78,7 +76,7 @@ def to_grid(
     # A box is two corners (z, y, x), so the three factors are needed twice.
     box_scale = np.tile(np.divide(grid.shape, sample.shape_vox), 2)
     for field in fields:
-        if field.shape == BOXES and field.name in labels:
+        if field.is_boxes and field.name in labels:
             labels[field.name] = np.asarray(labels[field.name]) * box_scale
 
     return replace(

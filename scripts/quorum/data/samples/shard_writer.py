@@ -16,18 +16,18 @@ from quorum.core.arrays import Array, reader_dtype
 from quorum.core.data_kinds import DATA_KINDS
 from quorum.core.errors import InputError
 from quorum.core.provenance import current_provenance
-from quorum.data.samples.fields import (
-    BOXES,
-    COMMON_FIELDS,
-    GRID,
-    TEXT,
-    SampleField,
-    structure_fields,
-)
+from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, structure_fields
 from quorum.data.samples.grid import reorient
 from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
-from quorum.data.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit, padding_value
+from quorum.data.samples.shards import (
+    IS_COLUMN,
+    MIN_ARRAY_AXES,
+    SCHEMA,
+    SCHEMA_VERSION,
+    LengthUnit,
+    padding_value,
+)
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
@@ -242,7 +242,7 @@ class ShardWriter:
 
         labels = dict(sample.labels)
         for name, field in self.fields.items():
-            if field.shape == BOXES:
+            if field.is_boxes:
                 labels[name] = np.reshape(labels[name], (-1, 6)) + np.tile(offset_vox, 2)
 
         return {
@@ -328,6 +328,8 @@ class ShardWriter:
                 column = _stack_column(self._columns[field.name], field.dtype, field.shape)
                 dataset = self._file.create_dataset(field.name, data=column)
                 dataset.attrs.update(unit=field.unit, meaning=field.meaning)
+                if column.ndim >= MIN_ARRAY_AXES:
+                    dataset.attrs[IS_COLUMN] = True
             elif field.name not in self._datasets:
                 # No sample gave a length to the axes before z, y, x, so each gets 1.
                 leading_axes = [1 for _ in field.shape.removesuffix(GRID).split()]

@@ -59,8 +59,11 @@ PIXEL: LengthUnit = "pixel"
 WHOLE_BOX = (slice(None),) * 3
 """All voxels along z, y and x."""
 
-# A dataset with one array per sample has at least the axes (sample, z, y, x).
-_MIN_ARRAY_AXES = 4
+MIN_ARRAY_AXES = 4
+"""A dataset with one array per sample has at least the axes (sample, z, y, x)."""
+IS_COLUMN = "is_column"
+"""The attribute of a dataset that has as many axes, but isn't on the samples' grid."""
+
 # Exports name their files after these columns.
 _ID_COLUMNS = ("sample_id", "patient_id")
 # Shards are untrusted. This limits one sample's array, and a whole column.
@@ -538,7 +541,7 @@ def _read_header(path: str) -> _ShardHeader:
         names += [field.name for field in COMMON_FIELDS]
         datasets = _checked_datasets(file, path, names)
         for name, dataset in datasets.items():
-            if dataset.ndim >= _MIN_ARRAY_AXES:
+            if _is_array(dataset):
                 # The axes between the sample and z, y, x, such as channels or structures.
                 leading_axes[name] = dataset.shape[1:-3]
             elif h5py.check_string_dtype(dataset.dtype):
@@ -552,6 +555,10 @@ def _read_header(path: str) -> _ShardHeader:
         if faults := _content_faults(header):
             raise _invalid_shard(path, faults)
     return header
+
+
+def _is_array(dataset: h5py.Dataset) -> bool:
+    return dataset.ndim >= MIN_ARRAY_AXES and IS_COLUMN not in dataset.attrs
 
 
 def _join_column(parts: list[Array]) -> Array:
@@ -613,7 +620,7 @@ def _dataset_fault(
         return "lies outside the file"
     if not dataset.shape or dataset.shape[:1] != ids_shape:
         return "has another length"
-    is_array = dataset.ndim >= _MIN_ARRAY_AXES
+    is_array = _is_array(dataset)
     if is_array and dataset.shape[-3:] != shape_vox:
         return "has another size"
     shape_read_at_once = dataset.shape[1:] if is_array else dataset.shape
