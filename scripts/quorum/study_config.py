@@ -132,15 +132,6 @@ class StudyConfig(Settings):
 
     Source: nnU-Net's fold `all` (Isensee 2021, doi 10.1038/s41592-020-01008-z).
     """
-    needs: dict[str, str] = Field(default_factory=dict)
-    """The configuration file of a study whose models this one needs, by this one's `source.kind`.
-
-    Its results can be inputs here. `quorum train` runs that study first, as far as this one needs
-    it. If both studies have final models, these are collected for reading new scans.
-
-    It downloads from this one's `source.endpoint`, by this one's `source.index`. If both are on
-    LIDC-IDRI's nodules, it also reads the copy in this one's `source.root`.
-    """
     external_models: dict[Annotated[str, Field(pattern=r"^\w+$")], str] = Field(
         default_factory=dict
     )

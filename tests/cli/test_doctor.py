@@ -122,9 +122,9 @@ def test_a_data_set_of_one_file_is_checked_at_its_own_server(tmp_path):
         assert [check.level for check in check_servers("medmnist_skin", endpoint)] == [Level.OK]
 
 
-def test_the_bucket_of_a_needed_study_is_needed_too(tmp_path, monkeypatch):
+def test_the_bucket_of_a_papers_study_is_needed_too(tmp_path, monkeypatch):
     monkeypatch.setattr(readiness, "_find_server_problem", lambda url, is_listing: "no network")
-    flags = ["--config", "needs={phantom: config/studies/lidc.yaml}"]
+    flags = ["--config", "papers=[recipe2021]"]
     (check,) = readiness.check_servers(SnakemakeCall.build(flags).load_study())
     assert check.level == Level.ERROR
 

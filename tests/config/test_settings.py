@@ -85,7 +85,10 @@ def test_each_bundled_experiment_is_valid():
         ({"select_nodules": {"seed": "null"}}, ["'null' at select_nodules.seed"]),
         ({"source": {"kind": "local"}}, ["source.root is empty"]),
         ({"source": {"kind": "local", "root": "/nowhere/at/all"}}, ["which doesn't exist"]),
-        ({"needs": {"phantom": "config/config.yaml"}}, ["both write to results"]),
+        (
+            {"papers": ["recipe2021"], "pathvars": {"results": "results/studies/recipe2021"}},
+            ["both write to results"],
+        ),
     ],
 )
 def test_a_wrong_value_is_named_with_what_was_expected(content, phrases):

@@ -42,16 +42,13 @@ def printed_lines(capsys) -> list[str]:
 
 
 @pytest.mark.slow
-def test_a_real_plan_counts_a_needed_study_too(capsys, monkeypatch):
+def test_a_real_plan_counts_the_downloads(capsys, monkeypatch):
     monkeypatch.setattr(timing, "time_experiment", lambda experiment, device, threads: 1.0)
-    plan(study="pretrained_lungs", snakemake_flags=["--quiet"])
+    plan(study="pretrained_detector", snakemake_flags=["--quiet"])
     lines = printed_lines(capsys)
-    assert [line for line in lines if line.startswith("study ")] == [
-        "study results/studies/pretrained_detector",
-        "study results/studies/pretrained_lungs",
-    ]
-    assert lines.count("download_images 2 jobs 1.0 GB of memory each, time limit 4 h") == 2
-    assert "download 1.8 GB" in lines
+    assert "study results/studies/pretrained_detector" in lines
+    assert "download_images 2 jobs 1.0 GB of memory each, time limit 4 h" in lines
+    assert any(line.startswith("download 1.8 GB") for line in lines)
 
 
 @pytest.mark.integration

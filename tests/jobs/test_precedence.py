@@ -16,7 +16,7 @@ from quorum.jobs.study import Study
 
 RESOLVED = load_yaml(Path(__file__).with_name("resolved_studies.yaml"))
 # Paths that have moved, long lists of coordinates, and the list of the planner's keys.
-NOT_RECORDED = {"needs": True, "source": {"known", "ignore_regions"}, "train_model": {"auto"}}
+NOT_RECORDED = {"extensions": True, "source": {"known", "ignore_regions"}, "train_model": {"auto"}}
 EDITS = {
     "pathvars": {"results": "edited"},
     "source": {"kind": "idc"},
@@ -70,7 +70,8 @@ def test_a_bundled_study_resolves_as_in_1_2_whatever_the_file_says(study, edited
     loaded = load(*flags, study=study)
     resolved = loaded.config.model_dump(mode="json", exclude_defaults=True, exclude=NOT_RECORDED)
     assert resolved == RESOLVED[study]
-    assert all(other.config.train_model.max_steps != 77 for other in loaded.other_studies())
+    papers = loaded.paper_studies.ready.values()
+    assert all(paper.config.train_model.max_steps != 77 for paper in papers)
 
 
 def test_a_folder_and_a_cohort_get_none_of_the_edits(edited, folder):

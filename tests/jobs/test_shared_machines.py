@@ -110,14 +110,14 @@ def test_a_user_without_a_name_gets_one(monkeypatch):
     for variable in ("LOGNAME", "USER", "LNAME", "USERNAME"):
         monkeypatch.delenv(variable, raising=False)
     monkeypatch.setattr(pwd, "getpwuid", {}.__getitem__)
-    assert snakemake_environment(is_dry_run=False)["USER"] == str(os.getuid())
+    assert snakemake_environment()["USER"] == str(os.getuid())
 
 
 def test_a_user_without_a_home_is_told_what_to_set(monkeypatch):
     monkeypatch.delenv("XDG_CACHE_HOME", raising=False)
     monkeypatch.setenv("HOME", os.devnull)
     with pytest.raises(InputError, match="export HOME="):
-        snakemake_environment(is_dry_run=False)
+        snakemake_environment()
 
 
 @needs_root

@@ -112,7 +112,6 @@ def test_pretrained_lungs_downloads_only_its_listed_series(project, tmp_path):
     list_series(project / "config/pretrained_series.csv", listed)
     config = study_file(project, "pretrained_lungs")
     settings = load_yaml(config)
-    del settings["needs"]
     settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}
     settings["source"]["ignore_regions"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
     config.write_text(yaml.safe_dump(settings))

@@ -80,15 +80,13 @@ def commands(tmp_path_factory) -> list[Command]:
     (folder / "annotations.xml").touch()
     images = folder / "my {x} & images"  # a name that commands must quote
     images.mkdir()
-    (folder / "needed.yaml").write_text("pathvars: {results: other}\nfinal_models: [unet]\n")
-    for needed_file in ("write_report", "train_model/unet/fold5_seed0/model.pt"):
+    for needed_file in ("write_report", "train_model/unet/run/model.pt"):
         (folder / "other" / needed_file).mkdir(parents=True)
     settings = [
         "plan_shards={num_shards: 1}",
-        "experiments=[unet, suspicion]",
         "train_nnunet={schedules: [small]}",
         "judge_fifth_reader={opens_test_set: true, without_verdict: true}",
-        "needs={phantom: needed.yaml}",
+        "extensions={export_pretrained: {earlier_models: [other/train_model/unet/run/model.pt]}}",
         "final_models=[unet]",
         "papers=all",
     ]
@@ -101,7 +99,11 @@ def commands(tmp_path_factory) -> list[Command]:
     }
     jobs = planned_commands(dry_run_of_a_cohort(folder))
     for source, targets in targets_by_source.items():
-        config = ["--config", *settings, f"source={{kind: {source}}}"]
+        # Fundus photographs have no ratings.
+        experiments = (
+            "experiments=[unet]" if "fundus" in source else "experiments=[unet, suspicion]"
+        )
+        config = ["--config", *settings, experiments, f"source={{kind: {source}}}"]
         result = snakemake(folder, "-n", "-p", *config, "--", "all", *targets)
         jobs += planned_commands(result)
         uses_own_images = "root" in source

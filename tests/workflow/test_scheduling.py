@@ -1,9 +1,7 @@
 """Which jobs Snakemake starts, and in what order: the real rules, with substitutes for steps."""
 
-import shlex
-
 import pytest
-import yaml
+from own_folders import folder_per_class
 from substitute_steps import read_events, rules_run, substitute_steps
 from workflow_copy import failed_logs, quorum, snakemake
 
@@ -95,24 +93,15 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
     assert rules_run(project) == ["split_patients"]
 
 
-def test_a_needed_study_runs_first_or_is_named(project):
-    model = "results/first/train_model/unet/fold0_seed0/model.pt"
-    small = {"plan_shards": {"num_shards": 1}}
-    first = {"pathvars": {"results": "results/first"}, "experiments": ["unet"]}
-    second = {"needs": {"phantom": "first.yaml"}, "experiments": ["tuned"]}
-    (project / "first.yaml").write_text(yaml.safe_dump(first | small))
-    (project / "second.yaml").write_text(yaml.safe_dump(second | small))
-    (project / "config/experiments/tuned.yaml").write_text(f"start_from: {{weights: {model}}}")
-    tuned = "results/train_model/tuned/fold0_seed0/model.pt"
-    flags = [tuned, "--cores", "2", "--configfile", "second.yaml"]
+def test_until_makes_a_folders_model_and_keeps_it_while_the_samples_stay(project):
+    folder_per_class(project / "mine")
+    flags = ["train", "--data", "mine", "--until", "train_model", "--config", "run_folds=[0]"]
+    succeed(quorum(project, *flags), project)
+    results = project / "results/studies/mine"
+    assert (results / "train_model/classes/fold0_seed0/model.pt").is_file()
+    assert "predict_samples" not in rules_run(project)
 
-    refused = snakemake(project, *flags)
-    assert refused.returncode != 0
-    command = refused.stdout.rpartition("first run `")[2].partition("`")[0]
-    assert shlex.split(command) == f"snakemake --cores all {model} --configfile first.yaml".split()
-    assert not read_events(project)
-
-    succeed(quorum(project, "train", *flags), project)
-    trained = [output for rule, output, _ in read_events(project) if rule == "train_model"]
-    assert trained == [model, tuned]
-    assert "Nothing to be done" in succeed(snakemake(project, *flags), project)
+    (results / "accept_samples/accepted.csv").unlink()
+    (results / "digest_samples/samples.sha256").unlink()
+    succeed(quorum(project, *flags), project)
+    assert rules_run(project) == ["accept_samples", "digest_samples"]

@@ -29,7 +29,6 @@ from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.data.samples.shards import open_shards
 from quorum.jobs.call import study_paths
-from quorum.jobs.needs import ASSUME_NEEDED_FILES
 from quorum.learning.training.experiments import complete_experiment
 from quorum.study_config import StudyConfig
 
@@ -51,9 +50,17 @@ def provide_empty_data(project: Path) -> None:
 
 
 STUDIES_WITH_FILES = [name for name in study_paths() if paths_to_provide(name)]
-STUDIES_WITH_NEEDS = [name for name, path in study_paths().items() if "needs" in load_yaml(path)]
+# By study, the one to run first.
+EARLIER_STUDIES = {
+    "few_nodules": "synthetic_nodules",
+    "from_pretrained": "pretrained",
+    "pretrained": "pretrained_detector",
+    "pretrained_lungs": "pretrained_detector",
+}
 # `full` has no data of its own.
-SELF_CONTAINED = [name for name in study_paths() if name not in (*STUDIES_WITH_FILES, "full")]
+SELF_CONTAINED = [
+    name for name in study_paths() if name not in (*STUDIES_WITH_FILES, *EARLIER_STUDIES, "full")
+]
 
 
 @pytest.mark.parametrize("name", quick_only(SELF_CONTAINED, "nlst501"))
@@ -65,14 +72,13 @@ def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, na
         '{"kind": "phantom", "root": null, "volumes": null}'
     )
     last_rule = "write_comparison" if name == "interobserver" else "write_report"
-    variables = {"QUORUM_REAL_DATA": "", ASSUME_NEEDED_FILES: "1"}
-    dry_run = snakemake(project, *flags, **variables)
+    dry_run = snakemake(project, *flags, QUORUM_REAL_DATA="")
     assert last_rule in planned_jobs(dry_run)
     assert_steps_accept_their_flags(planned_commands(dry_run))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted({*STUDIES_WITH_FILES} - {*STUDIES_WITH_NEEDS}))
+@pytest.mark.parametrize("name", STUDIES_WITH_FILES)
 def test_a_study_of_provided_files_plans_its_report(project, name):
     provide_empty_data(project)
     dry_run = snakemake(project, "-n", "-p", "--configfile", study_file(project, name))
@@ -86,14 +92,19 @@ def test_a_study_without_its_files_says_where_to_get_them(project, name):
     assert re.search("^error: .*data/.* at https://", result.stdout, re.M), result.stdout
 
 
-@pytest.mark.parametrize("name", quick_only(STUDIES_WITH_NEEDS, "few_nodules"))
-def test_a_study_plans_the_training_of_the_study_that_it_needs(project, name):
-    provide_empty_data(project)
-    result = quorum(project, "train", "-n", "--configfile", study_file(project, name))
-    assert result.returncode == 0, result.stdout
-    needed, _, study_plan = result.stdout.partition("this study: ")
-    assert "rule train_model:" in needed
-    assert "rule train_model:" in study_plan
+@pytest.mark.parametrize("name", quick_only(list(EARLIER_STUDIES), "few_nodules"))
+def test_a_study_names_the_one_to_run_first_and_plans_once_that_has_run(project, name):
+    refused = quorum(project, "train", "--study", name)
+    assert refused.returncode != 0
+    assert f"first run `quorum train --study {EARLIER_STUDIES[name]}" in refused.stdout
+    assert not (project / "results/studies" / name).exists()
+
+    for path in re.findall(r"results/studies/\w+/\w+/[\w/.]+", study_paths()[name].read_text()):
+        (project / path).mkdir(parents=True, exist_ok=True)
+        project.joinpath(*Path(path).parts[:3], "write_report").mkdir(exist_ok=True)
+    dry_run = snakemake(project, "-n", "-p", "--configfile", study_file(project, name))
+    assert "write_report" in planned_jobs(dry_run)
+    assert_steps_accept_their_flags(planned_commands(dry_run))
 
 
 @pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", "full"}))

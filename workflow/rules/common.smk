@@ -15,7 +15,6 @@ from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.resources import JobResources
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.inputs.scans import ScanInputs
-from quorum.jobs.needs import needed_input
 from quorum.jobs.params import (
     as_flags,
     files_digest,
@@ -70,9 +69,6 @@ XML_FILES = optional_path(CONFIG.read_annotations.xml, "read_annotations.xml", L
 DIAGNOSES = optional_path(
     CONFIG.label_malignancy.diagnosis, "label_malignancy.diagnosis", LIDC_PAGE
 )
-
-# The data set's folders that a needed study makes.
-NEEDED_FOLDERS = list(filter(STUDY.is_from_needed_study, SOURCE.watched_folders()))
 
 SHARDS = DATA.shards
 SHARD_FILES = expand("<results>/make_samples/{shard}.h5", shard=SHARDS)

@@ -136,7 +136,7 @@ rule select_nodules:
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
         files=branch(IS_LOCAL, "<results>/find_images/files.csv"),
-        splits=needed_input(STUDY, [CONFIG.select_nodules.held_out_in]),
+        splits=DATA.held_out_splits,
     output:
         nodules="<results>/select_nodules/nodules.csv",
         attrition=report(
@@ -272,7 +272,7 @@ rule label_malignancy:
 rule list_samples:
     """List the samples of the data set, with all that is needed to make them."""
     input:
-        needed_input(STUDY, NEEDED_FOLDERS),
+        DATA.folders_of_other_studies,
         tables=[*LISTING_TABLES, *branch(COLLECTION, [SERIES_INDEX])],
     output:
         samples="<results>/list_samples/samples.parquet",

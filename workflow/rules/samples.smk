@@ -5,7 +5,7 @@
 rule make_samples:
     """Resample one shard's images and readers' masks, add their STAPLE, and write them as HDF5."""
     input:
-        needed_input(STUDY, NEEDED_FOLDERS),
+        DATA.folders_of_other_studies,
         folder=IMAGE_FOLDER,
         published_files=branch(SOURCE.downloaded_files, f"<results>/{SOURCE.downloaded_files}"),
         assignment=DATA.shard_assignment,

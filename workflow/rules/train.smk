@@ -132,7 +132,6 @@ rule train_model:
     input:
         DATA.samples_digest,
         DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
-        RUNS.weights_of_needed_study,
         experiment=rules.plan_experiment.output.experiment,
         splits=DATA.ancient_if_digested("<results>/split_patients/splits.csv"),
         slices=RUNS.position_slices,

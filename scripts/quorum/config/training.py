@@ -140,6 +140,12 @@ class PretrainedConfig(Settings):
         """Whether the rule download_weights gets the weights, from the hub or from a URL."""
         return self.is_hub_name or (self.weights or "").startswith(("http://", "https://"))
 
+    @property
+    def local_file(self) -> str | None:
+        """The path of the weights, if they are a file of the user's."""
+        is_file = not (self.is_published or self.experiment or self.weights == "pretrained")
+        return self.weights if is_file else None
+
 
 class OptimizerConfig(Settings):
     """The optimizer."""

@@ -2,6 +2,7 @@
 
 import os
 import re
+from pathlib import Path
 
 STARTED_BY = "QUORUM_STARTED_BY"
 """The environment variable that holds `make`, `snakemake` or `quorum`. Jobs inherit it."""
@@ -33,6 +34,12 @@ def command(name: str, arguments: str = "") -> str:
         return f"{program} --cores all {flags(arguments)}".strip()
     program = ".venv/bin/quorum" if _uses_make() else "quorum"
     return f"{program} {name} {arguments}".strip()
+
+
+def study_command(file: str) -> str:
+    """Return how to run the bundled study with this configuration file, even an extension's."""
+    flag = f"--configfile {file}" if _uses_snakemake() else f"--study {Path(file).stem}"
+    return command("train", flag)
 
 
 def flags(text: str) -> str:

@@ -21,7 +21,6 @@ from quorum.core.paths import CONFIG, PACKAGE, PROJECT, portable_path
 from quorum.core.yaml_files import Block, merge, parse_yaml
 from quorum.jobs.gpus import GPU_SHARE
 from quorum.jobs.machine import machine_mb
-from quorum.jobs.needs import ASSUME_NEEDED_FILES, find_prerequisites
 from quorum.jobs.precedence import (
     DEFAULT_STUDY,
     study_name,
@@ -49,14 +48,6 @@ _FLAGS_THAT_LIMIT_JOBS = ("--workflow-profile", "--profile", "--executor", "-e")
 _DEPLOYMENT_KEYS = ("sdm", "software-deployment-method", "use-conda", "use-apptainer")
 # Snakemake drops a profile's whole block if the command line has the same flag.
 _MERGED_PROFILE_BLOCKS = ("set-resources", "default-resources", "set-threads", "groups")
-# These select a study's settings or its jobs, so they aren't passed on to a study that it needs.
-_FLAGS_OF_ONE_STUDY = {
-    *("--config", "-C", "--configfile", "--configfiles"),
-    *("--force", "-f", "--forceall", "-F", "--forcerun", "-R"),
-    *("--until", "-U", "--omit-from", "-O", "--prioritize", "-P", "--allowed-rules", "--batch"),
-    *("--report", "--report-after-run", "--delete-all-output", "--delete-temp-output"),
-    *("--touch", "-t"),
-}
 
 
 @dataclass(frozen=True)
@@ -105,21 +96,6 @@ class SnakemakeCall:
             if settings := {key: value for key, value in block.items() if value is not None}:
                 assignments.append(f"{name}={json.dumps(settings, ensure_ascii=False)}")
         return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", *assignments)))
-
-    def needed_calls(self, study: Study) -> list[tuple[Study, "SnakemakeCall"]]:
-        """Return the studies that must run before this call's `study`, in order, with their calls.
-
-        They get the flags that say how and where jobs run, such as `--cores` and the profile.
-        """
-        if study.needed is None:
-            return []
-        shared_flags, targets = _split_flags(self.flags)
-        with contextlib.chdir(self.folder):
-            prerequisites = find_prerequisites(study, targets)
-        return [
-            (needed, SnakemakeCall((*files, *shared_flags, *needed.flags)))
-            for needed, files in prerequisites
-        ]
 
     @property
     def folder(self) -> Path:
@@ -256,7 +232,7 @@ def failure_message(exit_status: int, output: str) -> str:
     return output.rstrip()
 
 
-def snakemake_environment(*, is_dry_run: bool) -> dict[str, str]:
+def snakemake_environment() -> dict[str, str]:
     """Return the environment variables for Snakemake, with which it finds Quorum's logger.
 
     Raises:
@@ -269,8 +245,6 @@ def snakemake_environment(*, is_dry_run: bool) -> dict[str, str]:
     except (KeyError, OSError):
         # Snakemake asks for the user's name, and with `docker run --user`, there is none.
         variables["USER"] = str(os.getuid())
-    if is_dry_run:
-        variables[ASSUME_NEEDED_FILES] = "1"
     is_clone = PACKAGE.is_relative_to(PROJECT)
     if is_clone:
         folders = [str(PACKAGE.parent), variables.get("PYTHONPATH")]
@@ -323,26 +297,6 @@ def _refuse_deployed_packages(folder: Path) -> None:
             "a working directory without that folder",
             "remove it, or start the run in another folder",
         )
-
-
-def _split_flags(flags: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Return the flags that aren't in `_FLAGS_OF_ONE_STUDY`, with their values; and the targets."""
-    from snakemake.cli import get_argument_parser
-
-    parser = get_argument_parser()
-    parser.exit_on_error = False
-    shared_flags: list[str] = []
-    targets: list[str] = []
-    for words in _split_before_flags(flags):
-        # Only Snakemake knows how many of the words after a flag are its values.
-        try:
-            last_targets = parser.parse_known_args(words)[0].targets or []
-        except argparse.ArgumentError as error:
-            raise _wrong_flag_error(str(error)) from error
-        targets += last_targets
-        if words[0].partition("=")[0] not in {*_FLAGS_OF_ONE_STUDY, "--"}:
-            shared_flags += words[: len(words) - len(last_targets)]
-    return shared_flags, targets
 
 
 def _split_before_flags(words: Sequence[str]) -> list[list[str]]:

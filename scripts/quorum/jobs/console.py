@@ -19,17 +19,15 @@ _MAX_NAMED_JOBS = 5
 
 
 def other_study_lines(study: Study, folder: Path) -> list[str]:
-    """Return which papers weren't run, and the other studies' cases.
+    """Return which papers weren't run, and the cases of the other papers' studies.
 
     `folder` is the run's working directory.
     """
-    lines = []
-    for related in [study, *study.other_studies()]:
-        for name, reason in related.paper_studies.left_out.items():
-            lines.append(f"the paper {name} is skipped: {reason}")
-        if related is not study:
-            results = related.config.results
-            lines += [f"{results}: {line}" for line in _data_lines(folder / results)]
+    papers = study.paper_studies
+    lines = [f"the paper {name} is skipped: {reason}" for name, reason in papers.left_out.items()]
+    for paper_study in papers.ready.values():
+        results = paper_study.config.results
+        lines += [f"{results}: {line}" for line in _data_lines(folder / results)]
     return lines
 
 

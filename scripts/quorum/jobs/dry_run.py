@@ -53,7 +53,7 @@ def plan_run(call: SnakemakeCall, attempt: int = 1) -> Plan:
         # With a plain --quiet, of the user or of a profile, a dry run wouldn't list its jobs.
         flags = ["--dry-run", "--quiet=rules", f"--attempt={attempt}"]
         argv = call.argv(*flags, f"--logger-quorum-path={path}")
-        variables = snakemake_environment(is_dry_run=True)
+        variables = snakemake_environment()
         dry_run = subprocess.run(argv, env=variables, capture_output=True, text=True)
         output = dry_run.stdout + dry_run.stderr
         if dry_run.returncode:

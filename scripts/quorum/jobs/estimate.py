@@ -124,20 +124,19 @@ def estimate_run(call: SnakemakeCall) -> list[Estimate]:
     Raises:
         InputError: If a setting is wrong.
     """
-    main_study = call.load_study()
+    study = call.load_study()
+    try:
+        plan = plan_run(call)
+    except DryRunError as error:
+        raise SystemExit(str(error)) from error
+    jobs = [job for job in plan.jobs if job.rule not in ("all", "samples")]
     estimates = []
-    for study, study_call in [*call.needed_calls(main_study), (main_study, call)]:
-        try:
-            plan = plan_run(study_call)
-        except DryRunError as error:
-            raise SystemExit(str(error)) from error
-        jobs = [job for job in plan.jobs if job.rule not in ("all", "samples")]
-        with contextlib.chdir(call.folder):
-            for paper, paper_study in study.paper_studies.ready.items():
-                if paper_jobs := _jobs_with_prefix(jobs, f"{paper}_"):
-                    estimates.append(_estimate_study(paper_study, paper_jobs))
-                jobs = [job for job in jobs if not job.rule.startswith(f"{paper}_")]
-            estimates.append(_estimate_study(study, jobs, plan.warnings))
+    with contextlib.chdir(call.folder):
+        for paper, paper_study in study.paper_studies.ready.items():
+            if paper_jobs := _jobs_with_prefix(jobs, f"{paper}_"):
+                estimates.append(_estimate_study(paper_study, paper_jobs))
+            jobs = [job for job in jobs if not job.rule.startswith(f"{paper}_")]
+        estimates.append(_estimate_study(study, jobs, plan.warnings))
     return estimates
 
 
@@ -282,16 +281,14 @@ def _expected_samples(study: Study, collection: IdcCollection | None) -> list[Li
 def _lidc_placeholders(study: Study) -> list[ListedSample]:
     """Return about as many dummy samples as a study selects of LIDC-IDRI's nodules.
 
-    Limits on diameters and slice thickness aren't counted, so they may be fewer.
+    `held_out_in` and limits on diameters or slice thickness aren't counted, so they may be fewer.
     """
     cohort = study.config.select_nodules
     num_nodules, num_series = _LIDC_COUNTS[min(cohort.min_annotations, max(_LIDC_COUNTS))]
     share = 1.0
-    if cohort.held_out_in and study.needed:
-        share = 1 / study.needed.config.split_patients.num_folds
     if num_patients := cohort.num_patients or len(cohort.patients):
         # Nearly every patient has one series.
-        share = min(share, num_patients / num_series)
+        share = min(1.0, num_patients / num_series)
     return _placeholders(round(share * num_nodules), round(share * num_series))
 
 

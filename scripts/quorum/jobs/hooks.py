@@ -52,6 +52,7 @@ from quorum.jobs.snakemake_internals import (
     has_own_config,
     in_module_folders,
     is_module,
+    mend_partial_runs,
     use_folders,
 )
 from quorum.jobs.study import Study
@@ -92,13 +93,14 @@ def study_warnings(workflow: "WorkflowExecutorInterface", study: Study) -> list[
         warnings = command_line_warnings(study, command_line)
         if not has_own_config(workflow):
             warnings += default_study_warnings(study, command_line)
-        for related in [study, *study.other_studies()]:
+        for related in study.with_paper_studies():
             warnings += outdated_shard_warnings(related)
     return warnings
 
 
 def prepare_jobs(workflow: "WorkflowExecutorInterface") -> None:
-    """Let the jobs find Python and Quorum, with or without conda."""
+    """Let the jobs find Python and Quorum, with or without conda; and let `--until` work."""
+    mend_partial_runs(workflow)
     with one_line_errors():
         set_job_environment()
     methods = _deployment_methods(workflow)
@@ -109,7 +111,7 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface") -> None:
 
 def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     """Claim the results folders before the first job, or stop if the run wouldn't be safe."""
-    configs = [included.config for included in (study, *study.paper_studies.ready.values())]
+    configs = [included.config for included in study.with_paper_studies()]
     executor = workflow.executor_plugin.name
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
@@ -133,7 +135,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
 
 def finish_run(study: Study) -> list[str]:
     """Remove leftover images and checkpoints, and return the lines that tell the outcome."""
-    for included in [study, *study.paper_studies.ready.values()]:
+    for included in study.with_paper_studies():
         _remove_leftover_images(included)
         remove_finished_checkpoints(Path(included.config.results))
     return other_study_lines(study, Path()) + outcome_lines(study.config.results, _STARTED_S)

@@ -35,8 +35,6 @@ _EXIT_BY_SIGNAL = 128
 def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     """Run Snakemake, also after a crash, and print where the results are.
 
-    If the study needs other studies, these run first.
-
     Args:
         call: Snakemake's flags.
         wait_s: How long to wait for jobs that a killed run left behind [s].
@@ -55,20 +53,14 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     with contextlib.chdir(call.folder):
         for path in replacing_files():
             say(f"{path} replaces Quorum's experiment {path.stem}")
-    needed_calls = call.needed_calls(study)
-    for current, current_call in [*needed_calls, (study, call)]:
-        if needed_calls:
-            role = "this study" if current is study else "a study that is needed first"
-            say(f"{role}: {current.config.results}")
-        results = call.folder / current.config.results
-        if not call.is_dry_run:
-            locks.refuse_other_writer(results)
-            _recover_from_kill(current_call, wait_s)
-            _check_hardware(current_call, warnings)
-        if exit_status := _run_snakemake(current_call, results, warnings):
-            return exit_status
-
     results = call.folder / study.config.results
+    if not call.is_dry_run:
+        locks.refuse_other_writer(results)
+        _recover_from_kill(call, wait_s)
+        _check_hardware(call, warnings)
+    if exit_status := _run_snakemake(call, results, warnings):
+        return exit_status
+
     for line in other_study_lines(study, call.folder) + outcome_lines(results, started_s):
         if line not in warnings.shown:
             say(line)
@@ -86,7 +78,7 @@ def _recover_from_kill(call: SnakemakeCall, wait_s: float) -> None:
     elif has_locks(call.folder) and not locks.active_runs(call.folder):
         refuse_queued_jobs(call.folder)
         locks.forget_killed_runs(call.folder)
-        variables = snakemake_environment(is_dry_run=False)
+        variables = snakemake_environment()
         # If this fails, so does the run, which says why.
         subprocess.run(call.argv("--unlock"), env=variables, capture_output=True, check=False)
 
@@ -109,7 +101,7 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
     """Run Snakemake, showing progress and errors instead of its output; return the exit status."""
     snakemake = subprocess.Popen(
         call.argv(),
-        env=snakemake_environment(is_dry_run=call.is_dry_run),
+        env=snakemake_environment(),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         bufsize=0,

@@ -132,9 +132,9 @@ def check_disk(results: Path, budget_gb: float | None) -> Check:
 
 
 def check_servers(study: Study) -> list[Check]:
-    """Check the servers that a study and its other studies download from; if none, the bucket."""
+    """Check the servers that a study and its papers download from; if none, the bucket."""
     checks = []
-    for related in [study, *study.other_studies()]:
+    for related in study.with_paper_studies():
         source = related.config.source
         if source.download_url and not source.root:
             checks.append(_check_file(source.download_url))

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from packaging.version import Version
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, one_line_errors
 from quorum.core.paths import WORKFLOW
 
 if TYPE_CHECKING:
@@ -66,6 +66,33 @@ def keeps_finished_jobs() -> bool:
             if trial.returncode:
                 return False
         return Path(folder, "made_by").read_bytes() == b"first\n"
+
+
+def mend_partial_runs(workflow: Any) -> None:
+    """Let `--until` and `--omit-from` make what they ask for, or else fail.
+
+    Snakemake removes the jobs after the cut. When a checkpoint has it plan again, no job asks for
+    the outputs of the last ones before the cut, so it skips them and reports success. Here, the
+    whole DAG is built first, and those outputs become ordinary targets.
+    """
+    # The flags aren't known yet, and a release without this method must still run whole studies.
+    if not (workflow.is_main_process and hasattr(workflow, "_build_dag")):
+        return
+    build_dag = workflow._build_dag
+
+    def build_partial_dag() -> None:
+        dag = workflow.dag
+        cut = dag.untilrules, dag.untilfiles, dag.omitrules, dag.omitfiles
+        dag.untilrules, dag.untilfiles, dag.omitrules, dag.omitfiles = set(), set(), set(), set()
+        build_dag()
+        if not any(cut):
+            return
+        dag.untilrules, dag.untilfiles, dag.omitrules, dag.omitfiles = cut
+        with one_line_errors():
+            _cut_dag(dag, list(workflow.rules))
+        workflow.async_run(dag.postprocess_after_update())
+
+    workflow._build_dag = build_partial_dag
 
 
 def default_resources(workflow: Any) -> list[str]:
@@ -128,3 +155,57 @@ def has_locks(folder: Path) -> bool:
 def is_lock_error(output: str) -> bool:
     """Return whether Snakemake's output says that its files are locked."""
     return "Directory cannot be locked" in output
+
+
+def _cut_dag(dag: Any, rules: list[Any]) -> None:
+    """Make the last jobs before the cut the targets of a whole DAG.
+
+    Raises:
+        InputError: If the jobs aren't known yet, or a rule of `--until` has none.
+    """
+    for job in dag.checkpoint_jobs:
+        # The other checkpoints add no jobs.
+        if job.rule.name.endswith("list_scans") and dag.untilrules != {job.rule.name}:
+            raise InputError(
+                "--until and --omit-from can't select the jobs of scans that aren't listed yet",
+                "the scans' list",
+                f"first run the same command with only: --until {job.rule.name}",
+            )
+    planned = {job.rule.name for job in dag.jobs}
+    for name in sorted(dag.untilrules):
+        if planned.isdisjoint(_with_variants({name}, rules)):
+            raise InputError(
+                f"--until names the rule {name}, but this run has no job of it",
+                "a rule that the study's targets need",
+                "choose one that --dry-run lists without --until",
+            )
+    dag.untilrules = _with_variants(dag.untilrules, rules)
+    dag.omitrules = _with_variants(dag.omitrules, rules)
+
+    requested = {
+        path
+        for job in dag.jobs
+        for consumer, paths in dag.depending[job].items()
+        if dag.in_until(job) or dag.needrun(consumer)
+        for path in paths
+    }
+    dag.set_until_jobs()
+    dag.delete_omitfrom_jobs()
+    # As a target, a temporary folder of images would be downloaded again.
+    outputs = {path for job in dag.targetjobs for path in job.output if not path.is_temp}
+    dag.targetfiles |= outputs & requested
+    # Snakemake would never start a job of `--until` that waits for another one.
+    dag.untilrules, dag.untilfiles = set(), set()
+
+
+def _with_variants(names: set[str], rules: list[Any]) -> set[str]:
+    """Return the names of rules, and of those derived from them, such as `fit_baseline`."""
+    from snakemake.io import strip_wildcard_constraints
+
+    first_by_outputs: dict[tuple[str, ...], str] = {}
+    variants = set()
+    for rule in rules:
+        outputs = tuple(strip_wildcard_constraints(str(path)) for path in rule.output)
+        if outputs and first_by_outputs.setdefault(outputs, rule.name) in names:
+            variants.add(rule.name)
+    return names | variants

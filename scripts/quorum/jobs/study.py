@@ -1,7 +1,6 @@
 """A study as the workflow sees it: its settings, checked as a whole, and its experiments."""
 
 import glob
-import json
 import os
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -24,7 +23,6 @@ from quorum.study_config import PathVariables, StudyConfig
 ANALYSIS_PLAN = "config/analysis_plan.yaml"
 
 _DEFAULT_SOURCE = {"source": {"kind": "phantom"}}
-_MAX_CHAIN_OF_STUDIES = 8
 # Up to the first study's length. On a server's two cores, its 500 steps took 18 s with one thread,
 # and 33 s with two.
 _FEW_STEPS = 500
@@ -53,28 +51,23 @@ class Study:
 
     Attributes:
         config: Its settings.
-        needed: The study whose outputs it needs, if any.
         paper_studies: The studies that its `papers` name. The Snakefile includes their rules.
         earlier: The study whose models it fine-tunes, if any.
-        flags: If another study has loaded this one, the flags with which Snakemake runs it alone.
     """
 
     config: StudyConfig
-    needed: "Study | None"
     paper_studies: PaperStudies
     _content: Block = field(repr=False)
     earlier: EarlierStudy | None = None
-    flags: tuple[str, ...] = ()
     _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def from_config(cls, content: Block, depth: int = 0, *, name: str = "") -> "Study":
-        """Validate Snakemake's `config`, with all its experiments and the study that it needs.
+    def from_config(cls, content: Block, *, name: str = "") -> "Study":
+        """Validate Snakemake's `config`, with all its experiments and its papers' studies.
 
         Args:
             content: The merged configuration files and `--config` values. They win over the
                 defaults of the data set, and of a study to start from.
-            depth: The length of the chain of studies that need this one, to detect a cycle.
             name: See `study_name`. It is appended to a folder's default results folder.
 
         Raises:
@@ -97,13 +90,7 @@ class Study:
                 defaults["cross_validates_probes"] = False
             content = merge(defaults, content)
         config = StudyConfig.parse(content, origin="the configuration")
-        study = cls(
-            config,
-            _load_needed_study(config, depth),
-            _load_paper_studies(config, depth),
-            content,
-            earlier,
-        )
+        study = cls(config, _load_paper_studies(config), content, earlier)
         are_probes = [experiment.settings.is_linear_probe for experiment in study.experiments()]
         if config.cross_validates_probes and are_probes and all(are_probes):
             study = replace(study, config=config.replace(run_folds=study.all_folds))
@@ -138,19 +125,9 @@ class Study:
             return self.all_folds
         return self.config.trained_folds
 
-    def needed_studies(self) -> list["Study"]:
-        """Return the study that this one needs, the one that that one needs, and so on."""
-        return [self.needed, *self.needed.needed_studies()] if self.needed else []
-
-    def other_studies(self) -> list["Study"]:
-        """Return the needed studies, and those of the papers."""
-        return [*self.needed_studies(), *self.paper_studies.ready.values()]
-
-    def is_from_needed_study(self, path: str | Path) -> bool:
-        """Return whether a path is in the results of a study that this one needs."""
-        return any(
-            Path(path).is_relative_to(study.config.results) for study in self.needed_studies()
-        )
+    def with_paper_studies(self) -> list["Study"]:
+        """Return this study, followed by those of its papers."""
+        return [self, *self.paper_studies.ready.values()]
 
     def num_threads(self, name: str) -> int:
         """Return the number of threads for an experiment's jobs.
@@ -380,7 +357,7 @@ def _require_manual_files(source: SourceConfig) -> None:
     )
 
 
-def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
+def _load_paper_studies(config: StudyConfig) -> PaperStudies:
     """Load the studies of the papers that the setting `papers` selects.
 
     If a study's data set is missing, `papers: all` leaves that paper out; a list of names raises
@@ -395,69 +372,32 @@ def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
             continue
         copy: Block = {"root": copies[name]} if name in copies else {}
         try:
-            studies.ready[name] = _load_other_study(path, copy, config, depth)
+            studies.ready[name] = _load_paper_study(path, copy, config)
         except MissingFilesError as error:
             if config.papers != "all":
                 raise
             studies.left_out[name] = str(error)
-    for name, study in studies.ready.items():
-        if study.other_studies():
-            raise InputError(
-                f"the study of the paper {name} depends on other studies",
-                "a study that runs by itself",
-                "remove `needs` and `papers` from its file",
-            )
     return studies
 
 
-def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
-    """Load the study that `config` needs, if any. It reads LIDC-IDRI from the same local copy."""
-    path = config.needs.get(config.source.kind)
-    if path is None:
-        return None
-    ours = config.source
-    theirs = _read_other_study(path)["source"]
-    # Other data sets expect other files in their root, or other collections.
-    their_download = None if theirs.get("root") else theirs["kind"]
-    copy: Block = {}
-    if their_download == "idc" and ours.series_rule == "find_images":
-        copy = {"root": ours.root, "volumes": ours.volumes}
-    elif their_download == ours.kind == "node21":
-        copy = {"root": ours.root}
-    return _load_other_study(path, copy, config, depth)
-
-
-def _load_other_study(path: str, copy: Block, config: StudyConfig, depth: int) -> Study:
-    """Load a study whose outputs the study `config` needs, from its file.
-
-    It gets that study's mirror, and the settings of `source` in `copy`, which name a local copy.
-    `depth` counts how many studies deep the chain of needs is. A chain that is too long is taken
-    for a cycle.
-    """
-    if depth >= _MAX_CHAIN_OF_STUDIES:
+def _load_paper_study(path: str, copy: Block, config: StudyConfig) -> Study:
+    """Load a paper's study, with the mirror of the study `config` and the local `copy`, if any."""
+    content = merge(_DEFAULT_SOURCE, read_config_file(find_config_file(path)))
+    if content.get("papers"):
         raise InputError(
-            f"{path} needs itself, directly or through other studies",
-            "a study that needs no other at the end of the chain",
-            "correct the key needs",
+            f"{path}, a paper's study, has papers of its own",
+            "a study that runs by itself",
+            "remove `papers` from it",
         )
-    content = _read_other_study(path)
     mirror = _shared_mirror(config.source, DATASETS.parse(content["source"]))
-    shared = {key: value for key, value in (mirror | copy).items() if value is not None}
-    needed = Study.from_config(merge(content, {"source": shared}), depth + 1)
-    if needed.config.results == config.results:
+    study = Study.from_config(merge(content, {"source": mirror | copy}))
+    if study.config.results == config.results:
         raise InputError(
-            f"this study and {path}, which it needs, both write to {config.results}",
+            f"this study and {path}, a paper's study, both write to {config.results}",
             "one results folder per study",
             "set pathvars.results in one of them",
         )
-    flags = ["--configfile", str(find_config_file(path))]
-    if shared:
-        flags += ["--config", f"source={json.dumps(shared, ensure_ascii=False)}"]
-    return replace(needed, flags=tuple(flags))
-
-
-def _read_other_study(path: str) -> Block:
-    return merge(_DEFAULT_SOURCE, read_config_file(find_config_file(path)))
+    return study
 
 
 def _shared_mirror(ours: SourceConfig, theirs: SourceConfig) -> Block:

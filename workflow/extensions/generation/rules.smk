@@ -65,3 +65,6 @@ GENERATORS = [
     name for name in EXPERIMENTS if isinstance(RUNS.settings_of(name).task, NoduleGeneratorConfig)
 ]
 REPORT_TABLES += RUNS.all_runs("<results>/generate_nodules/{run}", GENERATORS)
+if GENERATORS:
+    # The data set pasted_nodules takes real nodules too.
+    EXTENSION_TARGETS.append(rules.cut_out_nodules.output.volumes)

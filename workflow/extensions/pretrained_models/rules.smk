@@ -1,13 +1,18 @@
-from quorum.jobs.needs import needed_final_models, needed_reports
-from quorum_pretrained_models import PRETRAINED_CARD_TEMPLATES
+from quorum.jobs.inputs.paths import existing_files
+from quorum_pretrained_models import PRETRAINED_CARD_TEMPLATES, ExportConfig
+
+with one_line_errors():
+    PRETRAINED_EXPORT = ExportConfig.parse(
+        CONFIG.extensions.get("export_pretrained", {}), origin="extensions.export_pretrained"
+    )
 
 
 rule export_pretrained:
     """Package final models as the pretrained models, with a model card."""
     input:
         "<results>/write_report",
-        needed_input(STUDY, needed_reports(STUDY)),
-        models=needed_input(STUDY, [*needed_final_models(STUDY), *FINAL_MODELS]),
+        lambda wildcards: existing_files(PRETRAINED_EXPORT.earlier_reports),
+        models=lambda wildcards: existing_files(PRETRAINED_EXPORT.earlier_models) + FINAL_MODELS,
     output:
         pretrained=directory("<results>/export_pretrained"),
     log:
@@ -29,5 +34,5 @@ rule export_pretrained:
 
 
 # A study that builds on another one packages its final models as pretrained models.
-if STUDY.needed and FINAL_MODELS:
+if PRETRAINED_EXPORT.earlier_models and FINAL_MODELS:
     EXTENSION_TARGETS.append(rules.export_pretrained.output.pretrained)

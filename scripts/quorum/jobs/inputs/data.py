@@ -1,7 +1,6 @@
 """Inputs and params of the rules that make samples."""
 
 import functools
-from itertools import filterfalse
 
 from snakemake.checkpoints import Checkpoints
 from snakemake.io import ancient, temp
@@ -12,7 +11,7 @@ from quorum.core.content_digests import content_digest
 from quorum.core.errors import one_line_errors
 from quorum.core.files import sha256_text
 from quorum.core.saved_listings import saved_for_jobs
-from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
+from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path, study_of
 from quorum.jobs.params import format_flags, step_code
 from quorum.jobs.study import Study
 from quorum.results.papers.paper import find_paper
@@ -79,6 +78,16 @@ class DataInputs:
             source.model_dump_json(exclude=_TRANSFER_SETTINGS, exclude_defaults=True)
         )
 
+    def folders_of_other_studies(self, wildcards: Wildcards) -> list[str]:
+        """Return the data set's folders, besides its root, that a bundled study makes."""
+        source = self._config.source
+        folders = [folder for folder in source.watched_folders() if study_of(folder)]
+        return existing_files(folder for folder in folders if folder != source.root_folder)
+
+    def held_out_splits(self, wildcards: Wildcards) -> list[str]:
+        """Return the split of another study that `select_nodules.held_out_in` names, if any."""
+        return existing_files([self._config.select_nodules.held_out_in])
+
     def source_files_digest(self, wildcards: Wildcards) -> str:
         """Return a digest of the contents of the data set's own folders."""
         return self._source_files_digest
@@ -107,8 +116,7 @@ class DataInputs:
 
     @functools.cached_property
     def _source_files_digest(self) -> str:
-        watched = self._config.source.watched_folders()
-        folders = list(filterfalse(self._study.is_from_needed_study, watched))
+        folders = self._config.source.watched_folders()
         return (
             saved_for_jobs(f"digest {folders}", lambda: content_digest(folders)) if folders else ""
         )

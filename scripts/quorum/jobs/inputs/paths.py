@@ -1,13 +1,17 @@
 """Paths and patterns for the inputs of rules."""
 
+import os
 import re
 from collections.abc import Iterable
+from pathlib import Path
 from typing import TypeAlias
 
 from snakemake.io import expand, local
 
 from quorum.config.types import expand_path
-from quorum.core.errors import one_line_errors
+from quorum.core import advice
+from quorum.core.errors import InputError, one_line_errors
+from quorum.jobs.call import study_paths
 from quorum.jobs.params import project_file
 from quorum.jobs.study import find_config_file
 
@@ -19,6 +23,28 @@ def optional_path(path: str | None, key: str, published_at: str | None = None) -
     """Return the expanded path of the setting `key`, or None if it is empty."""
     with one_line_errors():
         return str(expand_path(path, key, published_at)) if path else None
+
+
+def existing_files(paths: Iterable[str | Path | None]) -> list[str]:
+    """Return the paths of files that no rule of this study makes; empty ones are left out.
+
+    If some are missing, this exits, and names the commands of the bundled studies that make them.
+    """
+    files = [str(path) for path in paths if path]
+    missing = [file for file in files if not os.path.exists(file)]
+    if not missing:
+        return files
+    studies = dict.fromkeys(filter(None, map(study_of, missing)))
+    commands = " && ".join(advice.study_command(project_file(study)) for study in studies)
+    fix = f"first run `{commands}`" if commands else "correct the setting that names it"
+    with one_line_errors():
+        raise InputError(f"{missing[0]} doesn't exist", "a file that this study reads", fix)
+
+
+def study_of(path: str | Path) -> Path | None:
+    """Return the file of the bundled study in whose results a path lies, if there is one."""
+    match = re.match(r"results/studies/(\w+)/", Path(path).as_posix())
+    return study_paths().get(match[1]) if match else None
 
 
 def config_file(path: str) -> object:

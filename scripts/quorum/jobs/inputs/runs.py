@@ -11,8 +11,7 @@ from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import one_line_errors
 from quorum.core.files import sha256_file
-from quorum.jobs.inputs.paths import Paths, expand_paths, optional_path
-from quorum.jobs.needs import existing_inputs
+from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study, planned_network
 
@@ -182,6 +181,8 @@ class RunInputs:
             return ancient(f"<results>/download_weights/{wildcards.experiment}.weights")
         experiment = start_from.experiment
         if experiment is None:
+            # A user's file is no input, since `local_weights_digest` tracks its content.
+            existing_files([start_from.local_file])
             return []
         return (
             f"<results>/train_model/{experiment}/fold{wildcards.fold}_seed{wildcards.seed}/model.pt"
@@ -195,11 +196,10 @@ class RunInputs:
     def local_weights_digest(self, wildcards: Wildcards) -> str | None:
         """Return the SHA-256 of the user's file that an experiment starts from, or None.
 
-        A missing or unreadable file is reported by the script of train_model. The needed study's
-        files are inputs.
+        An unreadable file is reported by the script of train_model.
         """
-        weights = self.settings_of(wildcards.experiment).start_from.weights
-        if not weights or not os.path.isfile(weights) or self._study.is_from_needed_study(weights):
+        weights = self.settings_of(wildcards.experiment).start_from.local_file
+        if not weights or not os.path.isfile(weights):
             return None
         try:
             return self._sha256_file(weights)
@@ -244,7 +244,7 @@ class RunInputs:
     def rater_model(self, wildcards: Wildcards) -> Paths:
         """Return another study's model that rates nodules, if the task names one."""
         model = self.settings_of(wildcards.experiment).task.rater_model()
-        return existing_inputs(self._study, [model])
+        return existing_files([model])
 
     def is_native(self, wildcards: Wildcards) -> bool:
         """Return whether nnU-Net trains on the native images instead of our cubes."""
@@ -301,12 +301,6 @@ class RunInputs:
         if planned not in self.segmentations or planned == wildcards.experiment:
             return []
         return f"<results>/score_segmentations/{planned}/ensemble.csv"
-
-    def weights_of_needed_study(self, wildcards: Wildcards) -> list[str]:
-        """Return an experiment's starting weights if the needed study makes them."""
-        weights = self.settings_of(wildcards.experiment).start_from.weights
-        is_needed = weights and self._study.is_from_needed_study(weights)
-        return existing_inputs(self._study, [weights]) if is_needed else []
 
     def _segmenters(self) -> list[str]:
         """Return the experiments whose networks predict masks, whether they are scored or not."""

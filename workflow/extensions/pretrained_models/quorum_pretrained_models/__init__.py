@@ -2,4 +2,18 @@
 
 from pathlib import Path
 
+from quorum.core.settings import Settings
+
 PRETRAINED_CARD_TEMPLATES = Path(__file__).with_name("cards")
+
+
+class ExportConfig(Settings):
+    """The block `extensions.export_pretrained`."""
+
+    earlier_models: tuple[Path, ...] = ()
+    """The final `model.pt` of earlier studies, to be packaged together with this study's."""
+
+    @property
+    def earlier_reports(self) -> list[Path]:
+        """The reports of those studies. Each is written after all its study's scores."""
+        return [model.parents[3] / "write_report" for model in self.earlier_models]

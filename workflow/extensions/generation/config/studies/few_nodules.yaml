@@ -1,11 +1,10 @@
 # Do generated nodules help? A detector learns from the nodules of a tenth of the patients, with and
-# without generated ones, and from all others. synthetic_nodules.yaml runs first, with its download (0.2 GB), and
-# supplies both kinds. They are pasted into the lungs of twelve patients without a nodule (1 GB).
-#   make run ARGS="--configfile workflow/extensions/generation/config/studies/few_nodules.yaml"
+# without generated ones, and from all others. The first command below downloads 0.2 GB, and supplies
+# both kinds. They are pasted into the lungs of twelve patients without a nodule (1 GB).
+#   quorum train --study synthetic_nodules
+#   quorum train --study few_nodules
 pathvars:
   results: results/studies/few_nodules
-
-needs: {pasted_nodules: workflow/extensions/generation/config/studies/synthetic_nodules.yaml}
 
 source:
   kind: pasted_nodules

@@ -1,11 +1,10 @@
 # How much does pretraining help with only about 40 nodules? The pretrained models have seen all
-# patients, so this takes their run of fold 0, and the patients whom that run held out. pretrained.yaml
-# runs first, which takes hours unless its results already exist.
+# patients, so this takes their run of fold 0, and the patients whom that run held out. The first
+# command trains that run, which takes hours unless it already exists.
+#   quorum train results/studies/pretrained/train_model/pretrained_segmentation/fold0_seed0/model.pt --study pretrained
 #   quorum train --study from_pretrained
 pathvars:
   results: results/studies/from_pretrained
-
-needs: {node21: workflow/extensions/pretrained_models/config/studies/pretrained.yaml}
 
 source:
   kind: node21

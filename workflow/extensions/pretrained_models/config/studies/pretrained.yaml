@@ -1,11 +1,11 @@
 # Make the pretrained models again, with their card: segmentation and ratings here, from NODE21's
-# cubes (0.2 GB), and the networks for nodules and masses in the studies that this one needs.
+# cubes (0.2 GB), and the networks for nodules and masses in two studies that you run first.
+#   quorum train --study pretrained_detector
+#   quorum train --study pretrained_lungs
 #   quorum train --study pretrained
 #   cp results/studies/pretrained/export_pretrained/* scripts/quorum/screening/pretrained
 pathvars:
   results: results/studies/pretrained
-
-needs: {node21: workflow/extensions/pretrained_models/config/studies/pretrained_lungs.yaml}
 
 source:
   kind: node21
@@ -36,3 +36,9 @@ explain_predictions:
 experiments: [pretrained_rating, pretrained_segmentation]
 run_folds: [0, 1]
 final_models: [pretrained_segmentation, pretrained_rating]
+
+extensions:
+  export_pretrained:
+    earlier_models:
+      - results/studies/pretrained_detector/train_model/pretrained_detection/fold2_seed0/model.pt
+      - results/studies/pretrained_lungs/train_model/pretrained_masses/fold3_seed0/model.pt

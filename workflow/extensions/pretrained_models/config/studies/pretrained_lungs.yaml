@@ -1,10 +1,9 @@
 # The pretrained networks that search whole lungs: for masses here, and for nodules in the study that
-# this one needs. Each downloads the 20 scans of config/pretrained_series.csv (2 GB).
+# you run first. Each downloads the 20 scans of config/pretrained_series.csv (2 GB).
+#   quorum train --study pretrained_detector
 #   quorum train --study pretrained_lungs
 pathvars:
   results: results/studies/pretrained_lungs
-
-needs: {lidc_scans: workflow/extensions/pretrained_models/config/studies/pretrained_detector.yaml}
 
 source:
   kind: lidc_scans
@@ -46,3 +45,8 @@ train_model:
 experiments: [pretrained_masses]
 run_folds: [0, 1, 2]
 final_models: [pretrained_masses]
+
+extensions:
+  export_pretrained:
+    earlier_models:
+      - results/studies/pretrained_detector/train_model/pretrained_detection/fold2_seed0/model.pt

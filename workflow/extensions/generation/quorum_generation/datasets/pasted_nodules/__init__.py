@@ -53,7 +53,7 @@ class PastedNodulesConfig(PastingSettings):
         return len(self._recipes(Path(), 0))
 
     def watched_folders(self) -> list[Path]:
-        """Return the root, and the folders of the nodules, which a needed study may make."""
+        """Return the root, and the folders of the nodules, which another study may make."""
         return super().watched_folders() + self._nodule_folders()
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
