@@ -14,16 +14,20 @@ from PIL import Image
 from sample_steps import make_single_shard
 
 from quorum.cli.evaluate import evaluate
+from quorum.cli.predict import predict
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import patient_digest
-from quorum.core.tables import read_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table, write_table
 from quorum.folders.description import describe_folder
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.card import HeldOutScore
+from quorum.inference.diagnostic_measures import score_table, summarize
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.task import create_task
+from quorum.results.new_images.predictors import load_predictor
 from quorum.results.prediction.networks import TorchNetworks
 
 DARK, GREY, BRIGHT = 40, 150, 220
@@ -84,10 +88,10 @@ def save_study(data, results):
     return results
 
 
-def score(folder, model):
+def score(folder, model, **flags):
     """Return the measures by site and name, and why cases weren't scored."""
     out = folder.parent / "out"
-    evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1)
+    evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1, **flags)
     summary = read_table(out / "summary.csv", "external_summary").fillna({"site": "all"})
     reasons = read_table(out / "cases.csv", "predicted_cases").set_index("image")["reason"]
     return summary.set_index(["site", "measure"])["value"].to_dict(), reasons.dropna().to_dict()
@@ -119,6 +123,128 @@ def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names
     assert list(reasons) == ["c5"]
     assert shown_cases(tmp_path) == ["c3"]
     assert "can't check" in caplog.text
+
+
+def save_levels(folder, levels_by_class):
+    """Write an image for each grey level of each class."""
+    pairs = [(name, level) for name, levels in levels_by_class.items() for level in levels]
+    names, levels = zip(*pairs, strict=True)
+    save_labelled(folder, {"class": names}, lambda number: image_2d(number, levels[number]))
+    return folder
+
+
+@pytest.fixture
+def hospital(tmp_path):
+    """Three cancers, of which the model's own threshold misses one, and five benign lesions."""
+    levels = {"malignant": [GREY, BRIGHT, BRIGHT], "benign": [DARK] * 5}
+    return save_levels(tmp_path / "other", levels)
+
+
+def test_each_figure_stands_beside_its_own_count(tmp_path, hospital, capsys):
+    values, _ = score(hospital, save_classifier(tmp_path / "model.pt"))
+    assert values["all", "prevalence"] == 3 / 8
+    summary = read_table(tmp_path / "out/summary.csv", "external_summary").set_index("measure")
+    counts = {"sensitivity": 3, "specificity": 5, "ppv": 2, "npv": 6, "auroc": 8}
+    assert summary.loc[list(counts), "num_patients"].to_dict() == counts
+    assert re.search(r"sensitivity +3 +0\.67", capsys.readouterr().out)
+
+
+def test_the_internal_figures_have_their_own_counts_too(tmp_path, hospital):
+    model = save_classifier(tmp_path / "results/train_model/tiny/fold0_seed0/model.pt")
+    is_true = np.arange(20)[:, None] < 9
+    scores = score_table(
+        list("abcdefghijklmnopqrst"), ["malignant"], is_true, 1.0 * is_true, is_true
+    )
+    run = {"experiment": "tiny", "label": "class", "data_kind": "scan"}
+    scores = scores.assign(patient_id=scores["sample_id"], fold=0, seed=0, threshold=0.5, **run)
+    summary = summarize(scores, resamples=20, seed=0).assign(**run)
+    for name, table in {"classifier_scores": scores, "classifier_summary": summary}.items():
+        path = tmp_path / f"results/score_other_tasks/tiny/{name}.csv"
+        write_table(table.reindex(columns=column_names(name)), path, name)
+    score(hospital, model)
+    rows = read_table(tmp_path / "out/summary.csv", "external_summary").set_index("measure")
+    assert rows.loc["prevalence", "internal"] == 9 / 20
+    assert rows.loc[["sensitivity", "specificity"], "internal_patients"].tolist() == [9, 11]
+
+
+def test_a_listed_threshold_gives_its_figures_when_it_is_set(tmp_path, hospital):
+    model = save_classifier(tmp_path / "model.pt")
+    score(hospital, model)
+    table = read_table(tmp_path / "out/thresholds.csv", "external_thresholds")
+    listed = table.pivot(index="threshold", columns="measure", values="value").round(2)
+    assert listed.loc[[0.1, 0.5, THRESHOLD, 0.9]].to_numpy().tolist() == [
+        [1, 0],
+        [1, 1],
+        [0.67, 1],
+        [0, 1],
+    ]
+    assert "flatters" in (tmp_path / "out/index.html").read_text()
+    values, _ = score(hospital, model, threshold=("0.1",))
+    assert (values["all", "sensitivity"], values["all", "specificity"]) == (1, 0)
+
+
+def test_predict_and_python_take_a_threshold(tmp_path, hospital):
+    model, image = save_classifier(tmp_path / "model.pt"), hospital / "images/c0.png"
+    predict(images=image, models=[model], threshold=("malignant=0.5",), threads=1)
+    rows = read_table(tmp_path / "predictions/classes.csv", "classified_images")
+    assert rows.query("is_called")[["class", "threshold"]].to_numpy().tolist() == [
+        ["malignant", 0.5]
+    ]
+    with pytest.raises(InputError, match="another setting of --threshold"):
+        predict(images=image, models=[model], threads=1)
+    predictor = load_predictor(model)
+    assert predictor.predict(image).classes == ("benign",)
+    assert predictor.with_options(threshold=0).predict(image).classes == ("malignant",)
+
+
+@pytest.mark.parametrize("flags", [["30"], ["nan"], ["0,3"], ["benign=0.3"], ["0.3", "0.4"]])
+def test_a_wrong_threshold_is_refused(tmp_path, hospital, flags):
+    with pytest.raises(InputError, match="threshold"):
+        score(hospital, save_classifier(tmp_path / "model.pt"), threshold=flags)
+
+
+@pytest.fixture
+def three_classes(tmp_path, monkeypatch):
+    """A model to which `malignant` is the most probable class of a grey image, with 0.4."""
+
+    def predict(networks, crops):
+        is_bright = torch.as_tensor(crops).float().mean() > (GREY + BRIGHT) / 2
+        yield torch.tensor([[0.1, 0.8, 0.1] if is_bright else [0.35, 0.4, 0.25]])
+
+    monkeypatch.setattr(TorchNetworks, "predict", predict)
+    run = load_model(save_classifier(tmp_path / "binary.pt")).run
+    run = run.replace(classes=["benign", "malignant", "normal"])
+    calibration = ClassificationCalibration(class_weights=[1] * 3, thresholds=[THRESHOLD] * 3)
+    return save_model(tmp_path / "model.pt", run, calibration)
+
+
+def test_one_of_three_classes_can_have_a_threshold(three_classes):
+    predictor = load_predictor(three_classes)
+    for threshold, name in [({"malignant": 0.5}, "benign"), ({"normal": 0.2}, "normal")]:
+        assert predictor.with_options(threshold=threshold).predict(image_2d(0)).classes == (name,)
+    for threshold in (0.5, {"malignant": 0.5, "normal": 0.2}):
+        with pytest.raises(InputError, match="threshold"):
+            predictor.with_options(threshold=threshold)
+
+
+def test_the_probabilities_of_merged_classes_are_added(tmp_path, three_classes):
+    folder = save_levels(tmp_path / "other", {"other": [GREY] * 2, "malignant": [BRIGHT] * 2})
+    paste_offered_line(folder, three_classes)
+    values, _ = score(folder, three_classes)
+    assert (values["all", "sensitivity"], values["all", "specificity"]) == (1, 1)
+    rows = read_table(tmp_path / "out/classes.csv", "classified_images").query("image == 'c0'")
+    assert rows.set_index("class")["probability"].to_dict() == {"other": 0.6, "malignant": 0.4}
+    assert score(folder, three_classes, threshold=["0.3"])[0]["all", "specificity"] == 0
+
+
+@pytest.mark.parametrize(
+    "groups",
+    ["{other: [benin]}", "{other: [benign, normal, malignant]}", "{a: [normal], b: [normal]}"],
+)
+def test_wrongly_merged_classes_are_refused(tmp_path, hospital, three_classes, groups):
+    (hospital / "quorum.yaml").write_text(f"merged_classes: {groups}")
+    with pytest.raises(InputError, match="correct `merged_classes`"):
+        score(hospital, three_classes)
 
 
 def test_unknown_findings_are_not_scored(tmp_path):
@@ -316,7 +442,7 @@ def test_duplicates_within_the_folder_count_as_one_patient(tmp_path):
     save_labelled(tmp_path / "other", classes, lambda number: image_2d(number % 4))
     score(tmp_path / "other", save_classifier(tmp_path / "model.pt"))
     summary = read_table(tmp_path / "out/summary.csv", "external_summary")
-    assert set(summary["num_patients"]) == {4}
+    assert summary.set_index("measure").loc["auroc", "num_patients"] == 4
     assert summary["low"].isna().all()
 
 

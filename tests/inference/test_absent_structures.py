@@ -1,5 +1,8 @@
 """A structure that a model is unsure of is dropped, and 2D images are seen at the right scale."""
 
+import re
+from dataclasses import replace
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -121,6 +124,21 @@ def test_a_model_of_whole_images_sees_new_ones_whole(sizes, scale, side_px, seen
     assert result._segmented.image.prepared_grid.shape == (1, seen_px, seen_px)
     assert (result.mask("infarct") == (image > 0)).mean() > 0.98
     assert ("keep their scale" in predictor.models[0].describe_scale()) == (seen_px == 40)
+
+
+@pytest.mark.parametrize(
+    ("changes", "scale"),
+    [
+        ({"whole_image_sizes": SIZES}, "auto"),
+        ({"legend": replace(MODEL.legend, common_size_px=(16, 16))}, "auto"),
+        ({}, "resize"),
+    ],
+)
+def test_resizing_keeps_the_warning_of_an_unusual_size(changes, scale):
+    predictor = predictor_with(**changes).with_options(scale=scale)
+    (warning,) = predictor.predict(np.tile(heart(100), (1, 10))).warnings[1:]
+    assert re.search("160 pixels horizontally.* 16; it was resized", warning)
+    assert not predictor.predict(heart(100, 20)).warnings[1:]
 
 
 def test_images_with_a_spacing_are_not_resized():

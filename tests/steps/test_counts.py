@@ -2,11 +2,14 @@
 
 import numpy as np
 import pytest
+import tifffile
 from few_cases import study_of, train_on_all
 from labelled_folders import save
 
-from quorum.core.errors import InputError
+from quorum.core.errors import Dropped, InputError
 from quorum.data.samples.shards import open_shards
+from quorum.folders.cases import MaskSource
+from quorum.folders.voxels.label_files import read_labels
 from quorum.results.new_images.predictors import load_predictor
 
 COUNTS = (*range(1, 10), 16, 17)
@@ -93,3 +96,11 @@ def test_any_number_of_classes(tmp_path, count):
     assert samples.columns["class"].tolist() == names
     assert list(result.class_probabilities) == names
     assert result.probabilities.sum() == pytest.approx(1)
+
+
+@pytest.mark.parametrize("count", [2, 3, 4])
+def test_three_grey_channels_of_a_mask_are_no_more_colours_than_two_or_four(tmp_path, count):
+    layers = np.array([row(number)[1] for number in range(count)], np.uint8)
+    tifffile.imwrite(tmp_path / "mask.tif", layers, imagej=True, metadata={"axes": "CYX"})
+    with pytest.raises(Dropped, match="4D mask"):
+        read_labels(MaskSource(str(tmp_path / "mask.tif")))

@@ -13,6 +13,7 @@ from quorum.folders.description import describe_folder
 from quorum.folders.settings import settings_from_flags
 from quorum.folders.summary import summarize
 from quorum.inference.batch import count_reasons
+from quorum.inference.classes import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
 from quorum.inference.scale import Scale
@@ -30,14 +31,15 @@ def evaluate(
     description: Path | None = None,
     keep_all: bool = False,
     scale: Scale = "auto",
+    threshold: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     max_cases: int = 24,
     threads: int = 0,
 ) -> None:
     """Score a classifier or a segmenter on labelled images from elsewhere: an external test.
 
     The folder is read as in training, and predicted as by `quorum predict`. The measures are the
-    study's, at the model's own thresholds, over all cases and by site. If the command is
-    interrupted, run it again: it resumes.
+    study's, over all cases and by site. A classifier also gets its sensitivity and specificity at
+    several thresholds. If the command is interrupted, run it again: it resumes.
 
     Args:
         folder: Images with classes or masks, in any layout that training takes.
@@ -51,6 +53,8 @@ def evaluate(
         keep_all: Skip post-processing, as in quorum predict.
         scale: Whether to `resize` 2D images without a pixel size, or to `keep` their scale, as in
             quorum predict.
+        threshold: A classifier's threshold instead of its own, such as `0.3` or `malignant=0.3`, as
+            in quorum predict. One that you chose on the same cases flatters the model.
         max_cases: Maximum number of images to show on the page.
         threads: Number of threads; 0 for one per allotted core.
 
@@ -59,6 +63,7 @@ def evaluate(
     """
     check_output_folder(out_folder, kind=ExternalTestPage.kind, source=folder)
     threads = resolve_threads(threads)
+    user_threshold = parse_thresholds(threshold)
     loaded = load_models(models, threads)
     predictor = loaded.predictor.with_options(keep_all=keep_all, scale=scale)
     loaded = loaded._replace(predictor=predictor)
@@ -66,7 +71,7 @@ def evaluate(
     described = describe_folder(folder, settings, threads=threads)
     described.require_cases()
     say(*summarize(described))
-    test = prepare_test(loaded, described, threads)
+    test = prepare_test(loaded, described, threads, user_threshold)
     say(*(f"note: {note}" for note in test.notes))
     say(*describe_scales(test.predictor.models))
     page = ExternalTestPage(test.predictor, described, test.warnings, test.notes, max(max_cases, 0))

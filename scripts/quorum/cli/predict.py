@@ -15,6 +15,7 @@ from quorum.core.provenance import command
 from quorum.core.tables import Row
 from quorum.core.terminal import say
 from quorum.inference.batch import count_reasons
+from quorum.inference.classes import parse_thresholds
 from quorum.inference.clinical import with_clinical_data
 from quorum.inference.description import describe_scales
 from quorum.inference.listing import list_images, root_of
@@ -40,6 +41,7 @@ def predict(
     pattern: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     keep_all: bool = False,
     scale: Scale = "auto",
+    threshold: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     probabilities: bool = False,
     heat_maps: bool = False,
     dicom: DicomFormat = "seg",
@@ -74,6 +76,9 @@ def predict(
         scale: For 2D images without a pixel size: `resize` them to the size of the training images,
             or `keep` their scale, as tiles of a slide need. By default, they are resized if the
             model was trained on whole images.
+        threshold: The probability from which a classifier predicts its positive class, instead of
+            the model's own; quorum evaluate shows what each gives. With several findings or
+            classes, name one, as in `malignant=0.3`. Repeat the flag for more findings.
         probabilities: Also write each structure's probability, for segmenters of whole images.
         heat_maps: Also write a classifier's heat maps.
         dicom: How the masks of DICOM series are written besides NIfTI.
@@ -88,7 +93,13 @@ def predict(
     check_output_folder(out_folder, kind=ReviewPage.kind, source=images, adds=not overwrite)
     outputs = Outputs(dicom, probabilities, heat_maps)
     loaded = load_for_many_images(
-        models, outputs, resolve_threads(threads), point_lps_mm, keep_all=keep_all, scale=scale
+        models,
+        outputs,
+        resolve_threads(threads),
+        point_lps_mm,
+        keep_all=keep_all,
+        scale=scale,
+        threshold=parse_thresholds(threshold),
     )
     root = root_of(images)
     clinical_names = sorted({name for model in loaded.models for name in model.clinical})

@@ -146,6 +146,11 @@ class FolderSettings(Settings):
     """What -1 means for a finding: by default `unknown` if there are zeros, and else `negative`."""
     rename_classes: dict[_Name, _Name | None] | None = None
     """New names of classes or findings, such as `{cancer: malignant}`; `null` leaves one out."""
+    merged_classes: dict[_Name, tuple[_Name, ...]] | None = None
+    """For `quorum evaluate`: the model's classes that form one of the folder's.
+
+    With `{other: [normal, benign]}`, the probabilities of these two are added.
+    """
     joins_copies: bool | None = None
     """Whether cases with the same image stay in one part of the split; by default they do."""
 

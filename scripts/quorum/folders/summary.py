@@ -39,6 +39,7 @@ _USER_KEYS = {
     "blank_cells",
     "uncertain_cells",
     "rename_classes",
+    "merged_classes",
     "positive_class",
 }
 _CHECK_OUTSIDE = "`quorum inspect` lists them; check that they are meant to be read"

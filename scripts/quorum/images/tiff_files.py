@@ -50,6 +50,14 @@ def is_array(path: Path) -> bool:
         return page.photometric in _PLAIN_COLOURS and is_upright and not has_alpha
 
 
+def has_grey_channels(path: Path) -> bool:
+    """Return whether a file is a TIFF whose channels, however many, aren't declared as colours."""
+    if not is_array(path):
+        return False
+    with unreadable(), tifffile.TiffFile(path) as file:
+        return file.pages.first.photometric != tifffile.PHOTOMETRIC.RGB
+
+
 def read_header(path: Path) -> ImageHeader:
     """Return the number of channels and the geometry of a file that `is_array`."""
     with unreadable(), tifffile.TiffFile(path) as file:

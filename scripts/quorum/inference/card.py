@@ -41,6 +41,8 @@ class ModelCard(Settings):
     """The fold and the seed of each network."""
     held_out: tuple[HeldOutScore, ...]
     """The study's scores of these runs, or of a final probe's folds, if they were at hand."""
+    has_own_counts: bool = False
+    """Whether each score counts only the patients that it rests on; not in files up to 1.3."""
     shortcuts: ShortcutBaseline | None = None
     """For a classifier: how well its study's labels can be predicted without anatomy."""
     ranking: str

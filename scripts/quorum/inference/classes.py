@@ -1,14 +1,14 @@
 """Classify new images with an ensemble, and write heat maps."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 from PIL import Image
 
 from quorum.core.arrays import BoolArray, FloatArray, paste
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, check_name
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.images.image_files import write_raster_image, write_volume
@@ -18,6 +18,9 @@ from quorum.inference.networks import Networks
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
 from quorum.pages.pictures import display_levels
+
+Threshold: TypeAlias = float | Mapping[str, float]
+"""The probability from which a class is predicted: the only output's, or some outputs' by name."""
 
 HOT_REGION = "heat map, at half of its maximum"
 """The name of a classifier's contour on the page."""
@@ -32,6 +35,48 @@ class Classifier(NamedTuple):
 
     model: ClassifierDescription
     networks: Networks
+    user_thresholds: Mapping[str, float] = {}
+    """By class. They take the place of the model's own."""
+
+    @property
+    def own_thresholds(self) -> FloatArray:
+        """The runs' mean threshold for each output."""
+        thresholds: FloatArray = np.mean(self.model.thresholds, axis=0)
+        return thresholds
+
+    def with_threshold(self, threshold: Threshold) -> "Classifier":
+        """Return the classifier with other thresholds.
+
+        Raises:
+            InputError: If one isn't from 0 to 1, or it is unclear which output it is for, or there
+                are several for classes that exclude each other.
+        """
+        classes = self.model.classes
+        fix = f"write it as --threshold '{classes[-1]}=0.3', or in Python {{'{classes[-1]}': 0.3}}"
+        if not isinstance(threshold, Mapping):
+            if len(classes) > 1:
+                what = f"the threshold {threshold} names no class"
+                raise InputError(what, f"one of {', '.join(classes)}", fix)
+            threshold = {classes[0]: threshold}
+        for name, value in threshold.items():
+            check_name(name, classes, "threshold's class", fix)
+            if not 0 <= value <= 1:
+                raise InputError(f"the threshold is {value}", "a probability from 0 to 1", fix)
+        if self.model.is_exclusive and len(threshold) > 1:
+            raise InputError(
+                f"{', '.join(threshold)} exclude each other, but each has a threshold",
+                "a threshold for one of them",
+                "remove the others",
+            )
+        return self._replace(user_thresholds=dict(threshold))
+
+    def decide(self, probabilities: FloatArray, own_thresholds: FloatArray) -> BoolArray:
+        """Return `predict_classes`, where each of `user_thresholds` alone decides on its class."""
+        decided = probabilities.copy()
+        for name, threshold in self.user_thresholds.items():
+            output = self.model.classes.index(name)
+            decided[:, output] = np.where(probabilities[:, output] >= threshold, np.inf, -np.inf)
+        return predict_classes(decided, own_thresholds, self.model.is_exclusive)
 
 
 class ClassifiedImage:
@@ -53,7 +98,8 @@ class ClassifiedImage:
 
     def __init__(self, classifier: Classifier, image: NewImage, constants: Sequence[float]) -> None:
         self.image = image
-        self._model, self._networks = model, networks = classifier
+        self._model = model = classifier.model
+        self._networks = networks = classifier.networks
         self._start = np.subtract(image.prepared.shape_vox, model.crop_vox) // 2
         self._crop = image.prepared.crop(self._start.tolist(), model.crop_vox, constants)
         outputs = networks.predict(self._crop[None])
@@ -67,21 +113,22 @@ class ClassifiedImage:
                 "train the run again; its history.csv shows whether it diverged",
             )
 
-        thresholds = np.array(model.thresholds)
         mean = by_run.mean(0)
-        is_predicted = predict_classes(mean[None], thresholds.mean(0), model.is_exclusive)[0]
-        predicted_by_run = predict_classes(by_run, thresholds, model.is_exclusive)
+        is_predicted = classifier.decide(mean[None], classifier.own_thresholds)[0]
+        predicted_by_run = classifier.decide(by_run, np.array(model.thresholds))
         self._agreement = share_of_runs_agreeing(predicted_by_run, is_predicted)
         # The most probable of the predicted outputs, or else of all.
         self._explained = int(np.argmax(mean + is_predicted))
 
         self.names = model.classes
-        self._thresholds = thresholds.mean(0)
+        own_thresholds = zip(model.classes, classifier.own_thresholds.tolist(), strict=True)
+        self._thresholds = {} if model.is_exclusive else dict(own_thresholds)
+        self._thresholds |= classifier.user_thresholds
         if model.negative_class:
             self.names = (model.negative_class, *model.classes)
             by_run = np.hstack([1 - by_run, by_run])
             is_predicted = np.append(~is_predicted, is_predicted)
-            self._thresholds = np.append(1 - self._thresholds, self._thresholds)
+            self._thresholds[model.negative_class] = 1 - self._thresholds[model.classes[0]]
         self._by_run = by_run
         self.probabilities: FloatArray = by_run.mean(0)
         self.is_predicted: BoolArray = is_predicted
@@ -110,8 +157,8 @@ class ClassifiedImage:
         name = self._model.classes[self._explained]
         index = self.names.index(name)
         evidence = f"probability of {name} {self.probabilities[index]:.2f}"
-        if not self._model.is_exclusive:
-            evidence += f" (threshold {self._thresholds[index]:.2f})"
+        if name in self._thresholds:
+            evidence += f" (threshold {self._thresholds[name]:.2f})"
         prediction = ", ".join(self.predicted) or "none of the labels"
         if self._agreement is not None:
             num_runs = self._model.num_runs
@@ -140,13 +187,13 @@ class ClassifiedImage:
         )
 
     def _row(self, index: int) -> Row:
-        threshold = round(float(self._thresholds[index]), 4)
+        threshold = self._thresholds.get(self.names[index])
         return {
             "image": self.image.case.name,
             "class": self.names[index],
             "probability": round(float(self.probabilities[index]), 4),
             "is_called": bool(self.is_predicted[index]),
-            "threshold": None if self._model.is_exclusive else threshold,
+            "threshold": None if threshold is None else round(threshold, 4),
             "lowest_probability": round(float(self._by_run[:, index].min()), 4),
             "highest_probability": round(float(self._by_run[:, index].max()), 4),
             "share_seen": round(self.share_seen, 3),
@@ -164,6 +211,24 @@ class ClassifiedImage:
             paste(in_crop, self._start, self.image.prepared.shape_vox)
         )
         return heat / (float(heat.max()) or 1)
+
+
+def parse_thresholds(flags: Sequence[str]) -> Threshold | None:
+    """Return the values of the flag --threshold: one such as `0.3`, or some such as `mass=0.3`.
+
+    Raises:
+        InputError: If one is no number, or a class has two.
+    """
+    expected = "one number such as 0.3, or one for each class such as malignant=0.3"
+    error = InputError(f"--threshold is {', '.join(flags)}", expected, "correct it")
+    pairs = (flag.rpartition("=") for flag in flags)
+    try:
+        by_name = {name.strip(): float(number) for name, _, number in pairs}
+    except ValueError:
+        raise error from None
+    if len(by_name) < len(flags) or ("" in by_name and len(flags) > 1):
+        raise error
+    return by_name.get("", by_name or None)
 
 
 def predict_classes(

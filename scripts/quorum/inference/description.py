@@ -55,7 +55,7 @@ class ModelDescription(Settings):
         """
         if scale == "auto" or (scale == "resize" and self._resized_px):
             return self
-        size_px = None
+        sizes = None
         if scale == "resize":
             if not (self.domain and self._is_in_pixels):
                 raise InputError(
@@ -66,8 +66,9 @@ class ModelDescription(Settings):
             ranges = zip(self.domain.min_extent_mm, self.domain.max_extent_mm, strict=True)
             _, height, width = (math.ceil((low + high) / 2) for low, high in ranges)
             size_px = (height, width)
-        legend = replace(self.legend, common_size_px=size_px)
-        return self.replace(legend=legend, whole_image_sizes=None)
+            sizes = WholeImageSizes(median_px=size_px, min_px=size_px, max_px=size_px)
+        legend = replace(self.legend, common_size_px=None)
+        return self.replace(legend=legend, whole_image_sizes=sizes)
 
     def describe_scale(self) -> str:
         """Return a sentence on the scale of 2D images without a pixel size; empty for others."""

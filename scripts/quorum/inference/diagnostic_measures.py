@@ -109,14 +109,32 @@ def summarize(
     rows = []
     if scores["class"].nunique() > 1:
         rows += _overall_rows(scores, bootstrap, is_exclusive)
-    # A class may itself be called `all`, as acute lymphoblastic leukaemia is.
-    names = scores["class"].replace(ALL_CLASSES, f"class {ALL_CLASSES}").to_numpy()
-    for name, class_scores in scores.groupby(names, sort=False):
+    for name, class_scores in _by_class(scores).items():
         for row in _class_rows(class_scores, bootstrap):
             rows.append({"class": name, **row})
         for (fold, run_seed), run_scores in class_scores.groupby(["fold", "seed"]):
             for row in _class_rows(run_scores, Bootstrap(resamples=0)):
                 rows.append({"class": name, "fold": fold, "seed": run_seed, **row})
+    return pd.DataFrame(rows, columns=_SUMMARY_COLUMNS)
+
+
+def with_own_counts(summary: pd.DataFrame, scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the classifier's rows of `summarize` for all runs, and each class's `prevalence`.
+
+    Their `num_samples` and `num_patients` count what each measure rests on: for the sensitivity the
+    positives, and for the PPV those that were predicted positive.
+    """
+    pooled = summary[summary["fold"].isna() & (summary["subject"] == "classifier")]
+    rows: list[Row] = pooled[pooled["class"] == ALL_CLASSES].to_dict("records")
+    for name, class_scores in _by_class(scores).items():
+        is_true = class_scores["is_true"].to_numpy(bool)
+        denominators = _denominators(is_true, class_scores["is_called"].to_numpy(bool))
+        counts = {measure: _counts(class_scores[mask]) for measure, mask in denominators.items()}
+        samples = class_scores.drop_duplicates("sample_id")
+        prevalence = proportion(samples["is_true"], samples["patient_id"])
+        rows.append({"class": name, "measure": "prevalence", **prevalence.as_row()})
+        for row in pooled[pooled["class"] == name].to_dict("records"):
+            rows.append(row | counts.get(row["measure"], {}))
     return pd.DataFrame(rows, columns=_SUMMARY_COLUMNS)
 
 
@@ -257,6 +275,23 @@ def auroc_groups(scores: pd.DataFrame) -> list[Array]:
     return groups
 
 
+def _by_class(scores: pd.DataFrame) -> dict[str, pd.DataFrame]:
+    # A class may itself be called `all`, as acute lymphoblastic leukaemia is.
+    names = scores["class"].replace(ALL_CLASSES, f"class {ALL_CLASSES}").to_numpy()
+    return {str(name): rows for name, rows in scores.groupby(names, sort=False)}
+
+
+def _denominators(is_true: BoolArray, is_predicted: BoolArray) -> dict[str, BoolArray]:
+    """Return the samples that each proportion is taken of."""
+    return {
+        "sensitivity": is_true,
+        "specificity": ~is_true,
+        "ppv": is_predicted,
+        "npv": ~is_predicted,
+        "accuracy": np.ones_like(is_true),
+    }
+
+
 def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:
     """Return the predictors that the scores have columns for: the classifier, maybe diameter."""
     return [subject for subject in _SUBJECTS if subject.probability in scores]
@@ -375,16 +410,9 @@ def _estimate_class(
     is_true = scores["is_true"].to_numpy(bool)
     is_predicted = scores[subject.is_predicted].to_numpy(bool)
     is_correct = is_true == is_predicted
-    denominators = {
-        "sensitivity": is_true,
-        "specificity": ~is_true,
-        "ppv": is_predicted,
-        "npv": ~is_predicted,
-        "accuracy": np.ones_like(is_true),
-    }
     estimates = {
         name: _estimate_share(values[name], is_correct[is_counted], patients[is_counted])
-        for name, is_counted in denominators.items()
+        for name, is_counted in _denominators(is_true, is_predicted).items()
     }
     both_classes = patients_by_class(patients, is_true)
     groups = {

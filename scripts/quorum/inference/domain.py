@@ -12,6 +12,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.intensities import body_values, sorted_percentile
 from quorum.images.legend import Legend, Plane
 from quorum.images.orientation import AXIAL, angle_deg
+from quorum.images.sample_grid import MAX_RESIZE_RATIO
 
 # ASSUME: an image is far from the training images if its field of view is twice as long as the
 # longest, or half as long as the shortest. Without a spacing, size is scale, so less is (choice).
@@ -137,7 +138,7 @@ def domain_warnings(
     """
     return (
         *_tilt_warnings(domain, legend, grid),
-        *_extent_warnings(domain, legend, grid),
+        *_extent_warnings(domain, legend, grid, native),
         *_spacing_warnings(grid, native),
         *_intensity_warnings(domain, legend, image),
     )
@@ -162,15 +163,23 @@ def _tilt_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> It
         )
 
 
-def _extent_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> Iterator[str]:
-    unit = "pixels" if legend.has_spacing is False else "mm"
-    max_ratio = _max_extent_ratio(legend)
-    sides = zip(_AXES, _extent_mm(grid), domain.min_extent_mm, domain.max_extent_mm, strict=True)
+def _extent_warnings(
+    domain: TrainingDomain, legend: Legend, grid: Geometry, native: Geometry
+) -> Iterator[str]:
+    unit, extent, remark = "mm", _extent_mm(grid), ""
+    if legend.has_spacing is False:
+        unit, extent = "pixels", np.array(native.shape)
+        if not np.allclose(native.spacing_mm, 1):
+            remark = "; it was resized to match them"
+    # Of training images that were all resized, only the median size is known.
+    max_ratio = MAX_RESIZE_RATIO if legend.common_size_px else _max_extent_ratio(legend)
+    trained = "the median training image" if legend.common_size_px else "the training images"
+    sides = zip(_AXES, extent, domain.min_extent_mm, domain.max_extent_mm, strict=True)
     for axis, length, shortest, longest in sides:
         if not shortest / max_ratio < length < longest * max_ratio:
             yield (
-                f"it measures {length:.0f} {unit} {axis}, but the training images "
-                f"{_format_range(shortest, longest)}"
+                f"it measures {length:.0f} {unit} {axis}, but {trained} "
+                f"{_format_range(shortest, longest)}{remark}"
             )
 
 

@@ -21,7 +21,7 @@ from quorum.folders.cases import Case, CaseLabel
 from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
 from quorum.inference.card import ModelCard
-from quorum.inference.classes import HOT_REGION, ClassifiedImage, Classifier
+from quorum.inference.classes import HOT_REGION, ClassifiedImage, Classifier, Threshold
 from quorum.inference.clinical import clinical_columns, clinical_constants
 from quorum.inference.description import ModelDescription
 from quorum.inference.in_memory import (
@@ -216,15 +216,21 @@ class Predictor:
         structures = structure_legend(self.segmenter.model).structures if self.segmenter else ()
         return [structure.name for structure in structures]
 
-    def with_options(self, *, keep_all: bool = False, scale: Scale = "auto") -> "Predictor":
+    def with_options(
+        self, *, keep_all: bool = False, scale: Scale = "auto", threshold: Threshold | None = None
+    ) -> "Predictor":
         """Return a predictor with the same networks, and these options of `quorum predict`.
 
         Args:
             keep_all: Whether to keep the structures and components that post-processing removes.
             scale: Whether to `resize` 2D images without a pixel size, or to `keep` their scale.
+            threshold: The probability from which a classifier predicts its positive class. With
+                several findings or classes, name them, as in `{"malignant": 0.3}`. Of three or more
+                exclusive classes, one can have a threshold; below it, the most probable of the
+                others is predicted.
 
         Raises:
-            InputError: If a model can't resize images.
+            InputError: If a model can't resize images, or the threshold doesn't suit a classifier.
         """
         segmenter = self.segmenter
         if segmenter:
@@ -233,6 +239,11 @@ class Predictor:
         classifier = self.classifier
         if classifier:
             classifier = classifier._replace(model=classifier.model.with_scale(scale))
+        if threshold is not None:
+            if classifier is None:
+                what = "a threshold was given, but no model classifies these images"
+                raise InputError(what, "a classifier", "remove the threshold")
+            classifier = classifier.with_threshold(threshold)
         return replace(self, segmenter=segmenter, classifier=classifier)
 
     def predict(

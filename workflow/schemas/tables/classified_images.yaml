@@ -6,7 +6,7 @@ columns:
   - {name: class, dtype: string, unit: null, nullable: false, meaning: "name of the class or label"}
   - {name: probability, dtype: number, unit: null, nullable: false, meaning: "mean over the runs"}
   - {name: is_called, dtype: boolean, unit: null, nullable: false, meaning: "whether the class is predicted"}
-  - {name: threshold, dtype: number, unit: null, nullable: true, meaning: "the runs' mean threshold; missing if the most probable class is predicted"}
+  - {name: threshold, dtype: number, unit: null, nullable: true, meaning: "that of --threshold, or else the runs' mean threshold; missing if the most probable class is predicted"}
   - {name: lowest_probability, dtype: number, unit: null, nullable: false, meaning: "lowest of any run"}
   - {name: highest_probability, dtype: number, unit: null, nullable: false, meaning: "highest of any run"}
   - {name: share_seen, dtype: number, unit: null, nullable: false, meaning: "share of the image inside the classifier's central crop"}

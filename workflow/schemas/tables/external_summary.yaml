@@ -5,12 +5,13 @@ columns:
   - experiment
   - {name: site, dtype: string, unit: null, nullable: true, meaning: "missing for all sites together"}
   - {name: of, dtype: string, unit: null, nullable: false, meaning: "a class or a structure, or all"}
-  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "one of the table classifier_summary, or dice, hd95_mm or assd_mm"}
+  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "one of the table classifier_summary, or prevalence, dice, hd95_mm or assd_mm"}
   - {name: value, dtype: number, unit: null, nullable: true, meaning: "its value in the external test"}
   - low
   - high
-  - {name: num_samples, dtype: integer, unit: null, nullable: false, meaning: "images with a value"}
+  - {name: num_samples, dtype: integer, unit: null, nullable: false, meaning: "images that it rests on, such as the positive ones for a sensitivity"}
   - num_patients
   - {name: internal, dtype: number, unit: null, nullable: true, meaning: "its value on the held-out patients of the model's own study, from the model's card"}
   - {name: internal_low, dtype: number, unit: null, nullable: true, meaning: "lower end of its 95 % interval"}
   - {name: internal_high, dtype: number, unit: null, nullable: true, meaning: "upper end of that interval"}
+  - {name: internal_patients, dtype: integer, unit: null, nullable: true, meaning: "patients that it rests on, if the card says so"}

@@ -107,7 +107,7 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
 
     if _is_one_channel(values, path):
         values = values[:1]
-    elif is_raster and len(values) == 3 and values.dtype.kind != "f":
+    elif is_raster and _has_colours(values, path):
         return LabelFile(_by_colour(values, path)[None], geometry)
     if (classes := read_instance_classes(Path(path))) is not None:
         return LabelFile(_by_class(values[0], classes, path)[None], geometry)
@@ -242,6 +242,11 @@ def _is_one_channel(values: Array, path: str) -> bool:
     if _is_lossy(path):
         return bool(np.ptp(values, axis=0).max() <= _MAX_TINT)
     return all(np.array_equal(channel, values[0]) for channel in values[1:])
+
+
+def _has_colours(values: Array, path: str) -> bool:
+    may_be_rgb = len(values) == 3 and values.dtype.kind != "f"
+    return may_be_rgb and not tiff_files.has_grey_channels(Path(path))
 
 
 def _palette(indices: Array, colours: Array) -> dict[int, int]:

@@ -1,6 +1,7 @@
 """Match a folder's classes, findings and structures with a model's, by their names."""
 
 import difflib
+import json
 from collections.abc import Mapping, Sequence
 from itertools import filterfalse
 from typing import NamedTuple
@@ -13,7 +14,7 @@ from quorum.folders.masks.label_names import match_names, sides_of, words_of
 from quorum.folders.masks.matching import Matches
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.findings import NO_FINDING, split_findings
-from quorum.folders.settings import SETTINGS_FILE, StructureRule
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, StructureRule
 from quorum.folders.tables.class_names import find_disease
 from quorum.folders.tables.labels import rename_line
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure
@@ -24,6 +25,7 @@ from quorum.inference.masks import structure_legend
 # `tumour` (choice).
 _MIN_SIMILARITY = 0.9
 _FILL_IN = "; replace each [] with the model's name for it, or keep it to leave that one unscored"
+_MERGE_INSTEAD = "; if one of its classes is several of the model's, list these in merged_classes"
 
 
 class StructureMatch(NamedTuple):
@@ -52,12 +54,17 @@ def match_classes(folder: FolderDescription, model: ClassifierDescription) -> di
         unmatched = [name for name in unmatched if not NO_FINDING.fullmatch(name)]
     # A further finding does no harm, but the model could never predict a further class.
     if unmatched and (missing or (has_one_class_each and listed)):
+        may_be_coarser = model.is_exclusive and len(missing) > len(unmatched)
+        if may_be_coarser and len(unmatched) == 1 and not _similar_name(unmatched[0], missing):
+            line = _merging_line(unmatched[0], missing, folder.settings)
+            raise _mismatch(names, known, line, f"; keep only the classes that form {unmatched[0]}")
         if len(unmatched) == 2 and find_disease(*unmatched) == unmatched[0]:
             unmatched.reverse()
         if listed and len(unmatched) == 2 and len(known) == 1:
             missing.insert(0, "normal")
         new_names = _guess_classes(unmatched, missing)
-        raise _mismatch(names, known, rename_line(new_names, folder.settings))
+        line = rename_line(new_names, folder.settings)
+        raise _mismatch(names, known, line, _MERGE_INSTEAD if may_be_coarser else "")
     return matches
 
 
@@ -144,6 +151,12 @@ def _guess_structures(unmatched: Sequence[Structure], missing: Sequence[Structur
             guess = names
         guesses[structure.name] = tuple(guess)
     return guesses
+
+
+def _merging_line(name: str, members: Sequence[str], settings: FolderSettings) -> str:
+    """Return the line of settings that merges some of a model's classes, besides those it does."""
+    groups = {**(settings.merged_classes or {}), name: members}
+    return f"merged_classes: {json.dumps(groups, ensure_ascii=False)}"
 
 
 def _guess_classes(unmatched: Sequence[str], missing: Sequence[str]) -> dict[str, str | None]:

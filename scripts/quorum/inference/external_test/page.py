@@ -22,6 +22,11 @@ from quorum.inference.external_test.scoring import (
     worst_structure,
 )
 from quorum.inference.external_test.summary import SUMMARY, summarize
+from quorum.inference.external_test.thresholds import (
+    THRESHOLDS,
+    format_thresholds,
+    measure_thresholds,
+)
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.predictor import Predictor
@@ -32,8 +37,13 @@ from quorum.pages.templating import open_templates, read_style
 
 _TEMPLATES = Path(__file__).parent / "templates"
 _SUMMARY_FILE = "summary.csv"
+_THRESHOLDS_FILE = "thresholds.csv"
+_FLATTERS = (
+    "A threshold that is chosen on these cases flatters the model on them. "
+    "Confirm it on other patients."
+)
 # The console gives only these, and the page all.
-_MAIN_MEASURES = ("auroc", "sensitivity", "specificity", "dice", *PRESENCE_MEASURES)
+_MAIN_MEASURES = ("prevalence", "auroc", "sensitivity", "specificity", "dice", *PRESENCE_MEASURES)
 _OVERALL_MEASURES = ("accuracy", "balanced_accuracy", "weighted_kappa", "hd95_mm")
 
 
@@ -81,6 +91,13 @@ class ExternalTestPage(ReviewPage):
         """The table `SUMMARY`. Ask for it after all cases are added."""
         return summarize(self.cases, self._predictor)
 
+    @functools.cached_property
+    def thresholds(self) -> pd.DataFrame | None:
+        """The table `THRESHOLDS`, if any class was scored. Ask for it after all cases are added."""
+        classifier = self._predictor.classifier
+        table = measure_thresholds(self.cases, classifier) if classifier else None
+        return None if table is None or table.empty else table
+
     def console_lines(self) -> list[str]:
         """Return a sentence and a table of the main measures for each model."""
         lines = []
@@ -93,11 +110,18 @@ class ExternalTestPage(ReviewPage):
             sentence = f"The {title} was tested on {patients}"
             lacks_interval = bool(main["low"].isna().any())
             lines += ["", *result_lines(sentence, self._table(main), lacks_interval=lacks_interval)]
+        if self.thresholds is not None:
+            lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
         """Write summary.csv, and index.html with links to some files."""
         write_table(self.summary, folder / _SUMMARY_FILE, SUMMARY)
+        thresholds = None
+        if self.thresholds is not None:
+            write_table(self.thresholds, folder / _THRESHOLDS_FILE, THRESHOLDS)
+            files = [_THRESHOLDS_FILE, *files]
+            thresholds = format_thresholds(self.thresholds).to_dict("split")
         template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
         page = template.render(
             style=read_style() + read_style("gallery.css"),
@@ -108,6 +132,8 @@ class ExternalTestPage(ReviewPage):
             tables=[
                 (title, self._table(rows).to_dict("split")) for title, rows in self._by_model()
             ],
+            thresholds=thresholds,
+            flatters=_FLATTERS,
             why_no_interval=why_no_interval(),
             shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
             has_masks=bool(self._predictor.segmenter),
@@ -116,6 +142,14 @@ class ExternalTestPage(ReviewPage):
             files=[_SUMMARY_FILE, *files],
         )
         write_text(folder / "index.html", page)
+
+    def _threshold_lines(self, thresholds: pd.DataFrame) -> list[str]:
+        if thresholds["class"].nunique() > 1:
+            return [
+                "The page shows each class's sensitivity and specificity at several thresholds."
+            ]
+        sentence = "At several thresholds, of which --threshold takes one (n: patients)"
+        return result_lines(sentence, format_thresholds(thresholds), lacks_interval=False)
 
     def _num_patients(self, rows: pd.DataFrame) -> int:
         """Return how many patients one model's rows are from. A Dice leaves out the healthy."""
@@ -136,7 +170,7 @@ class ExternalTestPage(ReviewPage):
             cells = lines.setdefault((row["of"], row["measure"]), first_cells)
             value = format_interval(row["value"], row["low"], row["high"], 2)
             if row["site"]:
-                cells[f"site {row['site']}"] = value
+                cells[f"site {row['site']}"] = f"{value}, n = {row['num_patients']}"
                 continue
             cells["patients"] = str(row["num_patients"])
             cells["external (95 % CI)"] = value
@@ -144,6 +178,8 @@ class ExternalTestPage(ReviewPage):
                 cells["internal"] = format_interval(
                     row["internal"], row["internal_low"], row["internal_high"], 2
                 )
+                if row["internal_patients"]:
+                    cells["internal"] += f", n = {row['internal_patients']}"
         return pd.DataFrame(lines.values()).fillna("")
 
     def _measure_name(self, name: str) -> str:

@@ -46,13 +46,14 @@ def summarize(results: Sequence[CaseResult], predictor: Predictor) -> pd.DataFra
 
 
 def _measure_classes(scores: pd.DataFrame, *, is_exclusive: bool) -> list[Row]:
+    scores = scores.assign(sample_id=scores["image"], fold=0, seed=0)
     summary = diagnostic_measures.summarize(
-        scores.assign(sample_id=scores["image"], fold=0, seed=0),
+        scores,
         resamples=BOOTSTRAP.resamples,
         seed=BOOTSTRAP.seed,
         is_exclusive=is_exclusive,
     )
-    pooled = summary[summary["fold"].isna()].rename(columns={"class": "of"})
+    pooled = diagnostic_measures.with_own_counts(summary, scores).rename(columns={"class": "of"})
     columns = ["of", "measure", "value", "low", "high", "num_samples", "num_patients"]
     rows: list[Row] = pooled[columns].to_dict("records")
     return rows
@@ -99,4 +100,9 @@ def _internal(row: Row, card: ModelCard) -> Row:
     if score is None:
         return {}
     low, high = score.interval or (None, None)
-    return {"internal": score.value, "internal_low": low, "internal_high": high}
+    return {
+        "internal": score.value,
+        "internal_low": low,
+        "internal_high": high,
+        "internal_patients": score.num_patients if card.has_own_counts else None,
+    }

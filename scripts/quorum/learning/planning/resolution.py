@@ -18,6 +18,7 @@ from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import never_trained_parts
 from quorum.images.label_map import LabelMap
 from quorum.images.orientation import THICK_SLICES_RATIO, are_slices_thick, find_orientation
+from quorum.images.sample_grid import MAX_RESIZE_RATIO
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels, probed_voxels
 from quorum.learning.planning.fingerprint import (
@@ -39,9 +40,6 @@ _MIN_THICKNESS_FOR_CONTEXT_VOX = 8
 # ASSUME: for thin structures, images may have this many times the voxels that the budget affords.
 _MAX_VOLUME_EXCESS = 8
 _MAX_2D_EXCESS = 64
-# ASSUME: 2D images show the same field of view if nearly all sides are within this factor of the
-# median's.
-_MAX_SIZE_RATIO = 3
 _NEARLY_ALL_PERCENT = 95
 # At their own resolution, images are slow to read; this many give a structure's thickness.
 _NUM_READ_CASES = 12
@@ -243,7 +241,8 @@ def _have_similar_sizes(shapes_vox: FloatArray) -> bool:
     """Return whether resizing 2D images (n, 3) to one size keeps scale and shape plausible."""
     ratios = shapes_vox / np.median(shapes_vox, axis=0)
     return bool(
-        np.percentile(np.maximum(ratios, 1 / ratios)[:, 1:], _NEARLY_ALL_PERCENT) <= _MAX_SIZE_RATIO
+        np.percentile(np.maximum(ratios, 1 / ratios)[:, 1:], _NEARLY_ALL_PERCENT)
+        <= MAX_RESIZE_RATIO
     )
 
 

@@ -12,6 +12,7 @@ from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
+from quorum.inference.diagnostic_measures import with_own_counts
 from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
@@ -36,6 +37,7 @@ def make_card(ensemble: Ensemble) -> ModelCard:
         num_training_patients=_num_training_patients(files),
         runs=tuple(_describe_run(model.run) for model in ensemble.models),
         held_out=tuple(_held_out_scores(run, files)),
+        has_own_counts=True,
         shortcuts=_shortcuts(ensemble),
         ranking=_ranking_verdict(ensemble),
         versions={name: version for name, version in installed_versions().items() if version},
@@ -69,9 +71,8 @@ def _held_out_scores(run: RunSpec, files: Sequence[Path]) -> list[HeldOutScore]:
         return path.is_file() and path.stat().st_mtime >= trained_s
 
     if is_current(path := results / "score_other_tasks" / experiment / "classifier_summary.csv"):
-        rows = read_table(path, "classifier_summary")
-        rows = rows[rows["fold"].isna() & (rows["subject"] == "classifier")]
-        return _scores(rows, "class")
+        scores = read_table(path.with_name("classifier_scores.csv"), "classifier_scores")
+        return _scores(with_own_counts(read_table(path, "classifier_summary"), scores), "class")
     if is_current(path := results / "compare_experiments" / "summary.csv"):
         rows = read_table(path, "summary").replace({"subset": {"whole": _ALL}})
         rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]

@@ -14,7 +14,9 @@ from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.card import ModelCard
+from quorum.inference.classes import Threshold
 from quorum.inference.external_test.matching import match_classes, match_structures
+from quorum.inference.external_test.merged_classes import with_merged_classes
 from quorum.inference.external_test.scoring import Scorer
 from quorum.inference.listing import fit_to_model
 from quorum.inference.onnx_file import load_onnx_predictor
@@ -74,13 +76,19 @@ def load_models(locations: Sequence[Path], threads: int) -> Models:
     return Models(to_predictor(ensembles), files, ensembles)
 
 
-def prepare_test(models: Models, folder: FolderDescription, threads: int) -> ExternalTest:
+def prepare_test(
+    models: Models, folder: FolderDescription, threads: int, threshold: Threshold | None = None
+) -> ExternalTest:
     """Return the test of some models on a folder. Call it within a command.
 
+    The threshold is as in `Predictor.with_options`, for the classes that are left after merging.
+
     Raises:
-        InputError: If the folder lacks the models' labels, or their clinical data.
+        InputError: If the folder lacks the models' labels or their clinical data, or the threshold
+            doesn't suit a classifier.
     """
-    predictor = _with_references(models.predictor, folder)
+    merged = with_merged_classes(models.predictor, folder)
+    predictor = _with_references(merged, folder).with_options(threshold=threshold)
     _require_clinical_data(predictor, folder)
     classifier = predictor.classifier.model if predictor.classifier else None
     segmenter = predictor.segmenter.model if predictor.segmenter else None
@@ -94,10 +102,13 @@ def prepare_test(models: Models, folder: FolderDescription, threads: int) -> Ext
     )
     cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
-    warnings += _caveats(models.predictor, scorer, folder)
+    warnings += _caveats(merged, scorer, folder)
     notes = [*_describe_matches(scorer, folder), *([_SEARCH_LIMITS] if models.ensembles else [])]
+    notes += _describe_decisions(predictor, folder)
     batch = loaded.batch(cases, folder.root)
-    matches = sha256_text(ascii((scorer.classes, scorer.structures)))
+    matches = sha256_text(
+        ascii((scorer.classes, scorer.structures, folder.settings.merged_classes))
+    )
     batch = replace(batch, read=scorer.read_case, recipe={**batch.recipe, "other labels": matches})
     return ExternalTest(predictor, batch, warnings, notes)
 
@@ -194,6 +205,23 @@ def _mask_caveats(card: ModelCard, scorer: Scorer, folder: FolderDescription) ->
         yield "the labels have no names, so they are assumed to be numbered as in training"
     if card.consensus is None and len(folder.legend.readers) > 1:
         yield "the model's file doesn't name its study's consensus; export it again to use that"
+
+
+def _describe_decisions(predictor: Predictor, folder: FolderDescription) -> Iterator[str]:
+    """Yield the ways in which a classifier decides otherwise than in its own study."""
+    if predictor.classifier is None:
+        return
+    changes = [
+        f"the probability of {name} is the sum of the model's for {joined(members)}"
+        for name, members in (folder.settings.merged_classes or {}).items()
+    ]
+    changes += [
+        f"{name} is predicted from your threshold of {threshold:.12g}"
+        for name, threshold in predictor.classifier.user_thresholds.items()
+    ]
+    yield from changes
+    if changes and predictor.cards[-1].held_out:
+        yield "the internal figures are for the model's own classes and thresholds"
 
 
 def _describe_matches(scorer: Scorer, folder: FolderDescription) -> Iterator[str]:

@@ -9,7 +9,7 @@ from quorum.core.errors import DropReason, InputError
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
 from quorum.inference.batch import Batch, ReadCase
-from quorum.inference.classes import HOT_REGION
+from quorum.inference.classes import HOT_REGION, Threshold
 from quorum.inference.description import ModelDescription, SegmenterDescription
 from quorum.inference.onnx_file import load_onnx_predictor
 from quorum.inference.page import ReviewPage, ShownEnsemble
@@ -71,6 +71,7 @@ def load_for_many_images(
     *,
     keep_all: bool = False,
     scale: Scale = "auto",
+    threshold: Threshold | None = None,
 ) -> LoadedModels:
     """Open the models that `quorum predict` is given. torch is imported only if they need it.
 
@@ -81,16 +82,25 @@ def load_for_many_images(
         points_lps_mm: Clicks on nodules in a single scan.
         keep_all: As in `Predictor.with_options`.
         scale: Likewise.
+        threshold: Likewise.
 
     Raises:
         InputError: If no model can be applied, or none gives one of the outputs.
     """
     ignore_pydicom_warnings()
     if files := exported_files(locations):
-        predictor = load_onnx_predictor(files, threads).with_options(keep_all=keep_all, scale=scale)
+        predictor = load_onnx_predictor(files, threads).with_options(
+            keep_all=keep_all, scale=scale, threshold=threshold
+        )
         return for_whole_images(predictor, files, outputs)
     return _load_with_torch(
-        locations, outputs, points_lps_mm, threads, keep_all=keep_all, scale=scale
+        locations,
+        outputs,
+        points_lps_mm,
+        threads,
+        keep_all=keep_all,
+        scale=scale,
+        threshold=threshold,
     )
 
 
@@ -139,6 +149,7 @@ def _load_with_torch(
     *,
     keep_all: bool,
     scale: Scale,
+    threshold: Threshold | None,
 ) -> LoadedModels:
     # These take seconds to import, and exported files need none of them.
     import torch
@@ -151,11 +162,13 @@ def _load_with_torch(
     ensembles = load_ensembles(locations)
     files = [path for ensemble in ensembles for path in ensemble.files]
     if not is_for_nodules(ensembles[0].models[0]):
-        adjusted = to_predictor(ensembles).with_options(keep_all=keep_all, scale=scale)
+        adjusted = to_predictor(ensembles).with_options(
+            keep_all=keep_all, scale=scale, threshold=threshold
+        )
         return for_whole_images(adjusted, files, outputs)
-    if keep_all or scale != "auto":
+    if keep_all or scale != "auto" or threshold is not None:
         raise InputError(
-            "--keep-all or --scale was given, but the models are for nodules",
+            "--keep-all, --scale or --threshold was given, but the models are for nodules",
             "a model of whole images",
             "remove the flag",
         )

@@ -1,0 +1,92 @@
+"""Merge a classifier's classes, for a folder that doesn't tell them apart."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from quorum.core.arrays import FloatArray
+from quorum.core.errors import InputError, check_name
+from quorum.folders.description import FolderDescription
+from quorum.folders.facts import joined
+from quorum.folders.masks.label_names import match_names
+from quorum.folders.settings import SETTINGS_FILE
+from quorum.folders.tables.class_names import positive_last
+from quorum.inference.classes import Classifier
+from quorum.inference.description import ClassifierDescription
+from quorum.inference.diagnostic_measures import ALL_CLASSES
+from quorum.inference.networks import Networks
+from quorum.inference.predictor import Predictor
+
+_FIX = f"correct `merged_classes` in the folder's {SETTINGS_FILE}"
+
+
+def with_merged_classes(predictor: Predictor, folder: FolderDescription) -> Predictor:
+    """Return a predictor that adds the probabilities of each of a folder's `merged_classes`.
+
+    The most probable of the remaining classes is predicted. Of two, that is a threshold of 0.5.
+
+    Raises:
+        InputError: If the model lacks one of the classes, they don't exclude each other, or only
+            one would remain.
+    """
+    groups = folder.settings.merged_classes
+    if not (groups and predictor.classifier):
+        return predictor
+    model = predictor.classifier.model
+    new_names = _new_names(model, groups)
+    # Unless the names show otherwise, a merged class is the negative one, as `other` is.
+    classes = sorted(dict.fromkeys(new_names), key=lambda name: name not in groups)
+    negative_class = None
+    if len(classes) == 2:
+        named = folder.legend.positive_class or ""
+        negative_class, *classes = positive_last(classes, match_names([named], classes).get(named))
+    merged = model.replace(
+        classes=classes,
+        negative_class=negative_class,
+        is_exclusive=negative_class is None,
+        thresholds=[[0.5] * len(classes)] * model.num_runs,
+    )
+    membership = np.array([[new == name for name in classes] for new in new_names], float)
+    networks = _SummingNetworks(predictor.classifier.networks, membership)
+
+    *other_cards, card = predictor.cards
+    comparable = [score for score in card.held_out if score.of not in (ALL_CLASSES, *groups)]
+    cards = (*other_cards, card.replace(held_out=comparable))
+    return replace(predictor, classifier=Classifier(merged, networks), cards=cards)
+
+
+@dataclass(frozen=True)
+class _SummingNetworks(Networks):
+    networks: Networks
+    membership: FloatArray
+    """1 where an output of the networks is part of a new one: (old, new)."""
+
+    def predict(self, crops: FloatArray) -> Iterator[FloatArray]:
+        for output in self.networks.predict(crops):
+            yield (self.networks.backend.to_numpy(output) @ self.membership).clip(max=1)
+
+    def heat_map(self, crop: FloatArray, output: int) -> None:
+        return None
+
+
+def _new_names(model: ClassifierDescription, groups: Mapping[str, Sequence[str]]) -> list[str]:
+    """Return the class that each of a model's outputs becomes a part of."""
+    if not model.is_exclusive:
+        raise InputError(
+            f"the probabilities of {joined(model.classes)} can't be added",
+            "a model of three or more classes that exclude each other",
+            f"remove `merged_classes` from the folder's {SETTINGS_FILE}",
+        )
+    group_of: dict[str, str] = {}
+    for group, members in groups.items():
+        for member in members:
+            check_name(member, model.classes, "model's class", _FIX)
+            if group_of.setdefault(member, group) != group:
+                what = f"{member} is part of both {group_of[member]} and {group}"
+                raise InputError(what, "each of the model's classes at most once", _FIX)
+    new_names = [group_of.get(name, name) for name in model.classes]
+    if len(set(new_names)) == 1:
+        what = f"all of the model's classes are merged into {new_names[0]}"
+        raise InputError(what, "at least two classes to tell apart", _FIX)
+    return new_names
