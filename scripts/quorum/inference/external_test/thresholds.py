@@ -25,7 +25,7 @@ _ERROR_RATES = (0.05, 0.1)
 def measure_thresholds(results: Sequence[CaseResult], classifier: Classifier) -> pd.DataFrame:
     """Return the table `THRESHOLDS` from the results of a `Scorer`: each class versus the rest."""
     scores = [row for result in results for row in result.rows.get(CLASS_SCORES, ())]
-    rows = []
+    rows: list[Row] = []
     for name, own_threshold in zip(
         classifier.model.classes, classifier.own_thresholds, strict=True
     ):
@@ -74,11 +74,11 @@ def _fitted_thresholds(positives: FloatArray, negatives: FloatArray) -> Iterator
     """Yield short numbers at which the errors are within each of `_ERROR_RATES`."""
     for rate in _ERROR_RATES:
         if len(positives):
-            lowest = np.quantile(positives, rate, method="lower")
+            lowest = float(np.quantile(positives, rate, method="lower"))
             scale = _decimal_scale(lowest)
             yield math.floor(lowest * scale) / scale
         if len(negatives):
-            highest = np.quantile(negatives, 1 - rate, method="higher")
+            highest = float(np.quantile(negatives, 1 - rate, method="higher"))
             scale = _decimal_scale(highest)
             yield min((math.floor(highest * scale) + 1) / scale, 1)
 
