@@ -146,7 +146,11 @@ def test_a_classifier_sees_the_same_crop_in_the_report_and_in_prediction(shape):
     networks = Mock(backend=Networks.backend)
     networks.predict.return_value = [np.zeros((1, 1))]
     model = Mock(
-        crop_vox=RUN.settings.crop_vox, thresholds=[[0.5]], is_exclusive=False, negative_class=None
+        crop_vox=RUN.settings.crop_vox,
+        classes=["a"],
+        thresholds=[[0.5]],
+        is_exclusive=False,
+        negative_class=None,
     )
     ClassifiedImage(Classifier(model, networks), Mock(prepared=NetworkImage(hu, coverage)), ())
     (crops,) = networks.predict.call_args.args
