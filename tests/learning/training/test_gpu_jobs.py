@@ -114,6 +114,15 @@ def test_a_gpu_that_is_too_small_for_the_plan_is_refused_with_the_setting(cohort
         cohort.train(experiment, tmp_path)
 
 
+def test_the_planners_own_batch_is_refused_if_it_exceeds_the_gpu(cohort, tmp_path):
+    experiment = tiny_experiment(max_steps=1, speed={"precision": "bf16"})
+    plan = Plan(choices=(Choice(values={"batch_size": 2}, reason="the fewest"),), memory_gb=12.6)
+    (tmp_path / "planned.yaml").write_text(yaml.safe_dump(experiment.replace(plan=plan).to_dict()))
+    refusal = pytest.raises(InputError, match=r"12\.6 GB.* 8\.6 GB.*reduce train_model\.crop_vox")
+    with simulated_gpu(total_mb=8192), refusal:
+        cohort.train(tmp_path / "planned.yaml", tmp_path)
+
+
 def test_a_plan_that_runs_out_of_gpu_memory_names_a_smaller_one(cohort, tmp_path):
     experiment = tiny_experiment(max_steps=1, speed={"precision": "bf16"})
     choice = Choice(values={"crop_vox": [16, 32, 32], "batch_size": 2}, reason="they fit")

@@ -148,7 +148,9 @@ def _suits_pretrained_segmenter(draft: Draft) -> bool:
     if not (draft.settings.task.predicts_masks and _may_start_from_dinov2(draft)):
         return False
     max_pixels = _SIZE_TOLERANCE * affordable_voxels(draft.budget, is_2d=True, is_segmented=True)
-    return not _has_thin_structures(data) and math.prod(data.median_vox) <= max_pixels
+    fits = math.prod(data.median_vox) <= max_pixels
+    fits = fits and math.prod(data.large_vox) <= draft.max_crop_voxels
+    return fits and not _has_thin_structures(data)
 
 
 def _has_thin_structures(data: Fingerprint) -> bool:
@@ -214,7 +216,7 @@ def _choose_downsampling(draft: Draft) -> list[int]:
     median_vox = np.array(data.median_vox)
     max_voxels = affordable_voxels(draft.budget, is_2d=data.is_2d, is_segmented=False)
     factors = np.ones(3, int)
-    while np.prod(median_vox / factors) > _SIZE_TOLERANCE * max_voxels:
+    while np.prod(median_vox / factors) > min(_SIZE_TOLERANCE * max_voxels, draft.max_crop_voxels):
         is_long = median_vox / factors >= 2 * MIN_SIDE_VOX
         spacing_mm = np.where(is_long, factors * data.spacing_mm, np.inf)
         # The finest axes come first, so thick slices stay.
@@ -239,6 +241,8 @@ def _plan_nnunet(draft: Draft) -> None:
         return
 
     def fits(crop_vox: Shape) -> bool:
+        if math.prod(crop_vox) > draft.max_crop_voxels:
+            return False
         network = NETWORKS.parse(_nnunet_network(plan_levels(crop_vox, data.spacing_mm)))
         return fits_gpu(draft, draft.cost_of(network, crop_vox), MIN_BATCH_SIZE)
 
@@ -308,7 +312,7 @@ def _plan_unet(draft: Draft) -> None:
         data.is_2d or (_suits_slices(data) and may_take_slices) or settings.network.dimensions == 2
     )
 
-    crop_voxels = affordable_crop_voxels(draft.budget, is_2d=is_2d)
+    crop_voxels = min(affordable_crop_voxels(draft.budget, is_2d=is_2d), draft.max_crop_voxels)
     wanted_vox: ArrayLike
     if draft.given_crop_vox:
         wanted_vox = draft.given_crop_vox

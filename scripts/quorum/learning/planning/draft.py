@@ -1,5 +1,6 @@
 """A plan while it is being made."""
 
+import math
 from collections.abc import Mapping
 from typing import cast
 
@@ -24,12 +25,16 @@ class Draft:
     Attributes:
         settings: The settings so far. Those that are still `auto` hold their defaults.
         data: The training cases.
+        max_crop_voxels: A limit on the network's input, if a larger one didn't fit into memory.
         choices: What was chosen so far, and why.
     """
 
-    def __init__(self, settings: TrainingConfig, data: Fingerprint) -> None:
+    def __init__(
+        self, settings: TrainingConfig, data: Fingerprint, max_crop_voxels: float = math.inf
+    ) -> None:
         self.settings = settings
         self.data = data
+        self.max_crop_voxels = max_crop_voxels
         self.choices: list[Choice] = []
 
     @property

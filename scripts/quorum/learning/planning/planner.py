@@ -20,6 +20,9 @@ from quorum.learning.planning.nnunet_differences import follows_nnunet, with_dif
 _BATCH_VOXELS = 1 << 17
 _CLASSIFIER_BATCH_VOXELS = 1 << 18
 _MAX_BATCH_SIZE = 16
+# ASSUME: a crop that is too large for the memory shrinks by this factor, down to 64 x 64 (choice).
+_CROP_SHRINKAGE = 0.8
+_MIN_CROP_VOXELS = 64 * 64
 # ASSUME: batches shrink to leave this many steps, but slices and classes need at least four each.
 _WANTED_STEPS = 1000
 _MIN_SMALL_CROPS = 4
@@ -50,10 +53,28 @@ _MIN_CASES_TO_RECOGNISE_ORGANS = 3
 def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
     """Return the settings with a value for each that was `auto`, and the reasons for these.
 
+    The memory also depends on what is chosen after the crop, such as the losses and the batch. So
+    a plan that exceeds `gpu_memory_gb` is made again with smaller crops, unless the user has set
+    the crop, or none fits.
+
     Raises:
         InputError: If the settings that the user gave contradict each other.
     """
     draft = Draft(settings, data)
+    may_shrink = draft.given_crop_vox is None
+    first = chosen, plan = _choose_all(draft)
+    while (plan.memory_gb or 0) > settings.gpu_memory_gb:
+        crop_voxels = math.prod(chosen.task.input_vox(chosen.train_crop_vox))
+        max_crop_voxels = _CROP_SHRINKAGE * min(crop_voxels, draft.max_crop_voxels)
+        if not may_shrink or max_crop_voxels < _MIN_CROP_VOXELS:
+            return first
+        draft = Draft(settings, data, max_crop_voxels)
+        chosen, plan = _choose_all(draft)
+    return chosen, plan
+
+
+def _choose_all(draft: Draft) -> tuple[TrainingConfig, Plan]:
+    settings, data = draft.settings, draft.data
     segments_whole_images = settings.task.predicts_masks and not data.are_cubes
     if segments_whole_images:
         _choose_outputs(draft)

@@ -329,13 +329,20 @@ def _check_plan_fits(task: AnyTask, device: str) -> None:
         return
     total_gb = device_memory(device).total_mb * MEGABYTE / 1e9
     fitting_gb = total_gb / _growth_by_precision(task, device)
-    # With a fitting setting, the user has chosen the batch, and may know better than the estimate.
-    if needed_gb > total_gb and task.settings.gpu_memory_gb > fitting_gb:
-        raise InputError(
-            f"the plan needs about {needed_gb:.1f} GB on this GPU, which has {total_gb:.1f} GB",
-            "a plan that fits the GPU",
-            f"{_plan_for(fitting_gb)}, or use the CPU with QUORUM_DEVICE=cpu",
-        )
+    if needed_gb <= total_gb:
+        return
+    plan = task.run.experiment.plan
+    if task.settings.gpu_memory_gb > fitting_gb:
+        remedy = _plan_for(fitting_gb)
+    elif plan and any("batch_size" in choice.values for choice in plan.choices):
+        remedy = "reduce train_model.crop_vox, set train_model.batch_size to try anyway"
+    else:
+        return  # The user has chosen the batch, and may know better than the estimate.
+    raise InputError(
+        f"the plan needs about {needed_gb:.1f} GB on this GPU, which has {total_gb:.1f} GB",
+        "a plan that fits the GPU",
+        f"{remedy}, or use the CPU with QUORUM_DEVICE=cpu",
+    )
 
 
 def _explaining_too_many_samples(data: TrainingData, device: str) -> AbstractContextManager[None]:
