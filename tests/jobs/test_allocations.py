@@ -4,8 +4,13 @@ import time
 
 import pytest
 
+from quorum.core.files import write_text
 from quorum.jobs import slurm
-from quorum.jobs.allocations import remove_finished_checkpoints, requeueing_at_time_limit
+from quorum.jobs.allocations import (
+    mark_finished,
+    remove_finished_checkpoints,
+    requeueing_at_time_limit,
+)
 
 
 @pytest.mark.parametrize(
@@ -36,10 +41,14 @@ def test_only_a_job_that_snakemake_submitted_is_timed(tmp_path, monkeypatch, nam
     assert slurm.time_left_s() == left_s
 
 
-def test_only_a_training_with_a_model_loses_its_checkpoints(tmp_path):
-    finished, unfinished = (tmp_path / f".checkpoints/unet/fold{k}_seed0/a/1.pt" for k in (0, 1))
-    for path in (finished, unfinished, tmp_path / "train_model/unet/fold0_seed0/model.pt"):
-        path.parent.mkdir(parents=True)
-        path.touch()
+def test_only_the_checkpoints_of_the_present_model_are_removed(tmp_path):
+    record = tmp_path / "train_model/unet/fold0_seed0/record.json"
+    run = tmp_path / ".checkpoints/unet/fold0_seed0"
+    for name in ("interrupted", "replaced", "present"):
+        write_text(run / name / "step.pt", "weights")
+    for name in ("replaced", "present"):
+        write_text(record, name)
+        mark_finished(run / name, record)
+    record.with_name("model.pt").touch()
     remove_finished_checkpoints(tmp_path)
-    assert (finished.exists(), unfinished.exists()) == (False, True)
+    assert {path.parent.name for path in run.glob("*/step.pt")} == {"interrupted", "replaced"}

@@ -7,6 +7,7 @@ import threading
 from collections.abc import Iterator
 from pathlib import Path
 
+from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.jobs import slurm
 
@@ -14,6 +15,7 @@ from quorum.jobs import slurm
 _MARGIN_S = 120.0
 # Of a very short allocation, the margin takes no more than this share.
 _MAX_MARGIN_SHARE = 0.25
+_FINISHED = "finished"
 
 
 @contextlib.contextmanager
@@ -45,11 +47,21 @@ def requeueing_at_time_limit(checkpoints: Path | None) -> Iterator[None]:
         timer.cancel()
 
 
+def mark_finished(checkpoint_folder: Path, record: Path) -> None:
+    """Note which finished training, given by its `record.json`, a folder of checkpoints led to."""
+    write_text(checkpoint_folder / _FINISHED, sha256_file(record))
+
+
 def remove_finished_checkpoints(results: Path) -> None:
-    """Remove the checkpoints that a study's finished trainings have kept in case of a requeue."""
-    for model in results.glob("train_model/*/*/model.pt"):
-        run = model.parent.relative_to(results / "train_model")
-        shutil.rmtree(results / ".checkpoints" / run, ignore_errors=True)
+    """Remove the checkpoints that a study's models have kept in case of a requeue.
+
+    Those of a training with other settings stay, even if it has the same name, fold and seed.
+    """
+    root = results / ".checkpoints"
+    for mark in sorted(root.glob(f"*/*/*/{_FINISHED}")):
+        record = results / "train_model" / mark.parents[1].relative_to(root) / "record.json"
+        if record.is_file() and mark.read_text(encoding="utf-8") == sha256_file(record):
+            shutil.rmtree(mark.parent, ignore_errors=True)
 
 
 def _saved_steps(checkpoints: Path) -> set[str]:

@@ -15,7 +15,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
 from quorum.jobs import slurm
-from quorum.jobs.allocations import requeueing_at_time_limit
+from quorum.jobs.allocations import mark_finished, requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
 from quorum.learning.tasks.classification.feature_files import add_features
 from quorum.learning.tasks.classification.linear_probe import fit_linear_probe
@@ -143,8 +143,12 @@ def train_model(
             out_record=out_record,
             out_history=out_history,
         )
-    # SLURM can requeue a job until its very end, and Snakemake then deletes the job's outputs.
-    if result.checkpoint_folder is not None and not slurm.OWN_JOB_ID:
+    if result.checkpoint_folder is None:
+        return
+    if slurm.OWN_JOB_ID:
+        # SLURM can requeue a job until its very end, and Snakemake then deletes the job's outputs.
+        mark_finished(result.checkpoint_folder, out_record)
+    else:
         remove_folder(result.checkpoint_folder)
 
 
