@@ -6,4 +6,4 @@ train_model:
   budget: 50000
   gpu_memory_gb: 8
 
-run_folds: [0, 1, 2, 3, 4]
+run_folds: all

@@ -1,7 +1,7 @@
 """A study: one configuration file. Each block is named like the rule that it configures."""
 
 from pathlib import Path
-from typing import Annotated, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -10,6 +10,8 @@ from pydantic import (
     JsonValue,
     NonNegativeInt,
     SerializeAsAny,
+    ValidationInfo,
+    field_validator,
     model_validator,
 )
 
@@ -78,6 +80,12 @@ class StudyConfig(Settings):
 
     pathvars: PathVariables = PathVariables()
     """The output folders."""
+    keep_results: bool = False
+    """Whether to go on after `.snakemake` was deleted, or the results were moved without it.
+
+    Results whose recorded settings, inputs and code still match are kept; the others are made
+    again. One run with this setting is enough.
+    """
     source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)] = Field(
         default_factory=lambda: DATASETS.parse({"kind": "phantom"})
     )
@@ -117,6 +125,7 @@ class StudyConfig(Settings):
     run_folds: Annotated[tuple[NonNegativeInt, ...], AfterValidator(unique)] = (0,)
     """The folds to hold out and score, one run each; none to train on all patients instead.
 
+    `all` stands for every fold of the split.
     For a folder of your own with fewer than 50 patients to learn from, the default is none.
     """
     cross_validates_probes: bool = False
@@ -189,6 +198,16 @@ class StudyConfig(Settings):
     def seeds_of(self, experiment: str) -> tuple[int, ...]:
         """Return an experiment's own seeds, or else the study's."""
         return ExperimentFile.find(experiment).seeds or self.seeds
+
+    @field_validator(
+        "run_folds",
+        mode="before",
+        json_schema_input_type=tuple[NonNegativeInt, ...] | Literal["all"],
+    )
+    @classmethod
+    def _expand_all_folds(cls, folds: object, info: ValidationInfo) -> object:
+        split = info.data.get("split_patients", SplitConfig())
+        return tuple(range(split.num_folds)) if folds == "all" else folds
 
     @model_validator(mode="after")
     def _require_existing_folds(self) -> Self:

@@ -1,7 +1,6 @@
 """A study's settings: what is refused, and with which message."""
 
 import copy
-import shutil
 from pathlib import Path
 
 import numpy as np
@@ -239,26 +238,6 @@ def test_results_of_another_source_are_refused(results):
         refuse_other_results(results, DATASETS.parse({"kind": "idc"}))
 
 
-def test_copied_results_are_refused_until_snakemakes_folder_is_copied_too(
-    results, tmp_path, monkeypatch
-):
-    claim_results(results, PHANTOM)
-    other_clone = tmp_path / "other"
-    shutil.copytree(results, other_clone / results)
-    monkeypatch.chdir(other_clone)
-    with pytest.raises(InputError, match="moved or copied here without the folder"):
-        refuse_other_results(results, PHANTOM)
-    shutil.copytree(tmp_path / ".snakemake", ".snakemake")
-    refuse_other_results(results, PHANTOM)  # accepted now
-
-
-def test_a_renamed_results_folder_is_refused(results):
-    claim_results(results, PHANTOM)
-    renamed = results.rename("renamed")
-    with pytest.raises(InputError, match="the folder renamed was moved"):
-        refuse_other_results(renamed, PHANTOM)
-
-
 def test_a_later_run_may_add_a_pattern_for_patient_ids_but_not_drop_it(results):
     """Without the pattern, one patient's images could be in both training and test data."""
     for path in (Path("data/images/p1.png"), Path("data/masks/p1.png")):
@@ -272,6 +251,8 @@ def test_a_later_run_may_add_a_pattern_for_patient_ids_but_not_drop_it(results):
     refuse_other_results(results, with_pattern)  # accepted: the pattern is kept
     with pytest.raises(InputError, match="counts each image as a patient"):
         refuse_other_results(results, without_pattern)
+    with pytest.raises(InputError, match="counts each image as a patient"):
+        refuse_other_results(Path("results_of_a_new_study"), without_pattern)
 
 
 def test_a_truncated_source_json_is_refused_with_its_name(tmp_path):

@@ -8,10 +8,13 @@ import pytest
 from PIL import Image
 from workflow_copy import change, planned_jobs, quorum, snakemake
 
+from quorum.config.cohort import SplitConfig
 from quorum.core.yaml_files import load_yaml
+from quorum.data.splits.assignments import Assignments
 from quorum.jobs import precedence
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.precedence import command_line_warnings, default_study_warnings
+from quorum.jobs.results_folder import claim_results
 from quorum.jobs.study import Study
 
 RESOLVED = load_yaml(Path(__file__).with_name("resolved_studies.yaml"))
@@ -97,6 +100,32 @@ def test_a_named_study_of_a_folder_has_its_own_results(folder, monkeypatch, stud
     Path("long run.yaml").write_text("train_model: {budget: 600}")
     Path("placed.yaml").write_text("pathvars: {results: placed}")
     assert load(*flags, study=study, data=folder).config.results == Path(results)
+
+
+def test_a_new_study_of_a_folder_has_the_earlier_split_unless_the_user_sets_another(
+    folder, monkeypatch
+):
+    monkeypatch.chdir(folder.parent)
+    Path(".snakemake").mkdir()
+    first = load(data=folder).config
+    claim_results(first.results, first.source)
+    earlier = SplitConfig(test_fraction=0.3, num_folds=3, seed=7)
+    Assignments(config=earlier).save(first.results / "split_patients/assignments.json")
+
+    full = load(study="full", data=folder).config
+    assert (full.split_patients, full.run_folds) == (earlier, (0, 1, 2))
+    reseeded = load("--config", "split_patients={seed: 1}", study="full", data=folder).config
+    assert reseeded.split_patients == earlier.replace(seed=1)
+
+    other_folder = shutil.copytree(folder, folder.with_name("other"))
+    Image.new("L", (8, 8), 9).save(other_folder / "ill/2.png")
+    assert load(data=other_folder).config.split_patients.seed == 0
+
+    # Its own split comes first, so that another study's change doesn't repeat its training.
+    claim_results(full.results, full.source)
+    own = earlier.replace(seed=2)
+    Assignments(config=own).save(full.results / "split_patients/assignments.json")
+    assert load(study="full", data=folder).config.split_patients == own
 
 
 @pytest.mark.slow

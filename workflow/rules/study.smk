@@ -1,6 +1,7 @@
 # All rules of the study `STUDY`, in the order in which the data pass through them.
 from quorum.core.extensions import extension_files
 
+
 # With `--sdm conda apptainer`, the rules' conda environment is built inside this image.
 container: "docker://condaforge/miniforge3:25.3.1-0"
 

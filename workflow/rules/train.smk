@@ -23,6 +23,8 @@ rule split_patients:
         optional=optional_inputs("earlier_records", "earlier_assignments"),
         # It isn't declared as an output, because Snakemake deletes those before each job.
         assignments=resolve("<results>/split_patients/assignments.json"),
+        # As inputs, these would let another study's run repeat this one's.
+        others=untracked(DATA.other_splits_flag),
         folds=untracked_flags(needs_folds=bool(CONFIG.run_folds or RUNS.scored)),
         flags=as_flags(CONFIG.split_patients),
     shell:
@@ -31,6 +33,7 @@ rule split_patients:
         " {params.optional}"
         " --out-splits {output.splits:q}"
         " --out-assignments {params.assignments:q}"
+        " {params.others}"
         " {params.folds}"
         " {params.flags}"
         " > {log:q} 2>&1"

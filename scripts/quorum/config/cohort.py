@@ -101,6 +101,9 @@ class SplitConfig(Settings):
 
     Patients keep their parts from run to run. Another seed or number of folds assigns the folds
     again, but the test set stays, and only new patients ever join it.
+
+    The studies of a folder of your own share their split: `test_fraction`, `num_folds` and `seed`
+    default to the values of the earlier split.
     """
 
     test_fraction: float = Field(default=0.2, ge=0, lt=1)

@@ -22,6 +22,9 @@ WORKLIST_TEMPLATES = PACKAGE / "screening" / "worklist" / "templates"
 PRETRAINED = PACKAGE / "screening" / "pretrained"
 """The pretrained models and their card."""
 
+STUDIES = Path("results", "studies")
+"""In the working directory: by default, each study has its results in a folder of this one."""
+
 
 def find_own_files(pattern: str) -> list[Path]:
     """Return Quorum's own files that match a pattern, which is relative to the repository's root.

@@ -87,6 +87,12 @@ def key_id(patient_id: str) -> str:
     return match[1] if match else ""
 
 
+def first_key_id(text: str) -> str:
+    """Return the `key_id` of the first pseudonym in a text; "" if it has none."""
+    match = _PSEUDONYM.search(text)
+    return match[1] if match else ""
+
+
 def patient_digest(patient_id: str) -> str:
     """Return how a model lists a patient: the ID's SHA-256, after the key's ID of a pseudonym."""
     digest = sha256_text(patient_id)

@@ -22,6 +22,7 @@ from quorum.core.errors import InputError, one_line_errors
 from quorum.core.output_folders import check_rule_folders
 from quorum.core.saved_listings import IN_JOB
 from quorum.core.yaml_files import Block
+from quorum.data.samples.project_key import move_key_of_version_1_3, require_key_of
 from quorum.jobs.allocations import remove_finished_checkpoints
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.environment import (
@@ -31,6 +32,7 @@ from quorum.jobs.environment import (
     explaining_missing_packages,
     set_job_environment,
 )
+from quorum.jobs.history import copy_history, require_history
 from quorum.jobs.locks import register_run, wait_for_leftover_jobs
 from quorum.jobs.precedence import (
     check_named_files,
@@ -71,6 +73,7 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
     if not workflow.is_main_process:
         IN_JOB.set()
     with one_line_errors(), explaining_missing_packages():
+        move_key_of_version_1_3()
         if not has_own_config(workflow):
             config.update(with_default_study(config))
         files = command_line_files(workflow)
@@ -79,7 +82,11 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         study = Study.from_config(content, name=study_name(files))
         if is_module(workflow):
             study = in_module_folders(workflow, study)
-        refuse_other_results(study.config.results, study.config.source)
+        for included in [study, *study.paper_studies.ready.values()]:
+            refuse_other_results(included.config.results, included.config.source)
+            require_history(included.config.results, may_restore=study.config.keep_results)
+        if workflow.is_main_process:
+            require_key_of(study.config.results)
     use_folders(workflow, study)
     return study
 
@@ -129,6 +136,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         for config in configs:
             claim_results(config.results, config.source)
             check_rule_folders(config.results)
+        copy_history(workflow, [config.results for config in configs])
     save_code_summaries()
     end_on_sigterm()
 

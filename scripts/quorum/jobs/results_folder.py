@@ -1,13 +1,20 @@
 """One results folder belongs to one source of images. `source.json` in it says to which."""
 
+import contextlib
+import functools
+import json
+import os
 import secrets
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from pydantic import BaseModel
 
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
-from quorum.core.paths import portable_path
+from quorum.core.paths import STUDIES, portable_path
+from quorum.core.yaml_files import Block
+from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import SourceConfig
 
 _MARKER = "source.json"
@@ -32,32 +39,27 @@ class _Owner(BaseModel):
 
 
 def refuse_other_results(results: Path, source: SourceConfig) -> None:
-    """Check that a results folder is new, or was made here from the same source.
+    """Check that a results folder is new, or was made from the same source.
 
     Raises:
-        InputError: If it has another source's results, was split into patients in another way, or
-            was moved here without Snakemake's history.
+        InputError: If it has another source's results, or if it or another study of the same
+            folder was split into patients in another way.
     """
     marker = results / _MARKER
+    ours = _owner_of(source)
+    # A new study continues the split of the others.
+    for study in [results] if marker.is_file() else other_results(results, source):
+        if (pattern := _read_owner(study / _MARKER).patient) and not ours.patient:
+            raise InputError(
+                f"earlier runs found patients by {pattern} in the names of {study}'s images, "
+                "but this run counts each image as a patient",
+                "the same in every run, so that no patient is in both training and test data",
+                f"add --config 'source={{patient: {pattern}}}', or remove {study / _MARKER}",
+            )
     if not marker.is_file():
         return
     owner = _read_owner(marker)
-    ours = _owner_of(source)
-    if owner.number and not _history_file(owner.number, marker).is_file():
-        raise InputError(
-            f"the folder {results} was moved or copied here without the folder .snakemake, "
-            "which records the settings that each file was made with",
-            "the two folders together",
-            "copy .snakemake too, or choose another folder: --config 'pathvars={results: other}'",
-        )
-    if owner.patient and not ours.patient:
-        raise InputError(
-            f"earlier runs found patients by {owner.patient} in the names of {results}'s images, "
-            "but this run counts each image as a patient",
-            "the same in every run, so that no patient is in both training and test data",
-            f"add --config 'source={{patient: {owner.patient}}}', or remove {marker}",
-        )
-    if owner.source() != ours.source() and not _has_only_moved(owner, source):
+    if not _is_same_source(owner, source, source.root_digest):
         raise InputError(
             f"the folder {results} contains results of the source {owner.source()}, "
             f"but this run uses {ours.source()}",
@@ -80,12 +82,74 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     owner.root = owner.source()["root"]
     owner.contents = source.root_digest()
     write_text(marker, owner.model_dump_json(indent=1) + "\n")
-    _history_file(owner.number, marker).touch()
+    note_history(results)
 
 
-def _has_only_moved(owner: _Owner, source: SourceConfig) -> bool:
+def note_history(results: Path) -> None:
+    """Note in `.snakemake` that it has the history of a results folder."""
+    if path := _history_file(results):
+        path.touch()
+
+
+def has_lost_history(results: Path) -> bool:
+    """Return whether `.snakemake` was deleted, or a results folder was moved here without it."""
+    path = _history_file(results)
+    return path is not None and not path.is_file()
+
+
+def results_of(output: str) -> Path | None:
+    """Return the results folder that a file belongs to. One can be inside another."""
+    return next((folder for folder in Path(output).parents if (folder / _MARKER).is_file()), None)
+
+
+def other_results(results: Path, source: SourceConfig) -> list[Path]:
+    """Return the results of the other studies of a user's folder, by name; none for other data.
+
+    They are looked for in results/studies, and next to `results`.
+    """
+    if not isinstance(source, FolderSource):
+        return []
+    markers = [*STUDIES.glob(f"*/{_MARKER}"), *results.parent.glob(f"*/{_MARKER}")]
+    contents = functools.cache(source.root_digest)
+    others = {}
+    for marker in markers:
+        # A damaged or private study is nobody else's problem.
+        with contextlib.suppress(InputError):
+            if _is_same_source(_read_owner(marker), source, contents):
+                others[marker.parent.resolve()] = marker.parent
+    others.pop(results.resolve(), None)
+    return sorted(others.values(), key=lambda folder: folder.name)
+
+
+def recorded_splits(results_folders: Iterable[Path]) -> list[Path]:
+    """Return the `assignments.json` of those studies that have split their patients."""
+    paths = [results / "split_patients" / "assignments.json" for results in results_folders]
+    return [path for path in paths if os.access(path, os.R_OK)]
+
+
+def earlier_split_settings(results: Path, source: SourceConfig) -> Block:
+    """Return the settings of a study's own split, or else of another study of the same folder.
+
+    Raises:
+        InputError: If that split's record is damaged.
+    """
+    paths = recorded_splits([results]) or recorded_splits(other_results(results, source))
+    if not paths:
+        return {}
+    errors = (OSError, KeyError, TypeError, ValueError)
+    with reading(paths[0], "the record of a split", "restore it, or remove it", errors):
+        config = json.loads(paths[0].read_bytes())["config"]
+        return {key: config[key] for key in ("test_fraction", "num_folds", "seed")}
+
+
+def _is_same_source(
+    owner: _Owner, source: SourceConfig, contents: Callable[[], str | None]
+) -> bool:
+    """Return whether results were made from a source, or from the same files in another place."""
+    if owner.source() == _owner_of(source).source():
+        return True
     is_same_kind = (owner.kind, owner.volumes) == (source.kind, source.volumes)
-    return is_same_kind and bool(owner.contents) and owner.contents == source.root_digest()
+    return is_same_kind and bool(owner.contents) and owner.contents == contents()
 
 
 def _owner_of(source: SourceConfig) -> _Owner:
@@ -100,11 +164,14 @@ def _read_owner(marker: Path) -> _Owner:
         return _Owner.model_validate_json(marker.read_bytes())
 
 
-def _history_file(number: str, marker: Path) -> Path:
+def _history_file(results: Path) -> Path | None:
     """Return the empty file whose presence shows that `.snakemake` knows a results folder.
 
     Its name depends on the folder's random number and on the path of its marker, so it isn't found
-    for a folder that was moved.
+    for a folder that was moved. A new folder has none.
     """
+    marker = results / _MARKER
+    if not (number := marker.is_file() and _read_owner(marker).number):
+        return None
     digest = sha256_text(f"{number} {marker}")
     return Path(".snakemake", f"results_{digest[:16]}")

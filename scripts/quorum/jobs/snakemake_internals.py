@@ -5,13 +5,16 @@ message. A change in what it reruns could cost downloads and trainings, so `chec
 each new release on a tiny workflow before that release may touch existing results.
 """
 
+import base64
+import contextlib
 import importlib.metadata
+import json
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from packaging.version import Version
 
@@ -25,6 +28,21 @@ if TYPE_CHECKING:
 
 _NEWEST_TESTED = Version("9.27.2")
 _TRIAL = WORKFLOW / "rerun_trial.smk"
+_RECORD_KINDS = ("metadata", "incomplete")
+
+
+class Record(NamedTuple):
+    """What Snakemake knows about an output.
+
+    Attributes:
+        kind: `metadata` for how it was made, or `incomplete` while its job hasn't ended.
+        output: Its path.
+        content: The record's JSON; None if the record was deleted.
+    """
+
+    kind: str
+    output: str
+    content: object
 
 
 def untracked(param: Callable[["Wildcards"], str]) -> Callable[["Wildcards", "ResourceList"], str]:
@@ -145,6 +163,53 @@ def use_folders(workflow: Any, study: "Study") -> None:
     from snakemake.pathvars import Pathvars
 
     workflow.pathvars.update(Pathvars.from_module(study.config.pathvars.to_dict()))
+
+
+def read_records(folder: Path) -> Iterator[Record]:
+    """Yield the records in `.snakemake` of the outputs below a folder."""
+    for kind in _RECORD_KINDS:
+        root = Path(".snakemake", kind)
+        for path in root.rglob("*"):
+            # A record is named by its output in Base64. A long name is cut into folders with `@`.
+            name = "".join(path.relative_to(root).parts).replace("@", "")
+            # Snakemake also ignores damaged records.
+            with contextlib.suppress(IsADirectoryError, FileNotFoundError, ValueError):
+                output = base64.urlsafe_b64decode(name).decode()
+                if Path(output).is_relative_to(folder):
+                    yield Record(kind, output, json.loads(path.read_bytes()))
+
+
+def write_records(records: Iterable[Record]) -> None:
+    """Write records to `.snakemake`, or delete those without content."""
+    from snakemake.persistence.file import FilePersistence
+
+    persistence: Any = FilePersistence()
+    for kind, output, content in records:
+        if kind not in _RECORD_KINDS:
+            continue
+        if content is None:
+            persistence._io_delete(str(persistence.path / kind), output)
+        else:
+            persistence._io_write(str(persistence.path / kind), content, output)
+
+
+def watch_records(workflow: Any, notify: Callable[[Record], None]) -> bool:
+    """Pass on each record that a run writes or deletes. Return False if they aren't in files."""
+    persistence = workflow.persistence
+    if not hasattr(persistence, "_io_write"):
+        return False
+    write, delete = persistence._io_write, persistence._io_delete
+
+    def write_and_notify(folder: str, content: object, output: str) -> None:
+        write(folder, content, output)
+        notify(Record(Path(folder).name, output, content))
+
+    def delete_and_notify(folder: str, output: str) -> object:
+        notify(Record(Path(folder).name, output, None))
+        return delete(folder, output)
+
+    persistence._io_write, persistence._io_delete = write_and_notify, delete_and_notify
+    return True
 
 
 def has_locks(folder: Path) -> bool:

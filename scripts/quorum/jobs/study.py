@@ -12,11 +12,13 @@ from quorum.config.experiment import Experiment
 from quorum.config.training import MIN_FOLDS_WITH_VALIDATION
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.paths import CONFIG, PROJECT, find_own_files
+from quorum.core.saved_listings import saved_for_jobs
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.download.catalog import ManualCollection, catalog_entry
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.jobs.earlier_study import EarlierStudy
+from quorum.jobs.results_folder import earlier_split_settings
 from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import PathVariables, StudyConfig
 
@@ -79,8 +81,8 @@ class Study:
         if source.root or source.series_rule == "find_images":
             source.require_root()
         defaults = source.study_defaults()
-        if name and isinstance(source, FolderSource):
-            defaults["pathvars"]["results"] += f"_{name}"
+        if isinstance(source, FolderSource):
+            defaults = _among_other_studies(defaults, content, source, name)
         earlier = None
         if path := start_from_setting(content, "study"):
             earlier = EarlierStudy.read(path, start_from_setting(content, "weights"))
@@ -215,7 +217,7 @@ class Study:
     def shareable_config(self) -> Block:
         """Return the settings for pages that quote them: without the folders of this machine."""
         content = self.config.to_dict()
-        del content["pathvars"]
+        del content["pathvars"], content["keep_results"]
         content["experiments"] = self.config.experiment_names()
         return {key: _without_folders(value) for key, value in content.items()}
 
@@ -340,6 +342,21 @@ def start_from_setting(content: Block, setting: str) -> str | None:
     for key in ("train_model", "start_from", setting):
         value = value.get(key) if isinstance(value, dict) else None
     return None if value in (None, "null") else str(value)
+
+
+def _among_other_studies(defaults: Block, content: Block, source: FolderSource, name: str) -> Block:
+    """Return a folder's defaults with the study's own results folder, and the earlier split."""
+    if name:
+        defaults["pathvars"]["results"] += f"_{name}"
+    folders = PathVariables.parse(merge(defaults, content)["pathvars"], origin="pathvars")
+    results = Path(folders.resolve("<results>"))
+    split = saved_for_jobs(
+        f"split {results} {source!r}", lambda: earlier_split_settings(results, source)
+    )
+    # The folds of a splits_final.json come first.
+    if "num_folds" in defaults["split_patients"]:
+        split.pop("num_folds", None)
+    return merge(defaults, {"split_patients": split})
 
 
 def _require_manual_files(source: SourceConfig) -> None:

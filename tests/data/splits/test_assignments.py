@@ -20,13 +20,16 @@ def cases(numbers) -> list[ListedSample]:
     return [ListedSample(f"case{k}", f"p{k}", {}, image_digest=f"digest{k}") for k in numbers]
 
 
-def split(results, samples, needs_folds=True, earlier=None, **settings) -> dict[str, str]:
+def split(
+    results, samples, needs_folds=True, earlier=None, others=(), **settings
+) -> dict[str, str]:
     """Split the samples once more in a results folder, and return each patient's part."""
     write_listing(samples, results / "samples.parquet")
     split_patients(
         samples=results / "samples.parquet",
         earlier_records=[earlier / "record.json"] if earlier else [],
         earlier_assignments=earlier and earlier / "assignments.json",
+        other_assignments=[other / "assignments.json" for other in others],
         out_splits=results / "splits.csv",
         out_assignments=results / "assignments.json",
         needs_folds=needs_folds,
@@ -51,6 +54,33 @@ def test_added_patients_move_nobody_and_keep_the_parts_balanced(tmp_path, caplog
         assert earlier.items() <= parts.items()
     assert sorted(Counter(parts.values()).values()) == [8, 8, 8, 8, 8, 10]
     assert "warning" not in caplog.text
+
+
+def test_the_studies_of_a_growing_folder_agree_on_every_patient(tmp_path, caplog):
+    first, full = tmp_path / "first", tmp_path / "full"
+    split(first, cases(range(20)))
+    early = split(first, cases(range(27)))
+    assert not early.items() <= split(tmp_path / "alone", cases(range(41))).items()
+    later = split(full, cases(range(41)), others=[first])
+    assert early.items() <= later.items()
+    assert later.items() <= split(first, cases(range(55)), others=[full]).items()
+    assert "warning" not in caplog.text
+
+
+def test_a_new_study_with_another_seed_keeps_only_the_test_set(tmp_path, caplog):
+    first = split(tmp_path / "first", cases(range(30)))
+    other = split(tmp_path / "other", cases(range(30)), others=[tmp_path / "first"], seed=1)
+    assert other != first
+    assert locked(other) == locked(first)
+    assert "can't be compared with those of the study" in caplog.text
+
+
+def test_a_new_study_may_lock_a_test_set_although_another_has_trained_on_all(tmp_path):
+    split(tmp_path / "first", cases(range(30)), test_fraction=0)
+    parts = split(
+        tmp_path / "new", cases(range(30)), others=[tmp_path / "first"], test_fraction=0.2
+    )
+    assert len(locked(parts)) == 6
 
 
 def test_removed_patients_leave_the_split_and_return_to_their_part(tmp_path):

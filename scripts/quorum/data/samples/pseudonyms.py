@@ -4,16 +4,12 @@ import re
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
-from pathlib import Path
 
 from quorum.core.errors import Dropped
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import Row
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import SourceConfig
-
-PROJECT_KEY_FILE = Path(".snakemake", "pseudonyms.key")
-"""In the working directory, next to Snakemake's own records, and never among the results."""
 
 # The words around a slash or a file's extension, up to the next punctuation.
 _PHRASE_WITH_PATH = r"[^:;,(]*(?:/|\.[A-Za-z]\w{1,4}(?=$|[:;,)]))[^:;,)]*"

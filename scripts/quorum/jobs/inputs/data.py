@@ -13,6 +13,7 @@ from quorum.core.files import sha256_text
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path, study_of
 from quorum.jobs.params import format_flags, step_code
+from quorum.jobs.results_folder import other_results, recorded_splits
 from quorum.jobs.study import Study
 from quorum.results.papers.paper import find_paper
 
@@ -57,6 +58,11 @@ class DataInputs:
                 find_paper(name)
             folder = optional_path(copies.get(wildcards.publication), setting)
         return format_flags(copy=folder, copy_setting=setting)
+
+    def other_splits_flag(self, wildcards: Wildcards) -> str:
+        """Return the flag with the splits of the same folder's other studies, if there are any."""
+        splits = recorded_splits(other_results(self._config.results, self._config.source))
+        return format_flags(other_assignments=splits) if splits else ""
 
     def unless_kept(self, path: str) -> object:
         """Mark a folder of images as temporary, unless the study keeps it."""

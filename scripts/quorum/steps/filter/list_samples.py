@@ -17,14 +17,15 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
-from quorum.core.pseudonyms import Pseudonyms, as_private_as
+from quorum.core.pseudonyms import as_private_as
 from quorum.core.tables import Row, write_table
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.description import describe_data_set, write_description
 from quorum.data.samples.expected_size import DataSetSize
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.measuring import measure_listed
-from quorum.data.samples.pseudonyms import PROJECT_KEY_FILE, dropped_row, pseudonymize
+from quorum.data.samples.project_key import PROJECT_KEY_FILE, project_pseudonyms
+from quorum.data.samples.pseudonyms import dropped_row, pseudonymize
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 from quorum.folders.parsers.findings import split_findings
@@ -83,7 +84,7 @@ def list_samples(
     _require_unique_ids(listed, source)
     name_rows: list[Row] = []
     if any(sample.is_private for sample in listed):
-        listed, name_rows = pseudonymize(listed, Pseudonyms(PROJECT_KEY_FILE))
+        listed, name_rows = pseudonymize(listed, project_pseudonyms())
 
     drops = {sample.sample_id: Dropped(*sample.dropped) for sample in listed if sample.dropped}
     sizes: dict[str, ImageSize] = {}

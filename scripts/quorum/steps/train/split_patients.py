@@ -25,7 +25,7 @@ from quorum.data.splits.stratification import (
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.learning.training.records import load_record
 
-_NEW_SPLIT = "remove the folder split_patients from the results to make a new split"
+_NEW_SPLIT = "remove the folder split_patients from all studies of these data to make a new split"
 
 
 @step
@@ -34,6 +34,7 @@ def split_patients(
     samples: Path,
     earlier_records: Sequence[Path] = (),
     earlier_assignments: Path | None = None,
+    other_assignments: Sequence[Path] = (),
     out_splits: Path,
     out_assignments: Path | None = None,
     needs_folds: bool = True,
@@ -60,6 +61,8 @@ def split_patients(
             part `train`, and so are never scored.
         earlier_assignments: The `assignments.json` of those models' study, by which renamed
             patients and its test set are recognised.
+        other_assignments: The `assignments.json` of the other studies of the same folder. Patients
+            who are new to this study keep their parts there, as far as `config` allows.
         out_splits: Table `splits` to write, one row per patient.
         out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
             then updated.
@@ -82,9 +85,9 @@ def split_patients(
     learned = {digest for path in earlier_records for digest in load_record(path).patients}
     seen = _seen_patients(listed, learned, ancestors)
     imported_parts = _imported_parts(listed, config)
-    earlier_parts = (
-        _inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed) | imported_parts
-    )
+    others = [Assignments.read(path) for path in other_assignments]
+    own_parts = _inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed)
+    earlier_parts = _with_parts_of_others(own_parts, others, listed, seen, config) | imported_parts
 
     counts = count_strata(sample_table)
     part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
@@ -95,6 +98,9 @@ def split_patients(
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
     _warn_of_moves(part_of, recorded.parts_of(listed), "earlier runs")
     _warn_of_moves(part_of, imported_parts, "split_patients.from_file")
+    if not recorded.parts:
+        for path, other in zip(other_assignments, others, strict=True):
+            _warn_of_moves(part_of, other.parts_of(listed), f"the study {path.parent.parent.name}")
     _report_earlier_test_set(part_of, listed, ancestors)
 
     splits = pd.DataFrame({"patient_id": counts.index, "num_samples": counts["samples"].to_numpy()})
@@ -108,6 +114,29 @@ def split_patients(
     if out_assignments:
         binding.with_split(listed, part_of, ancestors).save(out_assignments)
     write_table(splits.sort_values("patient_id"), out_splits, "splits")
+
+
+def _with_parts_of_others(
+    own_parts: Mapping[str, set[str]],
+    others: Sequence[Assignments],
+    listed: Sequence[ListedSample],
+    seen: set[str],
+    config: SplitConfig,
+) -> dict[str, set[str]]:
+    """Add the parts that other studies gave to patients who have no fold or test part here.
+
+    A study with another `test_fraction` has a split of its own. Patients whom an earlier model has
+    `seen` are never held out.
+    """
+    parts_of = dict(own_parts)
+    for other in others:
+        if other.config.test_fraction != config.test_fraction:
+            continue
+        for patient_id, parts in other.binding_under(config).parts_of(listed).items():
+            lacks_fold = parts_of.get(patient_id) == {TRAINING_PART} and TEST_PART not in parts
+            if patient_id not in seen and (patient_id not in parts_of or lacks_fold):
+                parts_of[patient_id] = parts
+    return parts_of
 
 
 def _imported_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[str, set[str]]:

@@ -13,12 +13,12 @@ from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text, write_text
-from quorum.core.paths import CONFIG
+from quorum.core.paths import CONFIG, STUDIES
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.walking import list_data_files
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder.splits_file import SplitsFile
-from quorum.data.samples.pseudonyms import PROJECT_KEY_FILE
+from quorum.data.samples.project_key import PROJECT_KEY_FILE
 from quorum.data.samples.source import FolderSize
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
@@ -62,7 +62,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     # Unlike `resolve`, this keeps the name of a link.
     folder_name = plain_name(os.path.basename(os.path.abspath(query.root)))
     settings: Block = {
-        "pathvars": {"results": f"results/studies/{folder_name}"},
+        "pathvars": {"results": (STUDIES / folder_name).as_posix()},
         "experiments": _choose_experiments(query, table),
         "plan_shards": {"num_shards": _choose_num_shards(_used_files(root, table).size)},
         "make_samples": {"spacing_mm": None},

@@ -1,0 +1,78 @@
+"""The key of the pseudonyms that all studies in a working directory share."""
+
+import contextlib
+import os
+import shutil
+from pathlib import Path
+
+from quorum.core.errors import InputError
+from quorum.core.files import write_text
+from quorum.core.paths import STUDIES
+from quorum.core.pseudonyms import Pseudonyms, first_key_id, key_id
+
+PROJECT_KEY_FILE = Path(".quorum", "pseudonyms.key")
+"""Neither among the results, which people share, nor in `.snakemake`, which they delete."""
+
+_KEY_FILE_OF_1_3 = Path(".snakemake", "pseudonyms.key")
+
+
+def project_pseudonyms() -> Pseudonyms:
+    """Return the pseudonyms of the working directory. Its first study makes their key.
+
+    Raises:
+        InputError: If the key is missing although results have used one, or can't be read.
+    """
+    move_key_of_version_1_3()
+    if not PROJECT_KEY_FILE.is_file():
+        for results in [STUDIES.parent, *STUDIES.parent.glob("*/"), *STUDIES.glob("*/")]:
+            require_key_of(results)
+        _make_key_folder()
+    return Pseudonyms(PROJECT_KEY_FILE)
+
+
+def move_key_of_version_1_3() -> None:
+    """Move a key out of `.snakemake`, with its permissions.
+
+    Raises:
+        InputError: If the working directory isn't writable.
+    """
+    if _KEY_FILE_OF_1_3.is_file() and not PROJECT_KEY_FILE.exists():
+        _make_key_folder()
+        # Another run may be moving it too.
+        with contextlib.suppress(FileNotFoundError):
+            shutil.move(_KEY_FILE_OF_1_3, PROJECT_KEY_FILE)
+
+
+def require_key_of(results: Path) -> None:
+    """Check that the working directory has the key of a study's pseudonyms, if it has any.
+
+    Raises:
+        InputError: If the key is missing or another one.
+    """
+    if not (used := _used_key_id(results)):
+        return
+    is_missing = not PROJECT_KEY_FILE.is_file()
+    if is_missing or key_id(Pseudonyms(PROJECT_KEY_FILE).of("")) != used:
+        raise InputError(
+            f"the patients in {results} have pseudonyms, but their key {PROJECT_KEY_FILE} is "
+            f"{'missing' if is_missing else 'another one now'}",
+            "the same key, by which studies and models recognise their patients",
+            f"restore it. If it is lost, rename {results / 'list_samples'}; the next run of that "
+            "study then gives new pseudonyms, and trains again",
+        )
+
+
+def _make_key_folder() -> None:
+    # The working directory may be the user's own Git repository.
+    write_text(PROJECT_KEY_FILE.with_name(".gitignore"), "*\n")
+
+
+def _used_key_id(results: Path) -> str:
+    """Return the `key_id` of a study's pseudonyms; "" if it has none."""
+    if not os.path.isdir(results / "list_samples"):
+        return ""
+    # The first table may be private, or have been deleted by an interrupted job.
+    for table in ("list_samples/names.csv", "split_patients/splits.csv"):
+        with contextlib.suppress(OSError):
+            return first_key_id((results / table).read_text(encoding="utf-8", errors="replace"))
+    return ""
