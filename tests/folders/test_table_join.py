@@ -1,6 +1,7 @@
 """A table is joined by the right column, or not at all."""
 
 import contextlib
+import math
 import random
 import re
 
@@ -8,7 +9,16 @@ import pandas as pd
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
-from labelled_folders import LABELS, describe, follow_advice, photo, save, save_labelled, save_pairs
+from labelled_folders import (
+    LABELS,
+    SLICE,
+    describe,
+    follow_advice,
+    photo,
+    save,
+    save_labelled,
+    save_pairs,
+)
 
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
@@ -29,6 +39,8 @@ LAYOUTS = (
     "images/case{patient}.png",
     "{view}/pat{patient}/scan.png",
 )
+# In the others, a patient's number is also a file's, or only a part of a name.
+CLEAR_LAYOUTS = [layout for layout in LAYOUTS if not re.search("serial|lung", layout)]
 
 
 def save_patients(root, layout):
@@ -57,9 +69,13 @@ def diagnoses(patients):
     return [f"type{patient}" for patient in patients]
 
 
-def classes_in(root):
+def images_in(root):
     table = list_files(FolderQuery(root, read_settings(root)))
-    return {row.path: row.category for row in table.rows if row.category}
+    return {row.path: row for row in table.with_role("image")}
+
+
+def classes_in(root):
+    return {path: row.category for path, row in images_in(root).items() if row.category}
 
 
 def true_classes(patient_of, listed=PATIENTS):
@@ -72,21 +88,51 @@ def folder(request, tmp_path_factory):
     return root, save_patients(root, request.param)
 
 
+@pytest.fixture(scope="module")
+def numbered(tmp_path_factory):
+    """Return a folder with 1.png to 80.png, their numbers in random order, and their classes."""
+    root = tmp_path_factory.mktemp("numbered")
+    numbers = random.Random(0).sample(range(1, 81), 80)
+    patient_of = {f"images/{number}.png": number for number in numbers}
+    save_images(root, *patient_of)
+    return root, numbers, true_classes(patient_of, numbers)
+
+
+@settings(max_examples=10, deadline=None, derandomize=True, phases=[Phase.generate])
+@given(
+    header=st.sampled_from(["patient_id", "record_id", "Hospital No", "ID", "Proband"]),
+    spelling=st.sampled_from(["{}", "{:03}", "{}.0"]),
+    listed=st.sampled_from([PATIENTS, range(1, 40), range(3, 15), range(4, 12)]),
+    seed=st.integers(0, 1000),
+)
+@pytest.mark.parametrize("folder", CLEAR_LAYOUTS, indirect=True)
+def test_an_unambiguous_table_is_joined(folder, header, spelling, listed, seed):
+    root, patient_of = folder
+    dice = random.Random(seed)
+    patients = dice.sample(listed, len(listed))
+    table = pd.DataFrame({header: map(spelling.format, patients), "diagnosis": diagnoses(patients)})
+    for name, values in {"age_years": range(18, 85), "visit": (1, 2), "size": (2.5, 4, 7)}.items():
+        table[name] = dice.choices(values, k=len(table))
+    save_table(root, table.sample(frac=1, axis=1, random_state=seed))
+    assert classes_in(root) == true_classes(patient_of, listed)
+
+
 @settings(max_examples=20, deadline=None, derandomize=True, phases=[Phase.generate])
 @given(
     header=st.sampled_from(["patient_id", "Patient No", "Subject", "case_id", "Fallnummer"]),
     spelling=st.sampled_from(["{}", "{:03}", "{}.0", "P{}", "H-{:02}"]),
     listed=st.sampled_from([PATIENTS, range(1, 40), range(3, 15), range(6, 24)]),
     counters=st.lists(st.sampled_from(["ID", "", "No", "study_id", "image_id"]), unique=True),
+    num_visits=st.sampled_from([1, 1, 2]),
     others=st.lists(st.sampled_from(["age", "weight", "visit", "exam"]), unique=True),
     seed=st.integers(0, 1000),
 )
 def test_the_labels_stay_or_the_folder_is_refused(
-    folder, header, spelling, listed, counters, others, seed
+    folder, header, spelling, listed, counters, num_visits, others, seed
 ):
     root, patient_of = folder
     dice = random.Random(seed)
-    patients = dice.sample(listed, len(listed))
+    patients = dice.sample(listed, len(listed)) * num_visits
     table = pd.DataFrame({header: map(spelling.format, patients), "diagnosis": diagnoses(patients)})
     for name in counters:
         table[name] = table.index + dice.choice([0, 1])
@@ -96,6 +142,125 @@ def test_the_labels_stay_or_the_folder_is_refused(
     save_table(root, table)
     with contextlib.suppress(OpenQuestionError):
         assert classes_in(root) == true_classes(patient_of, listed)
+
+
+@pytest.mark.parametrize("header", ["Hospital No", "record_id", "study_id", "weight"])
+@pytest.mark.parametrize("num_rows", [60, 80, 100])
+def test_an_age_is_no_key_of_numbered_images(numbered, header, num_rows):
+    root, numbers, classes = numbered
+    ids = [*numbers, *range(81, 101)][:num_rows]
+    ages = random.Random(0).choices(range(18, 85), k=num_rows)
+    save_table(root, {header: ids, "age_years": ages, "diagnosis": diagnoses(ids)})
+    assert classes_in(root) == dict(list(classes.items())[:num_rows])
+
+
+@pytest.mark.parametrize("rival", ["ID", "patient_id", "age", ""])
+def test_no_name_wins_a_dispute_between_numbers(numbered, rival):
+    root, numbers, _ = numbered
+    save_table(root, {rival: range(1, 81), "Hospital ID": numbers, "class": diagnoses(numbers)})
+    with pytest.raises(OpenQuestionError) as question:
+        classes_in(root)
+    assert "hospital id" in question.value.answers[rival == "patient_id"]
+
+
+def test_a_hospital_number_names_the_images_and_is_no_site(tmp_path):
+    names = [f"H{7919 * patient}" for patient in PATIENTS]
+    save_images(tmp_path, *(f"{name}.png" for name in names))
+    save_table(tmp_path, {"Hospital Number": names, "diagnosis": diagnoses(PATIENTS)})
+    images = images_in(tmp_path)
+    assert [images[f"{name}.png"].category for name in names] == diagnoses(PATIENTS)
+    assert not any(row.site for row in images.values())
+
+
+@pytest.mark.parametrize("layout", ["P{}/visit{}.png", "P{}_{}.png", "P{}/week{}/scan.png"])
+def test_a_first_visit_does_not_get_the_finding_of_the_second(tmp_path, layout):
+    visits = [(patient, visit) for patient in PATIENTS for visit in (1, 2)]
+    effusions = {layout.format(*visit): visit[1] == 2 and visit[0] < 5 for visit in visits}
+    save_images(tmp_path, *effusions)
+    cells = ["1" if has_effusion else "" for has_effusion in effusions.values()]
+    save_table(tmp_path, pd.DataFrame(visits, columns=["patient", "visit"]).assign(effusion=cells))
+    follow_advice(tmp_path, "differ in effusion")
+    assert {path: row.labels["effusion"] for path, row in images_in(tmp_path).items()} == effusions
+
+
+def test_mammograms_keep_their_cancers(tmp_path):
+    """As in RSNA's challenge, a row is an image's, whose name starts with its patient."""
+    table = pd.DataFrame({"image_id": range(462_822_612, 462_822_636)})
+    table["patient_id"] = 10_000 + table.index // 4
+    table["cancer"] = [1, 1] + [0] * 22
+    paths = [f"{row.patient_id}_{row.image_id}.png" for row in table.itertuples()]
+    save_images(tmp_path, *paths)
+    save_table(tmp_path, table)
+    images = images_in(tmp_path)
+    assert [images[path].labels["cancer"] for path in paths] == table["cancer"].tolist()
+    assert len({row.patient for row in images.values()}) == 6
+
+
+def test_rows_that_nothing_assigns_to_a_patients_images_are_refused(tmp_path):
+    save_images(tmp_path, "p1/a.png", "p1/b.png", "p2/a.png", "p2/b.png")
+    (tmp_path / "labels.csv").write_text("patient,eye,class\np1,L,\np1,R,ill\np2,L,well")
+    with pytest.raises(InputError, match=r"differ in class.*lines 2, 3"):
+        classes_in(tmp_path)
+
+
+def test_an_image_whose_rows_disagree_has_an_unknown_finding(tmp_path):
+    save_images(tmp_path, "p1.png", "p2.png")
+    (tmp_path / "labels.csv").write_text("patient,mass,edema\np1,,1\np1,1,1\np2,1,")
+    labels = images_in(tmp_path)["p1.png"].labels
+    assert math.isnan(labels["mass"])
+    assert labels["edema"] == 1
+    assert "warning: 1 cases have several rows" in to_yaml(describe(tmp_path))
+
+
+@pytest.mark.parametrize("name", ["train.csv", "pcr_test_results.csv"])
+def test_a_table_named_like_a_part_may_list_other_parts(tmp_path, name):
+    parts = ["train", "train", "val", "test"]
+    patient_of = {f"{parts[patient % 4]}/{patient}.png": patient for patient in PATIENTS}
+    save_images(tmp_path, *patient_of)
+    save_table(tmp_path, {"id_code": SHUFFLED, "diagnosis": diagnoses(SHUFFLED)}, name)
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
+def test_kaggles_folders_of_parts_are_no_classes(tmp_path):
+    patient_of = {f"train_images/x{patient}.png": patient for patient in PATIENTS}
+    save_images(tmp_path, *patient_of, "test_images/y1.png", "test_images/y2.png")
+    names = [f"x{patient}" for patient in PATIENTS]
+    save_table(tmp_path, {"id_code": names, "diagnosis": diagnoses(PATIENTS)}, "train.csv")
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
+def test_a_part_that_is_numbered_anew_does_not_get_the_rows_of_another(tmp_path):
+    patient_of = {"train/1.png": 1, "train/2.png": 2, "val/3.png": 3}
+    save_images(tmp_path, *patient_of, "test/1.png", "test/4.png")
+    save_table(tmp_path, {"id": range(1, 5), "diagnosis": diagnoses(range(1, 5))}, "train.csv")
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
+@pytest.mark.parametrize("header", ["record_id", "Hospital No", "Proband"])
+@pytest.mark.parametrize("has_masks", [False, True])
+def test_a_column_that_repeats_like_an_id_is_offered_as_the_patient(tmp_path, header, has_masks):
+    names = [f"c{number}" for number in range(24)]
+    table = {"image_id": names, header: sorted([*PATIENTS] * 2), "age_years": [*range(50, 62)] * 2}
+    if has_masks:
+        save_pairs(tmp_path, [LABELS[SLICE]] * 24, photo, ".png")
+        table["sex"] = "f"
+    else:
+        save_images(tmp_path, *(f"{name}.png" for name in names))
+        table["class"] = list("ab" * 12)
+    save_table(tmp_path, table)
+    (line,) = re.findall("`(patient_column.*?)`", to_yaml(describe(tmp_path)))
+    (tmp_path / "quorum.yaml").write_text(line)
+    images = images_in(tmp_path).values()
+    assert {row.case: int(row.patient) for row in images} == dict(
+        zip(names, table[header], strict=True)
+    )
+    assert not any(row.site for row in images)
+
+
+def test_a_misspelled_patient_column_is_refused(tmp_path):
+    save_labelled(tmp_path, {"class": "ab", "record_id": "11"})
+    with pytest.raises(InputError, match="record_id"):
+        describe(tmp_path, patient_column="recordid")
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
@@ -111,7 +276,7 @@ def test_the_first_offered_line_settles_a_counter_beside_the_patient(tmp_path, l
     [
         ({"ID": SHUFFLED, "patient_id": SHUFFLED}, ""),
         ({"ID": PATIENTS, "patient_id": [f"Patient {number}" for number in SHUFFLED]}, ""),
-        ({"": range(12), "patient_id": SHUFFLED, "age": PATIENTS, "visit": [1, 2] * 6}, ""),
+        ({"patient_id": SHUFFLED, "age": range(40, 52), "visit": [1, 2] * 6}, ""),
         ({"ID": PATIENTS, "patient_id": SHUFFLED}, "join_by: {labels.csv: Patient_ID}"),
     ],
 )

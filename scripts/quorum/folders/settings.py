@@ -131,8 +131,11 @@ class FolderSettings(Settings):
     join_by: dict[str, str | None] | None = None
     """For a spreadsheet, the column that names the cases, as in `{labels.csv: patient_id}`.
 
-    With `patient_id = folder 1`, it also says what the cells match. `null` ignores the spreadsheet.
+    With `patient_id = folder 1`, it also says what the cells match, and `patient_id + visit` joins
+    by two columns. `null` ignores the spreadsheet.
     """
+    patient_column: str | None = None
+    """The spreadsheet's column that names the patients, unless it has a name such as `MRN`."""
     class_column: str | None = None
     """The spreadsheet's column that has the classes, unless it has a name such as `diagnosis`."""
     findings: tuple[str, ...] | None = None

@@ -34,6 +34,7 @@ _USER_KEYS = {
     "scale_of",
     "empty_slices",
     "join_by",
+    "patient_column",
     "class_column",
     "findings",
     "blank_cells",

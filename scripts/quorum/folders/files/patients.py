@@ -1,12 +1,24 @@
 """Decide each case's patient, and add what a table next to the images says about it."""
 
+import json
 import re
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Iterator, Mapping
 
+import pandas as pd
+
+from quorum.core.errors import check_name
+from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files.grouping import RowsByCase
 from quorum.folders.names import find_patient, published_part
+from quorum.folders.parsers.spreadsheets import column_name
+from quorum.folders.settings import SETTINGS_FILE
+from quorum.folders.tables.columns import (
+    CATEGORY_COLUMNS,
+    find_columns,
+    repeats_like_an_id,
+)
 from quorum.folders.tables.labels import assign_labels
 from quorum.folders.tables.side_tables import fill_from_tables
 
@@ -40,7 +52,11 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
             first.site = first.site or row.site
 
     has_patients = any(row.patient for row in heads.values())
-    fill_from_tables(heads, table, query)
+    if (column := query.settings.patient_column) and not query.settings.files:
+        known = {name for file in query.spreadsheets for name in file.columns}
+        fix = f"correct `patient_column` in {SETTINGS_FILE}"
+        check_name(column_name(column), known, "column", fix)
+    cells = fill_from_tables(heads, table, query)
     assign_labels(list(heads.values()), table, query.settings)
     if pattern := query.settings.patient:
         for name, row in heads.items():
@@ -62,6 +78,8 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
     has_own_patterns = table.patterns and not table.is_guessed
     if table.patient_origin == ASSUMED and not has_own_patterns:
         _join_by_names(heads.values(), table)
+    if table.patient_origin == ASSUMED:
+        table.table_facts += _offer_patient_column(cells, query)
     table.patients_in_several_parts = _separate_parts(heads.values())
 
     for name, (first, *others) in rows_by_case.items():
@@ -89,6 +107,24 @@ def _join_by_names(heads: Collection[FileRow], table: FileTable) -> None:
             row.patient = patient_of.get(row.patient, row.patient)
         name, patient = next(iter(patient_of.items()))
         table.patient_origin = f"the files' names: {patient} of {name}"
+
+
+def _offer_patient_column(
+    cells: Mapping[str, Mapping[str, str]], query: FolderQuery
+) -> Iterator[Fact]:
+    """Yield a warning for each column that may name the patients, given each case's cells."""
+    sheet = pd.DataFrame(list(cells.values())).fillna("")
+    skipped = find_columns(sheet, CATEGORY_COLUMNS)
+    skipped.append(column_name(query.settings.class_column or "class"))
+    for name in sheet:
+        if name not in skipped and repeats_like_an_id(sheet[name]):
+            line = f"patient_column: {json.dumps(name, ensure_ascii=False)}"
+            yield Fact(
+                "warning",
+                f"each case is taken for another patient, but the column {name} repeats like an "
+                "ID, so a patient may be in both training and test",
+                f"if it names the patients, add `{line}`",
+            )
 
 
 def _separate_parts(heads: Collection[FileRow]) -> list[str]:

@@ -9,8 +9,9 @@ from collections.abc import Iterable, Sequence
 import pandas as pd
 
 from quorum.folders.names import published_part
+from quorum.folders.parsers.spreadsheets import column_name
 
-_ID = "(id|uid|no|nr|num|number|code|key|identifier)"
+_ID = "(id|uid|no|nr|num|number|nummer|code|key|identifier)"
 _FILE = "(file)?(path|name)?s?"
 
 IMAGE_COLUMNS = ("image", f"(image|img|scan){_FILE}", f"(?=[fp]){_FILE}", "(image|img)(id|index)")
@@ -21,7 +22,7 @@ _PERSON = (
     f"(pat|pt|sub){_ID}|{_ID}patient|pid|mrn|medicalrecordnumber",
 )
 PATIENT_COLUMNS = (*_PERSON, "lesionid", "(patient|subject)name")
-CASE_COLUMNS = (f"(case|study|exam|accession|folder)({_ID}|name)?",)
+ID_COLUMNS = (*PATIENT_COLUMNS, "id|case|study|accession|folder|record", f".+{_ID}")
 COUNTER_COLUMNS = (
     r"(unnamed\d*)?",
     "index|idx",
@@ -29,7 +30,13 @@ COUNTER_COLUMNS = (
     "(s[lr]?)?no|(lfd)?nr|number",
 )
 PART_COLUMNS = ("part", "split", "subset", "set")
-SITE_COLUMNS = ("site", f"(site|hospital|clinic|cent(er|re)|institution)({_ID}|name)?")
+SITE_COLUMNS = (
+    "site",
+    f"(site|cent(er|re)|institution)({_ID}|name)?",
+    "(hospital|clinic)(name)?",
+)
+HOSPITAL_NUMBER_COLUMNS = (f"(hospital|clinic){_ID}",)
+"""The number of a hospital, or the one that a hospital gives to its patient."""
 SCANNER_COLUMNS = (
     f"(scanner|manufacturer|vendor|device|machine)s?(model|type|vendor|manufacturer)?({_ID}|name)?",
 )
@@ -48,6 +55,10 @@ CLASS_COLUMNS = (
     "grade",
     "group",
 )
+CATEGORY_COLUMNS = (*CLASS_COLUMNS, *CLINICAL_COLUMNS, *PART_COLUMNS, *SITE_COLUMNS)
+
+# ASSUME: up to ten different values may be classes, sites or visits rather than IDs (choice).
+MAX_CATEGORIES = 10
 
 # If rows share one of these, their images are one patient's.
 _SHARED_ID_COLUMNS = (f"(case|accession){_ID}", "id")
@@ -66,27 +77,59 @@ def find_column(columns: Iterable[str], patterns: Sequence[str]) -> str | None:
     return next(iter(find_columns(columns, patterns)), None)
 
 
-def standard_columns(table: pd.DataFrame) -> dict[str, str]:
-    """Return a table's own names for the columns patient, class, part and site, if it has them."""
+def standard_columns(table: pd.DataFrame, patient_column: str | None = None) -> dict[str, str]:
+    """Return a table's own names for the columns patient, class, part and site, if it has them.
+
+    Args:
+        table: Its cells.
+        patient_column: The setting of that name.
+    """
+    chosen = patient_column and column_name(patient_column)
+    patient = chosen if chosen and chosen in table else _patient_column(table)
     parts = (
         name
         for name in find_columns(table, PART_COLUMNS)
         if name == "part" or any(_PART.fullmatch(published_part(cell)) for cell in table[name])
     )
     columns = {
-        "patient": _patient_column(table),
+        "patient": patient,
         "class": find_column(table, ["class"]),
         "part": next(parts, None),
-        "site": find_column(table, SITE_COLUMNS),
+        "site": _site_column(table, patient),
     }
     return {meaning: name for meaning, name in columns.items() if name}
 
 
-def with_standard_names(table: pd.DataFrame, **more: str) -> pd.DataFrame:
+def with_standard_names(
+    table: pd.DataFrame, patient_column: str | None, **more: str
+) -> pd.DataFrame:
     """Return a table whose `standard_columns`, and any more, are called by their meaning."""
-    meaning_of = {name: meaning for meaning, name in (standard_columns(table) | more).items()}
+    column_of = standard_columns(table, patient_column) | more
+    meaning_of = {name: meaning for meaning, name in column_of.items()}
     displaced = [name for name in meaning_of.values() if name in table and name not in meaning_of]
     return table.drop(columns=displaced).rename(columns=meaning_of)
+
+
+def repeats_like_an_id(column: pd.Series) -> bool:
+    """Return whether a column's cells repeat as a patient's ID does, and not as an age does."""
+    cells = column[column != ""]
+    num_values = cells.nunique()
+    if not min(len(cells) // 4, MAX_CATEGORIES) < num_values < len(cells):
+        return False
+    if find_column([str(column.name)], ID_COLUMNS):
+        return True
+    are_codes = cells.str.fullmatch(r"\D+\d{2,}|\d{5,}").all()
+    stand_together = (cells != cells.shift()).sum() == num_values
+    are_numbered = stand_together and cells.str.fullmatch(r"\D*\d+").all()
+    return num_values > MAX_CATEGORIES and bool(are_codes or are_numbered)
+
+
+def _site_column(table: pd.DataFrame, patient: str | None) -> str | None:
+    num_patients = table[patient].nunique() if patient else 0
+    max_sites = max(num_patients // 2, min(len(table) // 2, MAX_CATEGORIES))
+    numbered = find_columns(table, HOSPITAL_NUMBER_COLUMNS)
+    sites = (name for name in numbered if name != patient and table[name].nunique() <= max_sites)
+    return find_column(table, SITE_COLUMNS) or next(sites, None)
 
 
 def _patient_column(table: pd.DataFrame) -> str | None:

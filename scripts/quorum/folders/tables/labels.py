@@ -77,6 +77,14 @@ def assign_labels(rows: Sequence[FileRow], table: FileTable, settings: FolderSet
     _assign_classes(rows, table, settings)
 
 
+def label_columns(columns: Columns, settings: FolderSettings) -> list[str]:
+    """Return those of a table's columns that a classifier would learn."""
+    chosen = settings.findings or filter(None, [settings.class_column])
+    if names := list(map(column_name, chosen)):
+        return [name for name in names if name in columns]
+    return find_columns(columns, CLASS_COLUMNS)[:1] or find_findings(columns)
+
+
 def find_findings(columns: Columns) -> list[str]:
     """Return the columns that say for each case whether it has a finding."""
     findings = []

@@ -17,6 +17,7 @@ from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
 from quorum.folders.parsers.spreadsheets import CsvFile, Spreadsheet, column_name
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.tables.cells import plain_number
 from quorum.folders.tables.columns import (
     CLASS_COLUMNS,
     IMAGE_COLUMNS,
@@ -28,7 +29,7 @@ from quorum.folders.tables.columns import (
 )
 from quorum.folders.tables.identifiers import are_short_numbers
 from quorum.folders.tables.labels import find_findings
-from quorum.folders.tables.table_join import find_join, join_example, join_fact, parse_choice
+from quorum.folders.tables.table_join import find_join, join_fact, parse_choice
 from quorum.images.legend import Structure
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -146,16 +147,18 @@ def _read_listing(file: Spreadsheet, query: FolderQuery) -> _Listing | None:
     for name in _columns_of_files(table, MASK_COLUMNS)[:1]:
         if set(_mask_columns(table.columns)) <= {name}:
             names["mask"] = name
-    patient_column = standard_columns(table).get("patient")
-    return _Listing(with_standard_names(table, **names), image_column, patient_column)
+    patient_column = standard_columns(table, query.settings.patient_column).get("patient")
+    renamed = with_standard_names(table, patient_column, **names)
+    return _Listing(renamed, image_column, patient_column)
 
 
 def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) -> str | None:
     """Return the column that lists the images; None if the table is to be joined by another."""
     named = find_columns(table, IMAGE_COLUMNS)
     if choice := (query.settings.join_by or {}).get(file.name):
-        chosen, place = parse_choice(choice)
-        return chosen if chosen in named and place in ("", "file name", "path") else None
+        (chosen, place), *further = parse_choice(choice)
+        names_files = chosen in named and place in ("", "file name", "path")
+        return chosen if names_files and not further else None
     candidates = _columns_of_files(table, IMAGE_COLUMNS) or named
     if not candidates:
         return None
@@ -163,9 +166,9 @@ def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) ->
     if len(candidates) > 1 or may_count_rows:
         paths = (path for path in query.paths if path.lower().endswith(_SUFFIXES))
         images = {path: FileRow(path, "image") for path in paths if not is_mask_name(path)}
-        join = find_join(images, file, table, query.settings)
-        if join and join.column in candidates:
-            return join.column
+        join = find_join(images, file, query.settings)
+        if join and join.key.column.name in candidates:
+            return join.key.column.name
         if join and may_count_rows:
             return None
     return candidates[0]
@@ -181,7 +184,7 @@ def _join_facts(tables: Mapping[Spreadsheet, _Listing], images: Sequence[str]) -
     start = 0
     for file, (table, column, _) in tables.items():
         if len(table):
-            example = join_example(images[start], table["image"].iloc[0], table.index[0])
+            example = f"{images[start]} to '{table['image'].iloc[0]}' in line {table.index[0]}"
             yield join_fact(file.name, column, "the images", example)
         start += len(table)
 
@@ -288,7 +291,7 @@ class _FileIndex:
             relative.as_posix(),
             *("/".join(parts[start:]) for start in range(len(parts))),
         ]
-        namesakes = self._by_role_and_name.get((mask_of is not None, cell), [])
+        namesakes = self._by_role_and_name.get((mask_of is not None, plain_number(cell)), [])
         if len(namesakes) == 1:
             candidates += namesakes
         # A missing masks/1.png must not become its own image, 1.png.

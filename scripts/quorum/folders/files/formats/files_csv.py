@@ -30,7 +30,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     file = _find_table(query)
     if file is None:
         return None
-    table = with_standard_names(file.read())
+    table = with_standard_names(file.read(), query.settings.patient_column)
     other_columns = [name for name in table if name not in COLUMNS]
     cells = table.reindex(columns=[*COLUMNS, *other_columns], fill_value="").to_dict("records")
     rows = []

@@ -6,7 +6,7 @@ from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import are_masks
 from quorum.folders.names import PART_NAME, group_similar_paths, image_stem, is_mask_name
-from quorum.folders.tables.table_join import find_join
+from quorum.folders.tables.table_join import find_joins
 
 _NUM_CHECKED_GROUPS = 8
 
@@ -24,15 +24,14 @@ def list_files(query: FolderQuery) -> FileTable | None:
     _name_cases(rows)
     cases = {row.case: row for row in rows}
     by_layout = layouts.list_masks_or_classes(query)
-    for file in query.spreadsheets:
-        join = find_join(cases, file, file.read(), query.settings, needs_classes=not by_layout)
-        if join is None:
-            continue
-        # A folder per class stays one, unless the table has a row for each of these folders.
-        if by_layout and len({row.category for row in by_layout.rows}) < join.num_groups:
-            return by_layout
-        return FileTable(rows, f"the images that {file.name} names")
-    return None
+    joins = find_joins(cases, query.spreadsheets, query.settings, needs_classes=not by_layout)
+    join = next(joins, None)
+    if join is None:
+        return None
+    # A folder per class stays one, unless the table has a row for each of these folders.
+    if by_layout and len({row.category for row in by_layout.rows}) < len(join.key.lines_of):
+        return by_layout
+    return FileTable(rows, f"the images that {join.name} names")
 
 
 def _has_masks(query: FolderQuery) -> bool:

@@ -11,6 +11,7 @@ MAX_DISTINCT_NAMES = 200
 """More names than this must be case IDs, and not channels, readers or structures."""
 
 _PLAIN_MASK = re.compile(MASK_WORD, re.IGNORECASE)
+_PART_FOLDER = re.compile(rf"(?:{PART_NAME.pattern})[_ -]?(?:images|set|data)?", re.IGNORECASE)
 # ASSUME: patients are called so or have long numbers, unlike classes such as grade2 (choice).
 _PATIENT = re.compile(r"\d{3}|^(?:[cps]|pat|patient|case|sub|subj|subject)[_ -]?\d", re.IGNORECASE)
 _READER = re.compile(r"reader|rater|observer|expert|annotator", re.IGNORECASE)
@@ -41,7 +42,7 @@ def has_class_folders(tree: FileTree) -> bool:
 
 def has_reserved_folder(tree: FileTree) -> bool:
     """Return whether a folder is like `images`, `masks` or `train`, and so no case or class."""
-    reserved = (IMAGE_FOLDER, _PLAIN_MASK, PART_NAME)
+    reserved = (IMAGE_FOLDER, _PLAIN_MASK, _PART_FOLDER)
     return any(pattern.fullmatch(name) for name in tree.by_folder for pattern in reserved)
 
 
