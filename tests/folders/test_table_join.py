@@ -363,6 +363,14 @@ def test_two_tables_that_disagree_are_refused(tmp_path):
     assert "unused tables: draft.csv" in to_yaml(describe(tmp_path))
 
 
+def test_the_ticks_of_two_tables_are_not_added_up(tmp_path):
+    save_images(tmp_path, "p1/scan.png", "p2/scan.png")
+    (tmp_path / "ann.csv").write_text("patient,mass\np1,x\np2,")
+    (tmp_path / "bob.csv").write_text("patient,mass\np1,\np2,x")
+    with pytest.raises(OpenQuestionError, match="x or blank"):
+        classes_in(tmp_path)
+
+
 @pytest.mark.parametrize("header", ["Patient No", "Pat.-Nr.", "subject_number", "MRN", "case_id"])
 @pytest.mark.parametrize("layout", ["table of images", "masks", "classes", "table of files"])
 def test_all_layouts_know_the_same_columns(tmp_path, header, layout):

@@ -173,14 +173,23 @@ def _require_same_labels(pair: Mapping[str, _Cells], settings: FolderSettings) -
     cases = [name for name in first if name in second]
     names = [name for name in first[cases[0]] if name in second[cases[0]]] if cases else []
     shared = {name: [first[case][name] for case in cases] for name in names}
+    # Where a table only ticks its findings, a blank says no.
+    ticked = [name for name in names if _is_ticked(first, name) and _is_ticked(second, name)]
     for column, case in product(label_columns(shared, settings), cases):
         cells = (first[case][column], second[case][column])
-        if len({spelling_key(cell) for cell in cells if not is_missing(cell)}) > 1:
+        stated = {spelling_key(cell) for cell in cells if not is_missing(cell)}
+        if len(stated) > 1 or (column in ticked and any(cells) and not all(cells)):
             raise OpenQuestionError(
-                f"{' and '.join(pair)} disagree: the {column} of {case} is {' or '.join(cells)}",
+                f"{' and '.join(pair)} disagree: the {column} of {case} is "
+                + " or ".join(cell or "blank" for cell in cells),
                 "to be told which table to ignore",
                 *(join_line(name, [], settings) for name in pair),
             )
+
+
+def _is_ticked(cells: _Cells, column: str) -> bool:
+    marks = read_marks(row[column] for row in cells.values()) or {}
+    return set(marks.values()) == {"positive", "blank"}
 
 
 def _unused_tables(used_names: Sequence[str], query: FolderQuery) -> list[Fact]:
