@@ -16,7 +16,6 @@ from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import STUDY_SIZES, estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.fifth_reader.wording import Statement
-from quorum.agreement.lesions import label_lesions, match_lesions
 from quorum.agreement.measures import HD95, GridMask, MaskPair
 from quorum.agreement.page.contours import draw_panels
 from quorum.agreement.staple import estimate_staple
@@ -26,6 +25,7 @@ from quorum.agreement.votes import Votes
 from quorum.cli import main
 from quorum.core.bootstrap import Bootstrap
 from quorum.images.geometry import Geometry
+from quorum.images.lesions import label_lesions, match_lesions
 from quorum.images.mask import Mask
 from quorum.pages.formatting import python_rows
 

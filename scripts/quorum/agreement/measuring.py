@@ -7,13 +7,14 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
-from quorum.agreement.lesions import MIN_COVERED_SHARE, label_lesions
 from quorum.agreement.measures import COMMON_MEASURES, MaskPair, added_path_length_mm, surface_dice
 from quorum.agreement.settings import MeasuringConfig
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.votes import Votes
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
+from quorum.images.lesions import match_readers, number_masks
+from quorum.images.mask import Mask
 
 PAIR_MEASURES = (*COMMON_MEASURES, "surface_dice", "added_path_length_mm")
 
@@ -55,40 +56,33 @@ class _Lesions:
 
     def __init__(self, structure: StructureMasks, min_lesion_mm: float) -> None:
         self.structure = structure
-        self.sizes_vox, self.centers_vox = _sizes_and_centers(structure.lesions)
-        covered_vox = {
-            name: np.bincount(structure.lesions[mask.mask], minlength=len(self.sizes_vox) + 1)[1:]
-            for name, mask in (structure.readers | structure.models).items()
-        }
-        lesion_vox = np.zeros((len(structure.readers), len(self.sizes_vox)), int)
-        for row, reader in zip(lesion_vox, structure.readers.values(), strict=True):
-            is_lesion = label_lesions(reader.mask, structure.spacing_mm, min_lesion_mm) > 0
-            row[:] = np.bincount(structure.lesions[is_lesion], minlength=len(row) + 1)[1:]
-        # A component that has only specks is no lesion here, as in the fifth-reader test.
-        self.is_lesion: BoolArray = lesion_vox.sum(axis=0) > 0
-        smallest_vox = np.where(lesion_vox > 0, lesion_vox, self.sizes_vox).min(axis=0)
+        everyone = structure.readers | structure.models
+        masks = {name: Mask.of(grid_mask.mask) for name, grid_mask in everyone.items()}
+        readers = [masks[name] for name in structure.readers]
+        self.matched = match_readers(readers, structure.spacing_mm, min_lesion_mm)
+        self.centers_vox = np.array([lesion.union.center_vox for lesion in self.matched])
         self.is_marked_by: dict[str, BoolArray] = {
-            name: covered >= MIN_COVERED_SHARE * smallest_vox
-            for name, covered in covered_vox.items()
+            name: np.array([lesion.is_marked_in(mask) for lesion in self.matched])
+            for name, mask in masks.items()
         }
-        self.num_marking = np.sum([self.is_marked_by[name] for name in structure.readers], axis=0)
 
     def rows(self) -> list[Row]:
         """Return a row per lesion, the largest first."""
         structure = self.structure
         rows: list[Row] = []
-        order = np.argsort(-self.sizes_vox, kind="stable")
-        for number, index in enumerate(order[self.is_lesion[order]], start=1):
+        for index, lesion in enumerate(self.matched):
+            if lesion.is_speck:
+                continue
             marking = [name for name, is_marked in self.is_marked_by.items() if is_marked[index]]
             center_mm = structure.geometry.index_to_lps(structure.start + self.centers_vox[index])
             rows.append(
                 {
-                    "lesion": number,
+                    "lesion": len(rows) + 1,
                     "marked_by": "; ".join(marking),
                     "missed_by": "; ".join(sorted(self.is_marked_by.keys() - marking)),
-                    "num_marking": self.num_marking[index],
+                    "num_marking": len(lesion.readers),
                     "num_readers": len(structure.readers),
-                    "volume_any_mm3": self.sizes_vox[index] * structure.spacing_mm.prod(),
+                    "volume_any_mm3": lesion.union.num_voxels * structure.spacing_mm.prod(),
                     "center_lps_mm": center_mm.round(1).tolist(),
                 }
             )
@@ -177,13 +171,14 @@ def _side_rows(structure: StructureMasks, lesions: _Lesions) -> list[Row]:
     names = _PATIENT_SIDES if is_anatomical else _IMAGE_SIDES
     sums_mm = np.zeros(len(names))
     counts = np.zeros(len(names))
+    numbers = number_masks([lesion.union for lesion in lesions.matched], structure.votes.shape)
     for (a, b), (pair, *_) in structure.pairs.items():
         if a in structure.models or not pair.has_surfaces:
             continue
         is_shared = lesions.is_marked_by[a] & lesions.is_marked_by[b]
         masks = (pair.subject, pair.reference)
         for mask, distances_mm in zip(masks, pair.distances_mm, strict=True):
-            lesion = structure.lesions[mask.surface] - 1
+            lesion = numbers[mask.surface] - 1
             offsets_zyx = (
                 mask.surface_points_mm - lesions.centers_vox[lesion] * structure.spacing_mm
             )
@@ -196,11 +191,3 @@ def _side_rows(structure: StructureMasks, lesions: _Lesions) -> list[Row]:
         for name, sum_mm, count in zip(names, sums_mm, counts, strict=True)
         if count
     ]
-
-
-def _sizes_and_centers(labels: IntArray) -> tuple[IntArray, FloatArray]:
-    """Return the number of voxels (n,) and the centre (n, 3) of each label from 1 to n."""
-    voxels = np.nonzero(labels)
-    indices = labels[voxels] - 1
-    sizes = np.bincount(indices)
-    return sizes, np.column_stack([np.bincount(indices, axis) / sizes for axis in voxels])

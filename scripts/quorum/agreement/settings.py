@@ -6,16 +6,13 @@ from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
 
 from quorum.core.settings import Settings
 from quorum.folders.settings import FolderSettings
+from quorum.images.lesions import MIN_LESION_MM
 
 Ties: TypeAlias = Literal["inside", "outside"]
 ReaderNames: TypeAlias = Literal["kept", "letters"]
 EndpointName: TypeAlias = Literal[
     "others", "readers", "volume", "missed", "invented", "hd95", "hausdorff"
 ]
-
-# ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
-# an outline can enclose less than a ball of that size).
-MIN_LESION_MM = 2.0
 
 
 class MeasuringConfig(Settings):

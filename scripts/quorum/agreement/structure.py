@@ -5,14 +5,12 @@ from collections.abc import Mapping, Sequence
 from itertools import chain, combinations, product
 
 import numpy as np
-import scipy  # loads its parts on first use
 
 from quorum.agreement.consensus import majority_of_votes
-from quorum.agreement.lesions import TOUCHING
 from quorum.agreement.measures import GridMask, MaskPair
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.mask import Mask
 
@@ -102,12 +100,6 @@ class StructureMasks:
             probability[is_counted] = estimate_staple(masks)
         probability[self.votes == 0] = 0
         return probability
-
-    @functools.cached_property
-    def lesions(self) -> IntArray:
-        """The connected components of the readers' union, numbered from 1."""
-        labels: IntArray = scipy.ndimage.label(self.votes, TOUCHING)[0]
-        return labels
 
     @functools.cached_property
     def pairs(self) -> dict[tuple[str, str], list[MaskPair]]:

@@ -14,12 +14,18 @@ import numpy as np
 
 from quorum.agreement.boundaries import hausdorff_distances
 from quorum.agreement.consensus import majorities_of_others
-from quorum.agreement.lesions import count_specks, label_lesions, match_lesions, measure_elongation
-from quorum.agreement.settings import MIN_LESION_MM, Ties
+from quorum.agreement.settings import Ties
 from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.core.tables import Row
+from quorum.images.lesions import (
+    MIN_LESION_MM,
+    count_specks,
+    label_lesions,
+    match_lesions,
+    measure_elongation,
+)
 from quorum.pages.formatting import Record
 
 BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")

@@ -26,6 +26,7 @@ from quorum.folders.issues import checks
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.masks import channels, readers, segments, structures
+from quorum.folders.masks.lesion_structures import find_lesion_structures
 from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import read_declaration
@@ -89,8 +90,8 @@ class FolderDescription:
     is_private: bool
     """Whether the names of cases and patients come from DICOM, and so may be a hospital's."""
     origins: Mapping[str, str]
-    """Where each fact comes from, by `cases`, `patients`, `readers`, `structures`, `ignore`,
-    `missing`, `spacing`, and `channel <name>`."""
+    """Where each fact comes from, by `cases`, `patients`, `readers`, `structures`, `lesions`,
+    `ignore`, `missing`, `spacing`, and `channel <name>`."""
     models: Mapping[str, tuple[Fact, ...]] = field(default_factory=dict)
     """The readers that `add_reader` added, each with how its masks were read."""
 
@@ -252,6 +253,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         annotations.refuse_foreign_format(query)
     seeks_skipped_slices = draft.needs_images and not query.settings.empty_slices
     draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
+    draft.decide_lesions()
     table = draft.table
     cases = draft.described_cases()
     read = checks.cached_reader(cases, draft.read_masks)
@@ -489,6 +491,19 @@ class _Draft:
         planes = find_planes([self.surveys[case.name].geometry for case in self.cases])
         self.legend = replace(self.legend, planes=planes)
         self.surveys = {name: survey.reoriented(planes) for name, survey in self.surveys.items()}
+
+    def decide_lesions(self) -> None:
+        if not self.legend.structures:
+            return
+        names = [structure.name for structure in self.legend.structures]
+        lesions, self.origins["lesions"] = find_lesion_structures(
+            names, self.settings.lesions, self.described_cases(), self.read_masks
+        )
+        decided = tuple(
+            replace(structure, is_lesion=structure.name in lesions)
+            for structure in self.legend.structures
+        )
+        self.legend = replace(self.legend, structures=decided)
 
     def finish(self, warnings: Sequence[str]) -> FolderDescription:
         named: list[Channel | Structure] = [*self.legend.channels, *self.legend.structures]

@@ -33,6 +33,11 @@ def _parse_labels(value: object) -> object:
     return (label,) if isinstance(label, int) else label
 
 
+def _parse_names(value: object) -> object:
+    """Return names as a tuple, also a single one."""
+    return tuple(value) if isinstance(value, list | tuple) else (value,)
+
+
 def _check_regex(pattern: str) -> str:
     return compile_regex(pattern).pattern
 
@@ -51,6 +56,7 @@ def _parse_entries(value: object) -> object:
 
 _Regex: TypeAlias = Annotated[str, AfterValidator(_check_regex)]
 _Name: TypeAlias = Annotated[str, Field(coerce_numbers_to_str=True, strict=False)]
+_Names: TypeAlias = Annotated[tuple[_Name, ...], BeforeValidator(_parse_names)]
 _Entries: TypeAlias = Annotated[tuple[PatternEntry, ...], BeforeValidator(_parse_entries)]
 _Labels: TypeAlias = Annotated[tuple[int, ...], BeforeValidator(_parse_labels)]
 StructureRule: TypeAlias = Annotated[
@@ -97,6 +103,11 @@ class FolderSettings(Settings):
     """Each structure's name with its labels, its colour, or a regular expression for its names.
 
     With `null`, it is the segment of that name or, in masks without names, all labels together.
+    """
+    lesions: _Names | None = None
+    """The structures that are lesions, which are counted, scored, kept or dropped one by one.
+
+    By default, that is guessed from their names and masks. With `[]`, all are organs or vessels.
     """
     structures_of: dict[str, dict[str, StructureRule]] | None = None
     """For a model or reader with other labels or names than the rest: its own, as in `structures`.

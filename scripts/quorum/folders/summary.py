@@ -149,6 +149,7 @@ def to_yaml(description: FolderDescription) -> str:
             rule = (settings.structures or {}).get(structure.name)
             text = _quoted(rule) if isinstance(rule, str) else _labels(structure.values)
             lines.append(f"  {_quoted(structure.name)}: {text}")
+        lines.append(f"lesions: {_quoted(legend.lesions)}")
         lines.append(f"background: {_labels(legend.background)}")
         lines.append(f"ignore: {_labels(legend.ignored)}")
         lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
@@ -257,6 +258,7 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     facts = [
         Fact("readers", joined(people) if len(people) > 1 else "one", origins["readers"]),
         Fact("structures", joined(map(_structure, structures)), origins["structures"]),
+        Fact("lesions", joined(description.legend.lesions) or "none", origins["lesions"]),
     ]
     if repeats:
         names = sorted({repeat for _, repeat in repeats.values()})

@@ -57,6 +57,8 @@ class Structure:
     """The value that it gets in a new label map."""
     is_invented: bool = False
     """Whether only a model uses its label. Where it does, the readers' masks are empty."""
+    is_lesion: bool = False
+    """Whether each of its connected components is an object of its own; see `lesions`."""
 
     @property
     def has_own_name(self) -> bool:
@@ -108,6 +110,11 @@ class Legend:
         values = [value for structure in self.structures for value in structure.values]
         have_values = all(structure.values for structure in self.structures)
         return bool(values) and have_values and len(set(values)) == len(values)
+
+    @property
+    def lesions(self) -> tuple[str, ...]:
+        """The names of the structures that are lesions, and not organs or vessels."""
+        return tuple(structure.name for structure in self.structures if structure.is_lesion)
 
     def reader_name(self, index: int) -> str:
         """Return the name of a reader, counted from 0; `reader 1` and so on without one."""

@@ -6,7 +6,7 @@ from typing import Self
 
 import numpy as np
 
-from quorum.core.arrays import BoolArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.overlap import dice_of_counts
 from quorum.images.geometry import joint_box, tight_box
 
@@ -44,6 +44,31 @@ class Mask:
     def num_voxels(self) -> int:
         """The number of voxels inside."""
         return int(np.count_nonzero(self.inside))
+
+    @property
+    def center_vox(self) -> FloatArray:
+        """The centroid of a mask that isn't empty, as a fractional index (z, y, x)."""
+        means = []
+        for axis, side in enumerate(self.box):
+            counts = np.count_nonzero(self.inside, axis=tuple({0, 1, 2} - {axis}))
+            means.append(np.average(range(side.start, side.stop), weights=counts))
+        return np.array(means)
+
+    def part(self, box: Sequence[slice], inside: BoolArray) -> Self:
+        """Return another mask on this grid, whose box is counted from the corner of this one's."""
+        shifted = tuple(
+            slice(origin.start + side.start, origin.start + side.stop)
+            for side, origin in zip(box, self.box, strict=True)
+        )
+        return type(self)(self.shape, shifted, inside)
+
+    def intersection(self, other: "Mask") -> Self:
+        """Return the voxels that are in both masks."""
+        shared = self.inside & other.within(self.box)
+        if not shared.any():
+            return self.merge(self.shape, ())
+        box = tight_box(shared, margin=0)
+        return self.part(box, shared[box])
 
     def to_array(self) -> BoolArray:
         """Return the mask on the whole grid."""

@@ -19,6 +19,7 @@ from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.folders.names import natural_order
+from quorum.images.lesions import MAX_LESION_ELONGATION
 from quorum.pages.formatting import format_count
 
 # ASSUME: readers who share less than half of their masks or lesions can't be a reference.
@@ -39,8 +40,6 @@ _MAX_IDENTICAL_SHARE = 0.25
 _NOTABLE_SHARE = 0.1
 # The significance level at which a reader with many empty masks counts as an outlier.
 _STRICT_ALPHA = 0.001
-# ASSUME: a structure that is ten times longer than thick is a vessel, not a lesion (choice).
-_MAX_LESION_ELONGATION = 10
 # An organ has one connected component, or two if it is paired.
 _MAX_ORGAN_COMPONENTS = 2
 
@@ -283,7 +282,7 @@ def _may_be_lesions(cases: Sequence[CaseVotes]) -> bool:
         return False
     elongations = np.array([case.votes.elongation for case in cases])
     known = elongations[np.isfinite(elongations)]
-    return len(known) > 0 and bool(np.median(known) <= _MAX_LESION_ELONGATION)
+    return len(known) > 0 and bool(np.median(known) <= MAX_LESION_ELONGATION)
 
 
 def _may_be_an_organ(cases: Sequence[CaseVotes]) -> bool:

@@ -11,10 +11,10 @@ from matplotlib.colors import to_hex
 from PIL import Image
 from scipy import ndimage
 
-from quorum.agreement.lesions import label_lesions, largest_missed
 from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
 from quorum.images.geometry import flip_array, tight_box
+from quorum.images.lesions import label_lesions, largest_missed
 from quorum.images.whole_series import axial_array, axial_geometry
 from quorum.pages.pictures import data_url, display_levels, plane_contour
 

@@ -9,11 +9,11 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
-from quorum.agreement.lesions import label_lesions, largest_missed
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import SampleSet
 from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.label_map import LabelMap
+from quorum.images.lesions import label_lesions, largest_missed
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
 from quorum.pages.pictures import (

@@ -10,7 +10,6 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
-from quorum.agreement.settings import MIN_LESION_MM
 from quorum.config.types import Consensus
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
@@ -21,6 +20,7 @@ from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
+from quorum.images.lesions import MIN_LESION_MM
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,

@@ -1,12 +1,10 @@
 """Pair scans with their masks, and turn each mask into the nodules that a detector learns."""
 
-import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
-from scipy import ndimage
 
 from quorum.chest.lungs import read_lungs
 from quorum.core.errors import Dropped, InputError, reading
@@ -15,8 +13,10 @@ from quorum.data.datasets.lidc_scans.recipe import Ball
 from quorum.data.datasets.lidc_scans.scans import LungScan, scan_name
 from quorum.data.samples.sample import ListedSample
 from quorum.folders.voxels.grids import by_same_form
-from quorum.images.geometry import Geometry, tight_box
+from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_image
+from quorum.images.lesions import equivalent_diameter_mm, split_components
+from quorum.images.mask import Mask
 from quorum.screening.measurements.size import MIN_DIAMETER_MM
 from quorum.screening.series.opening import open_series
 
@@ -96,13 +96,9 @@ def _nodules_in(mask_path: Path, scan_geometry: Geometry) -> Iterator[Ball]:
         if not np.isin(labels, range(_MAX_LABEL + 1)).all():
             raise Dropped("no mask", f"{mask_path} has values other than 0, 1, .. {_MAX_LABEL}")
         for label in labels:
-            box = tight_box(layer == label)
-            components, _ = ndimage.label(layer[box] == label, np.ones((3, 3, 3)))
-            for indices in ndimage.value_indices(components, ignore_value=0).values():
-                center_vox = np.mean(indices, axis=1) + [side.start for side in box]
-                x_mm, y_mm, z_mm = geometry.index_to_lps(center_vox)
-                volume_mm3 = len(indices[0]) * math.prod(geometry.spacing_mm)
-                yield x_mm, y_mm, z_mm, math.cbrt(6 * volume_mm3 / math.pi)
+            for nodule in split_components(Mask.of(layer == label)):
+                x_mm, y_mm, z_mm = geometry.index_to_lps(nodule.center_vox)
+                yield x_mm, y_mm, z_mm, equivalent_diameter_mm(nodule, geometry.spacing_mm)
 
 
 def _contains(grid: Geometry, ball: Ball) -> bool:

@@ -1,0 +1,76 @@
+"""Decide which of a folder's structures are lesions, by the rules of `images.lesions`."""
+
+import contextlib
+import math
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+from quorum.core.errors import Dropped, check_name
+from quorum.folders.cases import Case
+from quorum.folders.masks.label_names import words_of
+from quorum.folders.settings import SETTINGS_FILE
+from quorum.folders.voxels.reading import CaseMasks
+from quorum.images.lesions import LesionEvidence, is_lesion_by_masks, is_lesion_by_name
+
+# This many cases show how a structure varies, also if half of them lack it.
+_MAX_READ_CASES = 30
+
+
+class LesionStructures(NamedTuple):
+    """The names of the structures that are lesions, and how that is known."""
+
+    names: tuple[str, ...]
+    origin: str
+
+
+def find_lesion_structures(
+    names: Sequence[str],
+    declared: Sequence[str] | None,
+    cases: Sequence[Case],
+    read_masks: Callable[[Case], CaseMasks],
+) -> LesionStructures:
+    """Return the structures that are lesions: as declared, or by their names, or by their masks.
+
+    Args:
+        names: Those of all structures.
+        declared: The setting `lesions`.
+        cases: All cases. Some of them are read if a structure's name doesn't tell.
+        read_masks: Reads one of them.
+
+    Raises:
+        InputError: If a declared name isn't that of a structure.
+    """
+    if declared is not None:
+        for name in declared:
+            check_name(name, names, "structure", f"correct `lesions` in {SETTINGS_FILE}")
+        return LesionStructures(tuple(declared), "your settings")
+
+    is_lesion = {name: is_lesion_by_name(words_of(name)) for name in names}
+    unclear = [name for name in names if is_lesion[name] is None]
+    basis = "the names"
+    if unclear:
+        basis = "the masks" if len(unclear) == len(names) else "the names and masks"
+        for name, evidence in _measure(unclear, cases, read_masks).items():
+            is_lesion[name] = is_lesion_by_masks(evidence)
+    origin = f"a guess from {basis}; to correct it, list them as `lesions` in {SETTINGS_FILE}"
+    return LesionStructures(tuple(name for name in names if is_lesion[name]), origin)
+
+
+def _measure(
+    names: Sequence[str], cases: Sequence[Case], read_masks: Callable[[Case], CaseMasks]
+) -> dict[str, list[LesionEvidence]]:
+    """Measure one reader's mask of each structure in some of the cases, outside any test set."""
+    labelled = [case for case in cases if case.masks]
+    labelled = [case for case in labelled if case.published_part != "test"] or labelled
+    evidence: dict[str, list[LesionEvidence]] = {name: [] for name in names}
+    for case in labelled[:: math.ceil(len(labelled) / _MAX_READ_CASES) or 1]:
+        # Whoever reads the case for its samples counts it, with its reason.
+        with contextlib.suppress(Dropped):
+            masks = read_masks(case)
+            if masks.is_sparse:
+                continue
+            for name in names:
+                drawn = (m for m in masks.by_structure.get(name, {}).values() if m.num_voxels)
+                if mask := next(drawn, None):
+                    evidence[name].append(LesionEvidence.of(mask, masks.geometry.spacing_mm))
+    return evidence

@@ -1,0 +1,293 @@
+"""What a lesion is, when two masks show the same one, and which structures are lesions.
+
+A lesion is a connected component of a structure's mask, unless it is so small that it is a speck.
+Each is a `Mask` of its own, so that memory grows with the lesions, and not with the image.
+"""
+
+import math
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, Self, TypeAlias
+
+import numpy as np
+import scipy  # loads its parts on first use
+
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.images.mask import Mask
+
+Spacing: TypeAlias = Sequence[float] | FloatArray
+"""A voxel's size along z, y and x [mm; 1 for images without a spacing]."""
+
+# ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
+# an outline can enclose less than a ball of that size).
+MIN_LESION_MM = 2.0
+# ASSUME: a lesion is found by a mask that covers a tenth of it (the overlap of the MSSEG challenge,
+# Commowick 2018, doi 10.1038/s41598-018-31911-7). So a touch isn't enough, and splitting or merging
+# lesions is no error of detection: the overlap judges contours.
+MIN_COVERED_SHARE = 0.1
+# ASSUME: a structure that is ten times longer than thick is a vessel, not a lesion (choice).
+MAX_LESION_ELONGATION = 10
+# ASSUME: along at least one axis, an organ moves by less than this share of the image, and the
+# quartiles of its diameter differ by less than this factor (choice).
+_MIN_POSITION_SPREAD = 0.08
+_MIN_DIAMETER_RATIO = 1.6
+# ASSUME: fewer components don't show how their position and size vary (choice).
+_MIN_COMPONENTS_TO_TELL = 5
+
+# Voxels of one component share a face, an edge or a corner.
+_TOUCHING = np.ones((3, 3, 3), bool)
+
+_LESION_WORDS = re.compile(
+    r"(lesion|tumou?r|nodule|node|polyp|cyst|cancer|infarct|aneurysm|plaque|bleed|microbleed)s?"
+    r"|mass(es)?|metastas[ie]s|mets?|(?!str?oma|soma)\w+omas?|gtv\w?\d*|wmh"
+)
+_ANATOMY_WORDS = re.compile(
+    r"(liver|spleen|kidney|pancreas|stomach|gallbladder|bladder|o?esophagus|duodenum|bowel|colon"
+    r"|rectum|prostate|uterus|adrenal|gland|thyroid|lung|lobe|trachea|airway|heart|ventricle|atrium"
+    r"|myocardium|aorta|artery|arteries|vein|vena|cava|vessel|brain|hippocampus|cord|nerve|bone|rib"
+    r"|vertebrae?|tooth|teeth|muscle|fat|body)s?"
+)
+
+
+class Lesions(NamedTuple):
+    """The connected components of one mask, the largest first."""
+
+    masks: list[Mask]
+    specks: list[Mask]
+    """Those below the minimum size. They are counted, but aren't lesions."""
+
+
+@dataclass(frozen=True, eq=False)
+class MarkedLesion:
+    """A connected component of the readers' union: the place where they marked the same lesion."""
+
+    union: Mask
+    marks: tuple[Mask, ...]
+    """Each reader's voxels in it; an empty mask for a reader who has none."""
+    smallest_vox: int
+    """The least volume of lesions that a reader has in it, or its own if all drew only specks."""
+    is_speck: bool
+    """Whether all readers' components in it are specks."""
+
+    def is_marked_in(self, mask: Mask) -> bool:
+        """Return whether a reader's or a model's mask has this lesion, as any reader drew it."""
+        return self.union.num_shared(mask) >= MIN_COVERED_SHARE * self.smallest_vox
+
+    @property
+    def readers(self) -> list[int]:
+        """Those who marked it, counted from 0."""
+        return [reader for reader, mark in enumerate(self.marks) if self.is_marked_in(mark)]
+
+
+class LesionEvidence(NamedTuple):
+    """What one mask shows of whether its structure is a lesion."""
+
+    positions: FloatArray
+    """The centre of each component that isn't a speck, as a share of the image: (n, 3)."""
+    diameters_mm: FloatArray
+    """Their `equivalent_diameter_mm`: (n,)."""
+    elongation: float
+    is_2d: bool
+
+    @classmethod
+    def of(cls, mask: Mask, spacing_mm: Spacing) -> Self:
+        """Measure a mask."""
+        lesions = find_lesions(mask, spacing_mm).masks
+        centers_vox = np.reshape([lesion.center_vox for lesion in lesions], (-1, 3))
+        return cls(
+            positions=centers_vox / mask.shape,
+            diameters_mm=np.array([equivalent_diameter_mm(each, spacing_mm) for each in lesions]),
+            elongation=measure_elongation(mask.inside, np.asarray(spacing_mm)),
+            is_2d=mask.shape[0] == 1,
+        )
+
+
+def label_components(mask: BoolArray) -> IntArray:
+    """Return the connected components of a mask (z, y, x), numbered from 1 without gaps."""
+    components: IntArray = scipy.ndimage.label(mask, _TOUCHING)[0]
+    return components
+
+
+def split_components(mask: Mask) -> list[Mask]:
+    """Return a mask's connected components, the largest first, each in its own box."""
+    numbers = label_components(mask.inside)
+    components = [
+        mask.part(box, numbers[box] == number)
+        for number, box in enumerate(scipy.ndimage.find_objects(numbers), start=1)
+    ]
+    return sorted(components, key=lambda component: -component.num_voxels)
+
+
+def find_lesions(mask: Mask, spacing_mm: Spacing, min_lesion_mm: float = MIN_LESION_MM) -> Lesions:
+    """Return a mask's lesions and its specks.
+
+    A lesion has at least the volume of a ball of the diameter `min_lesion_mm`. In an image with a
+    single slice, it has at least the area of such a disc.
+    """
+    min_voxels = _min_lesion_vox(mask.shape, spacing_mm, min_lesion_mm)
+    components = split_components(mask)
+    num_lesions = sum(component.num_voxels >= min_voxels for component in components)
+    return Lesions(components[:num_lesions], components[num_lesions:])
+
+
+def label_lesions(
+    mask: BoolArray, spacing_mm: Spacing, min_lesion_mm: float = MIN_LESION_MM
+) -> IntArray:
+    """Return `find_lesions` as one array (z, y, x): numbered from 1 without gaps; specks get 0."""
+    min_voxels = _min_lesion_vox(mask.shape, spacing_mm, min_lesion_mm)
+    components = label_components(mask)
+    is_lesion = np.bincount(components[mask], minlength=1) >= min_voxels
+    numbers = np.cumsum(is_lesion, dtype=np.int32) * is_lesion
+    lesions: IntArray = numbers[components]
+    return lesions
+
+
+def number_masks(masks: Sequence[Mask], shape: tuple[int, ...]) -> IntArray:
+    """Return an instance map (z, y, x): k in the voxels of the k-th mask, counted from 1."""
+    numbers = np.zeros(shape, np.min_scalar_type(len(masks)))
+    for number, mask in enumerate(masks, start=1):
+        numbers[mask.box][mask.inside] = number
+    return numbers
+
+
+def count_specks(mask: BoolArray, lesions: IntArray) -> int:
+    """Return how many components of a mask (z, y, x) are not among its `label_lesions`."""
+    specks = mask & (lesions == 0)
+    return int(label_components(specks).max()) if specks.any() else 0
+
+
+def equivalent_diameter_mm(lesion: Mask, spacing_mm: Spacing) -> float:
+    """Return the diameter of a ball of a lesion's volume or, in 2D, of a disc of its area."""
+    if lesion.shape[0] == 1:
+        return math.sqrt(4 / math.pi * lesion.num_voxels * math.prod(spacing_mm[1:]))
+    return math.cbrt(6 / math.pi * lesion.num_voxels * math.prod(spacing_mm))
+
+
+def is_covered(lesion: Mask, by: Mask) -> bool:
+    """Return whether another mask has enough of a lesion to have found it."""
+    return lesion.num_shared(by) >= MIN_COVERED_SHARE * lesion.num_voxels
+
+
+def match_readers(
+    readers: Sequence[Mask], spacing_mm: Spacing, min_lesion_mm: float = MIN_LESION_MM
+) -> list[MarkedLesion]:
+    """Match the lesions in one or more readers' masks by their overlap; the largest comes first.
+
+    Lesions that touch, directly or through another reader's, are one. The list includes the
+    components that have only specks, so that these can be counted.
+    """
+    shape = readers[0].shape
+    without_specks = [
+        Mask.merge(shape, find_lesions(mask, spacing_mm, min_lesion_mm).masks) for mask in readers
+    ]
+    matched = []
+    for union in split_components(Mask.merge(shape, readers)):
+        sizes_vox = [size for mask in without_specks if (size := union.num_shared(mask))]
+        marks = tuple(union.intersection(mask) for mask in readers)
+        smallest_vox = min(sizes_vox, default=union.num_voxels)
+        matched.append(MarkedLesion(union, marks, smallest_vox, is_speck=not sizes_vox))
+    return matched
+
+
+def match_lesions(
+    masks: Sequence[BoolArray], lesions: Sequence[IntArray]
+) -> tuple[IntArray, IntArray]:
+    """Match the lesions of every two masks (z, y, x), given each mask's `label_lesions`.
+
+    Returns:
+        Each mask's number of lesions, (masks,); and at [a, b] of (masks, masks), how many of b's
+        lesions a misses. Seen from a, these are the false positives of b.
+    """
+    num_lesions = np.zeros(len(masks), int)
+    num_missed = np.zeros((len(masks), len(masks)), int)
+    for column, mask in enumerate(masks):
+        numbers = lesions[column][mask]
+        sizes = np.bincount(numbers)[1:]
+        num_lesions[column] = len(sizes)
+        covered = np.array([np.bincount(numbers, other[mask])[1:] for other in masks])
+        num_missed[:, column] = (covered < MIN_COVERED_SHARE * sizes).sum(axis=1)
+    return num_lesions, num_missed
+
+
+def largest_missed(
+    lesions: IntArray, readers: list[BoolArray], models: list[BoolArray]
+) -> BoolArray | None:
+    """Return the largest lesion that a model missed, or else that any mask lacks; or None.
+
+    `lesions` is the `label_lesions` of the union of all masks. All arrays are (z, y, x).
+    """
+    sizes = np.bincount(lesions.ravel())
+    covered = np.array(
+        [np.bincount(lesions[mask], minlength=len(sizes)) for mask in readers + models]
+    )
+    is_lacking = covered < MIN_COVERED_SHARE * covered.max(axis=0)
+    is_lacking[:, 0] = False
+    of_readers, of_models = np.split(is_lacking, [len(readers)])
+    is_missed = of_models.any(axis=0) & (of_readers.mean(axis=0) <= 0.5)
+    for is_candidate in (is_missed, is_lacking.any(axis=0)):
+        if is_candidate.any():
+            largest: BoolArray = lesions == (sizes * is_candidate).argmax()
+            return largest
+    return None
+
+
+def is_lesion_by_name(words: Sequence[str]) -> bool | None:
+    """Return whether the words of a structure's name, in lower case, say that it is a lesion.
+
+    `liver tumour` is one, and `left kidney` isn't. None if they don't tell, as in `liver HCC`.
+    """
+    if any(map(_LESION_WORDS.fullmatch, words)):
+        return True
+    nouns = [word for word in words if word not in ("left", "right")]
+    return False if nouns and _ANATOMY_WORDS.fullmatch(nouns[-1]) else None
+
+
+def is_lesion_by_masks(cases: Sequence[LesionEvidence]) -> bool:
+    """Return whether a structure's masks show lesions, rather than an organ or vessels.
+
+    Lesions aren't elongated, and either can be anywhere in the image or differ much in size.
+    """
+    cases = [case for case in cases if len(case.positions)]
+    if sum(len(case.positions) for case in cases) < _MIN_COMPONENTS_TO_TELL:
+        return False
+    if np.median([case.elongation for case in cases]) > MAX_LESION_ELONGATION:
+        return False
+    spreads = np.concatenate([case.positions for case in cases]).std(axis=0)
+    num_axes = 2 if all(case.is_2d for case in cases) else 3
+    can_be_anywhere = np.count_nonzero(spreads >= _MIN_POSITION_SPREAD) >= num_axes
+    diameters_mm = np.concatenate([case.diameters_mm for case in cases])
+    small_mm, large_mm = np.percentile(diameters_mm, [25, 75])
+    return bool(can_be_anywhere or large_mm >= _MIN_DIAMETER_RATIO * small_mm)
+
+
+def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
+    """Return the length of a mask's largest component over its thickness; nan if it is empty.
+
+    The length is the longest side of its box. The thickness is the side of a cube, or in 2D a
+    square, with the same ratio of volume to surface. A ball has 1.5, and retinal vessels over 50.
+    """
+    if not mask.any():
+        return np.nan
+    components = label_components(mask)
+    largest = int(np.bincount(components[mask]).argmax())
+    box = scipy.ndimage.find_objects(components, largest)[-1]
+    inside = components[box] == largest
+    # Along an axis on which it is one voxel thick, a component is treated as 2D.
+    axes = [axis for axis, length in enumerate(inside.shape) if length > 1] or [2]
+    surface = sum(_count_faces(inside, axis) / spacing_mm[axis] for axis in axes)
+    thickness_mm = 2 * len(axes) * np.count_nonzero(inside) / surface
+    return float((inside.shape * spacing_mm)[axes].max() / thickness_mm)
+
+
+def _min_lesion_vox(shape: Sequence[int], spacing_mm: Spacing, min_lesion_mm: float) -> float:
+    if shape[0] == 1:
+        return max(math.pi / 4 * min_lesion_mm**2 / math.prod(spacing_mm[1:]), 1)
+    return max(math.pi / 6 * min_lesion_mm**3 / math.prod(spacing_mm), 1)
+
+
+def _count_faces(mask: BoolArray, axis: int) -> int:
+    """Return how many faces across an axis are on a mask's surface: two per run of voxels."""
+    lines = mask.swapaxes(axis, 0)
+    num_runs = np.count_nonzero(lines) - np.count_nonzero(lines[1:] & lines[:-1])
+    return 2 * int(num_runs)
