@@ -1,7 +1,7 @@
 """A study: one configuration file. Each block is named like the rule that it configures."""
 
 from pathlib import Path
-from typing import Annotated, Literal, Self
+from typing import Annotated, Literal
 
 from pydantic import (
     AfterValidator,
@@ -12,7 +12,6 @@ from pydantic import (
     SerializeAsAny,
     ValidationInfo,
     field_validator,
-    model_validator,
 )
 
 from quorum.agreement.settings import ComparisonConfig, MaskListConfig
@@ -38,7 +37,7 @@ from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, errors_of
 from quorum.core.settings import Settings, unique
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.settings import ImageChecksConfig
@@ -209,8 +208,18 @@ class StudyConfig(Settings):
         split = info.data.get("split_patients", SplitConfig())
         return tuple(range(split.num_folds)) if folds == "all" else folds
 
-    @model_validator(mode="after")
-    def _require_existing_folds(self) -> Self:
+    def conflicts(self) -> list[InputError]:
+        """Return an error for each contradiction between the blocks, apart from experiments."""
+        return errors_of(
+            lambda: self.source.check_samples(self.make_samples),
+            self._require_existing_folds,
+            self._require_folds_for_comparisons,
+            self._require_reading_sessions,
+            self._keep_external_models_from_a_test_set,
+            self._require_cubes_for_external_models,
+        )
+
+    def _require_existing_folds(self) -> None:
         num_folds = self.split_patients.num_folds
         if missing_folds := [fold for fold in self.run_folds if fold >= num_folds]:
             raise InputError(
@@ -218,10 +227,8 @@ class StudyConfig(Settings):
                 f"folds from 0 to {num_folds - 1}",
                 "correct run_folds, or raise split_patients.num_folds",
             )
-        return self
 
-    @model_validator(mode="after")
-    def _require_folds_for_comparisons(self) -> Self:
+    def _require_folds_for_comparisons(self) -> None:
         compares = self.judge_fifth_reader.opens_test_set or self.train_nnunet.schedules
         if compares and not self.run_folds:
             raise InputError(
@@ -229,24 +236,27 @@ class StudyConfig(Settings):
                 "held-out folds for judge_fifth_reader.opens_test_set and for train_nnunet",
                 "add --config 'run_folds=[0]', or name all folds",
             )
-        return self
 
-    @model_validator(mode="after")
-    def _require_reading_sessions(self) -> Self:
+    def _require_reading_sessions(self) -> None:
         if self.group_annotations.method == "by_reader" and not self.read_annotations.xml:
             raise InputError(
                 "group_annotations.method is by_reader but read_annotations.xml is empty",
                 "the XML as the source, because only it contains the reading sessions",
                 "set read_annotations.xml, or group_annotations.method to pylidc",
             )
-        return self
 
-    @model_validator(mode="after")
-    def _keep_external_models_from_a_test_set(self) -> Self:
+    def _keep_external_models_from_a_test_set(self) -> None:
         if self.external_models and self.experiments:
             raise InputError(
                 "external_models are scored on all nodules, also on the experiments' test set",
                 "a study with one of the two",
                 "set experiments to [], or empty external_models",
             )
-        return self
+
+    def _require_cubes_for_external_models(self) -> None:
+        if self.external_models and self.make_samples.shape_vox is None:
+            raise InputError(
+                "external_models are scored on cubes, but the samples are whole images",
+                "cubes around nodules",
+                "use a data set of nodules, or empty external_models",
+            )

@@ -5,6 +5,7 @@ from typing import Annotated
 from pydantic import Field, PositiveInt
 
 from quorum.config.types import Spacing
+from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 
 MAX_SHARDS = 128
@@ -39,3 +40,16 @@ class SamplesConfig(Settings):
 
     Source: measured; a margin under 8 changes the result's size in 1 of 11 nodules.
     """
+
+    def check_cubes(self) -> None:
+        """Check that these settings describe cubes around nodules.
+
+        Raises:
+            InputError: If they have no fixed size, or their voxels aren't cubic.
+        """
+        if self.spacing_mm is None or len(set(self.spacing_mm)) > 1:
+            what = f"make_samples.spacing_mm is {self.spacing_mm}"
+            raise InputError(what, "cubic voxels for nodules", "set it to three equal numbers")
+        if self.shape_vox is None:
+            what = "make_samples.shape_vox is empty"
+            raise InputError(what, "the size of a nodule's cube", "set it, such as to [40, 80, 80]")

@@ -1,13 +1,17 @@
 """The block `train_model.task`. Each task is a plugin."""
 
 from pathlib import Path
-from typing import ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 from quorum.config.augmentation import ALL_KINDS, AugmentationKind
+from quorum.config.network import NetworkKind
 from quorum.config.types import Shape
 from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
+
+if TYPE_CHECKING:
+    from quorum.config.training import TrainingConfig
 
 
 class TaskConfig(Settings):
@@ -29,6 +33,8 @@ class TaskConfig(Settings):
     """Whether a budget chooses its steps, optimizer and augmentation, and not only its crops."""
     is_explainable: ClassVar[bool] = False
     """Whether explain_predictions can make heat maps of its predictions."""
+    network_kind: ClassVar[NetworkKind | None] = None
+    """The kind of network that it trains; None for any."""
 
     @property
     def family(self) -> str:
@@ -40,6 +46,17 @@ class TaskConfig(Settings):
     def allows_linear_probe(self) -> bool:
         """Whether a logistic regression on frozen features can learn it."""
         return False
+
+    def check_training(self, settings: "TrainingConfig") -> None:
+        """Raise an `InputError` if the task can't be learned with an experiment's settings."""
+
+    def required_fields(self) -> tuple[str, ...]:
+        """Return the samples' fields that it reads, such as `nodules`; not `label_columns`."""
+        return ()
+
+    def label_columns(self) -> tuple[str, ...]:
+        """Return the fields that hold its labels. A user's table can supply these."""
+        return ()
 
     def augmentation_kinds(self) -> frozenset[AugmentationKind]:
         """Return the kinds of augmentation that it applies, and that its targets follow.

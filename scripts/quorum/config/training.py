@@ -24,7 +24,7 @@ from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
 from quorum.config.types import Shape
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
 from quorum.core.yaml_files import Block, merge
 
@@ -397,6 +397,20 @@ class TrainingConfig(AugmentationSettings):
         is_given = start.weights not in (None, "pretrained") and not start.experiment
         return is_given or "start_from.weights" in self.auto
 
+    def check(self) -> None:
+        """Check that the settings suit each other, as far as none of them is still `auto`.
+
+        Raises:
+            InputError: With all conflicts.
+        """
+        raise_together(
+            errors_of(
+                lambda: self.task.check_training(self),
+                self._check_training_crop,
+                self._check_network,
+            )
+        )
+
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""
         plugins: list[type] = [LOSSES.get(name) for name in self.losses]
@@ -454,6 +468,29 @@ class TrainingConfig(AugmentationSettings):
             block = content.setdefault(block_name, {}) if block_name else content
             block[name] = AUTO
         return content
+
+    def _check_training_crop(self) -> None:
+        if {"crop_vox", "training_crop_vox"} & set(self.auto):
+            return
+        sides = zip(self.train_crop_vox, self.crop_vox, strict=True)
+        if any(training_side > side for training_side, side in sides):
+            raise InputError(
+                f"training_crop_vox is {list(self.train_crop_vox)}, "
+                f"larger than crop_vox, {list(self.crop_vox)}",
+                "a training crop inside crop_vox",
+                "reduce train_model.training_crop_vox, or set it to null",
+            )
+
+    def _check_network(self) -> None:
+        if any(key.startswith("network") for key in self.auto):
+            return
+        self.network.check_inputs(self.inputs)
+        if "crop_vox" in self.auto:
+            return
+        network = self.network.for_crop(self.crop_vox)
+        network.check_crop(self.task.input_vox(self.crop_vox))
+        if "training_crop_vox" not in self.auto:
+            network.check_crop(self.task.input_vox(self.train_crop_vox))
 
     def _with_recipe(self, origin: str) -> "TrainingConfig":
         """Return the settings with the network's recipe for whatever they leave unset."""

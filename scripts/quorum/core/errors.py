@@ -2,7 +2,7 @@
 
 import contextlib
 import difflib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -35,6 +35,18 @@ class InputError(Exception):
 
 class DiskError(InputError):
     """A disk is full, failing or closed to the user. Skipping the current item wouldn't help."""
+
+
+class SeveralErrors(InputError):
+    """Several faults in one message, so that the user can fix them all before trying again."""
+
+    def __init__(self, errors: Sequence[InputError]) -> None:
+        super().__init__(f"there are {len(errors)} problems", "none", "correct each")
+        self.errors = errors
+
+    def __str__(self) -> str:
+        numbered = (f"({number}) {error}" for number, error in enumerate(self.errors, start=1))
+        return f"{self.what}: {' '.join(numbered)}"
 
 
 class Dropped(Exception):
@@ -98,6 +110,25 @@ def one_line_errors() -> Iterator[None]:
         yield
     except InputError as error:
         raise SystemExit(f"error: {error}") from error
+
+
+def errors_of(*checks: Callable[[], object]) -> list[InputError]:
+    """Run all checks, and return the distinct errors that they raise."""
+    errors: list[InputError] = []
+    for check in checks:
+        try:
+            check()
+        except SeveralErrors as several:
+            errors += several.errors
+        except InputError as error:
+            errors.append(error)
+    return list({error.args: error for error in errors}.values())
+
+
+def raise_together(errors: Sequence[InputError]) -> None:
+    """Raise one `InputError` for all of these, if there are any."""
+    if errors:
+        raise errors[0] if len(errors) == 1 else SeveralErrors(errors)
 
 
 def check_name(name: str, valid: Iterable[str], noun: str, fix: str) -> None:

@@ -1,7 +1,9 @@
 """A study as the workflow sees it: its settings, checked as a whole, and its experiments."""
 
+import functools
 import glob
 import os
+from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -9,16 +11,18 @@ from pathlib import Path
 import yaml
 
 from quorum.config.experiment import Experiment
-from quorum.config.training import MIN_FOLDS_WITH_VALIDATION
-from quorum.core.errors import InputError, check_name, reading
+from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, TrainingConfig
+from quorum.core.errors import InputError, check_name, errors_of, raise_together, reading
 from quorum.core.paths import CONFIG, PROJECT, find_own_files
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.download.catalog import ManualCollection, catalog_entry
+from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.jobs.earlier_study import EarlierStudy
 from quorum.jobs.results_folder import earlier_split_settings
+from quorum.learning.training.strategy import strategy_of
 from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import PathVariables, StudyConfig
 
@@ -73,7 +77,7 @@ class Study:
             name: See `study_name`. It is appended to a folder's default results folder.
 
         Raises:
-            InputError: If a setting is wrong, or settings contradict each other.
+            InputError: If a setting is wrong, or with all conflicts between settings.
         """
         content = merge(_DEFAULT_SOURCE, content)
         source = DATASETS.parse(content["source"])
@@ -96,11 +100,15 @@ class Study:
         are_probes = [experiment.settings.is_linear_probe for experiment in study.experiments()]
         if config.cross_validates_probes and are_probes and all(are_probes):
             study = replace(study, config=config.replace(run_folds=study.all_folds))
-        study._check_earlier_study()
-        study._check_crops()
-        study._check_folds()
-        study._check_native_images()
-        study._check_planned_network()
+        study_checks = (
+            study._check_earlier_study,
+            study._check_folds,
+            study._check_native_images,
+            study._check_planned_network,
+        )
+        raise_together(
+            config.conflicts() + errors_of(*study_checks) + study._experiment_conflicts()
+        )
         return study
 
     def experiment(self, name: str) -> Experiment:
@@ -237,20 +245,69 @@ class Study:
                     "move it there",
                 )
 
-    def _check_crops(self) -> None:
-        """Check that each experiment's crop fits into the samples' cubes, unless it is `auto`."""
+    def _experiment_conflicts(self) -> list[InputError]:
+        """Return the conflicts of all experiments that would be trained, each only once."""
+        names = [*self.config.experiment_names(), *self.config.final_models]
+        names_by_conflict: dict[tuple[str, ...], list[str]] = defaultdict(list)
+        for name in dict.fromkeys(names):
+            for error in errors_of(functools.partial(self._check_experiment, name)):
+                names_by_conflict[error.args].append(name)
+        return [
+            InputError(f"in {', '.join(names)}, {what}", expected, fix)
+            for (what, expected, fix), names in names_by_conflict.items()
+        ]
+
+    def _check_experiment(self, name: str) -> None:
+        settings = self.experiment(name).settings
+        task, strategy = settings.task, strategy_of(settings)
+        others = (settings.start_from.experiment, task.mask_experiment(), task.judge_experiment())
+        errors = errors_of(
+            lambda: self._check_fields(settings),
+            lambda: self._check_crops(settings),
+            lambda: _check_network_kind(settings),
+            lambda: strategy and strategy.check(settings),
+            settings.check,
+            *(functools.partial(self.experiment, other) for other in others if other),
+        )
+        raise_together(errors)
+
+    def _check_fields(self, settings: TrainingConfig) -> None:
+        """Check that the data set has all that an experiment reads besides images and masks."""
+        source, task = self.config.source, settings.task
+        missing = set(task.required_fields())
+        if settings.inputs == "position":
+            missing.add("center_lps_mm")
+        # A folder's fields are the columns of its tables, which are only known once it is listed.
+        if not isinstance(source, FolderSource):
+            missing.update(task.label_columns(), settings.clinical)
+            if missing:
+                missing -= {field.name for field in (*COMMON_FIELDS, *source.sample_fields())}
+        if missing:
+            raise InputError(
+                f"the task {task.name} reads {', '.join(map(repr, sorted(missing)))} of each "
+                f"sample, which the source {source.kind} doesn't supply",
+                "an experiment that suits the data",
+                "choose other experiments, or another source",
+            )
+
+    def _check_crops(self, settings: TrainingConfig) -> None:
+        """Check that the crops fit into the samples' cubes, unless they are `auto`."""
         cube_vox = self.config.make_samples.shape_vox
-        for experiment in self.experiments():
-            crop_vox = experiment.settings.crop_vox
-            if cube_vox is None or "crop_vox" in experiment.settings.auto:
-                continue
-            if any(crop > cube for crop, cube in zip(crop_vox, cube_vox, strict=True)):
-                raise InputError(
-                    f"the experiment {experiment.name!r} has crop_vox {list(crop_vox)}, "
-                    f"but a cube is only {list(cube_vox)} (z, y, x)",
-                    "a crop that fits into the cube",
-                    "reduce train_model.crop_vox, or increase make_samples.shape_vox",
-                )
+        crops = {"crop_vox": settings.crop_vox, "training_crop_vox": settings.training_crop_vox}
+        too_large = {
+            key: crop_vox
+            for key, crop_vox in crops.items()
+            if cube_vox and crop_vox and key not in settings.auto
+            if any(crop > cube for crop, cube in zip(crop_vox, cube_vox, strict=True))
+        }
+        if cube_vox and too_large:
+            sizes = " and ".join(f"{key} is {list(crop)}" for key, crop in too_large.items())
+            raise InputError(
+                f"{sizes}, but a cube is only {list(cube_vox)} (z, y, x)",
+                "crops that fit into the cube",
+                f"reduce {' and '.join(too_large)} in train_model or in the experiment's file, "
+                "or increase make_samples.shape_vox",
+            )
 
     def _check_folds(self) -> None:
         """Check that a fold is left to train on, beside those for scoring and for validation."""
@@ -357,6 +414,17 @@ def _among_other_studies(defaults: Block, content: Block, source: FolderSource, 
     if "num_folds" in defaults["split_patients"]:
         split.pop("num_folds", None)
     return merge(defaults, {"split_patients": split})
+
+
+def _check_network_kind(settings: TrainingConfig) -> None:
+    task, network = settings.task, settings.network
+    is_chosen = settings.method == "network" and "network" not in settings.auto
+    if is_chosen and task.network_kind not in (None, network.kind):
+        raise InputError(
+            f"the network {network.name} is a {network.kind}, but the task is {task.name}",
+            f"a {task.network_kind}",
+            "choose another network, task or experiment",
+        )
 
 
 def _require_manual_files(source: SourceConfig) -> None:

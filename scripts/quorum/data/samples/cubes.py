@@ -8,7 +8,7 @@ from numpy.typing import ArrayLike
 from quorum.agreement.consensus import staple_probability
 from quorum.config.samples import SamplesConfig
 from quorum.core.arrays import Array, FloatArray, ReaderBits, paste
-from quorum.core.errors import Dropped, InputError
+from quorum.core.errors import Dropped
 from quorum.data.samples.reader_masks import NativeMasks, resample_readers
 from quorum.data.samples.sample import MAX_READERS
 from quorum.images.cropping import crop_with_margin
@@ -47,12 +47,9 @@ def cube_grid(config: SamplesConfig) -> CubeGrid:
     Raises:
         InputError: If it has no fixed size, or its voxels aren't cubic.
     """
-    if config.spacing_mm is None or len(set(config.spacing_mm)) > 1:
-        what = f"make_samples.spacing_mm is {config.spacing_mm}"
-        raise InputError(what, "cubic voxels for nodules", "set it to three equal numbers")
-    if config.shape_vox is None:
-        what = "make_samples.shape_vox is empty"
-        raise InputError(what, "the size of a nodule's cube", "set it, such as to [40, 80, 80]")
+    config.check_cubes()
+    assert config.shape_vox
+    assert config.spacing_mm
     return CubeGrid(config.shape_vox, config.spacing_mm[0])
 
 

@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from quorum.core.errors import Dropped, InputError
+from quorum.config.samples import SamplesConfig
+from quorum.core.errors import Dropped
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
 
@@ -18,12 +19,8 @@ def measure_listed(source: SourceConfig, listed: ListedSample) -> ImageSize:
         raise Dropped(*listed.dropped)
     if not source.downloaded_collection:
         return source.measure(listed)
-    if source.typical_spacing_mm is None:
-        raise InputError(
-            "the voxel size can't be chosen from images that aren't downloaded yet",
-            "make_samples.spacing_mm, along z, y, x",
-            "set it, for example: --config 'make_samples={spacing_mm: [3, 2, 2]}'",
-        )
+    source.check_samples(SamplesConfig(spacing_mm=None))
+    assert source.typical_spacing_mm
     sides = zip(source.typical_extent_mm, source.typical_spacing_mm, strict=True)
     shape_vox = tuple(round(side_mm / step_mm) for side_mm, step_mm in sides)
     return ImageSize(shape_vox, source.typical_spacing_mm)

@@ -204,6 +204,17 @@ class SourceConfig(Settings):
         root = self.root_folder
         return content_digest([root]) if root and root in self.watched_folders() else None
 
+    def check_samples(self, samples: SamplesConfig) -> None:
+        """Raise an `InputError` if the data set's samples can't be made with these settings."""
+        if self.is_lidc_nodules:
+            samples.check_cubes()
+        if self.downloaded_collection and not (samples.spacing_mm or self.typical_spacing_mm):
+            raise InputError(
+                "the voxel size can't be chosen from images that aren't downloaded yet",
+                "make_samples.spacing_mm, along z, y, x",
+                "set it, for example: --config 'make_samples={spacing_mm: [3, 2, 2]}'",
+            )
+
     def study_defaults(self) -> Block:
         """Return study settings that suit the user's files, nested as in a configuration file.
 

@@ -34,16 +34,5 @@ def complete_experiment(
         experiment = experiment.replace(plan=plan)
     network = settings.network.for_crop(settings.crop_vox)
     settings = settings.replace(network=network)
-
-    network.check_inputs(settings.inputs)
-    network.check_crop(settings.task.input_vox(settings.crop_vox))
-    network.check_crop(settings.task.input_vox(settings.train_crop_vox))
-    sides = zip(settings.train_crop_vox, settings.crop_vox, strict=True)
-    if any(training_side > side for training_side, side in sides):
-        raise InputError(
-            f"the experiment {experiment.name} has the training crop "
-            f"{list(settings.train_crop_vox)}, larger than {list(settings.crop_vox)}",
-            "a training crop inside crop_vox",
-            "change training_crop_vox",
-        )
+    settings.check()
     return experiment.replace(settings=settings)

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
+from quorum.config.samples import SamplesConfig
 from quorum.data.samples.fields import CUBE_FIELDS, TEXT, SampleField
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
@@ -33,6 +34,10 @@ class Nlst501Config(SourceConfig):
     )
     sample_noun: ClassVar[str] = "nodule"
     public_collection: ClassVar[str | None] = "nlst501"
+
+    def check_samples(self, samples: SamplesConfig) -> None:
+        """Refuse whole images, and voxels that aren't cubic."""
+        samples.check_cubes()
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per nodule; from the index, which knows no nodules, one per scan."""

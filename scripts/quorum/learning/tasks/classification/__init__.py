@@ -5,6 +5,7 @@ from typing import Annotated, Literal, Self, TypeAlias
 from pydantic import Field, model_validator
 
 from quorum.config.task import TASKS, ImageLevelTaskConfig
+from quorum.data.datasets.lidc.ratings import RULES
 
 Label: TypeAlias = str | Annotated[tuple[str, ...], Field(min_length=1)]
 Cost: TypeAlias = Literal["cross_entropy", "squared"]
@@ -37,11 +38,22 @@ class ClassificationConfig(ImageLevelTaskConfig):
     source = "Zhou 2016, class activation maps (arXiv 1512.04150), for pooling and head"
     is_planned = True
     is_explainable = True
+    network_kind = "classifier"
 
     @property
     def allows_linear_probe(self) -> bool:
         """True, unless it has another loss than the cross-entropy, as subclasses do."""
         return type(self) is ClassificationConfig and self.cost == "cross_entropy"
+
+    def required_fields(self) -> tuple[str, ...]:
+        """Return the readers' ratings, if the label is derived from them."""
+        return ("ratings",) if self.label in RULES else ()
+
+    def label_columns(self) -> tuple[str, ...]:
+        """Return the columns that `label` names."""
+        if isinstance(self.label, str):
+            return () if self.label in RULES else (self.label,)
+        return self.label
 
     @model_validator(mode="after")
     def _require_classes_for_a_positive_one(self) -> Self:

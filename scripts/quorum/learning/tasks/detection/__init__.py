@@ -6,6 +6,9 @@ from pydantic import NonNegativeInt, model_validator
 
 from quorum.config.augmentation import AugmentationKind
 from quorum.config.task import TASKS, TaskConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+from quorum.learning.networks.two_stage_detector import TwoStageDetectorConfig
 
 
 @TASKS.register
@@ -28,6 +31,21 @@ class DetectionConfig(TaskConfig):
     source = (
         "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
     )
+    network_kind = "detector"
+
+    def check_training(self, settings: TrainingConfig) -> None:
+        """Refuse a second stage if the network has none, or its first one isn't trained."""
+        has_two_stages = isinstance(settings.network, TwoStageDetectorConfig)
+        if self.stage == 2 and not (has_two_stages and settings.start_from.weights):
+            raise InputError(
+                "task.stage is 2, but there is no trained first stage with a second one after it",
+                "the network two_stage_detector, and a local_detector in start_from.weights",
+                "copy the experiment two_stage_detector",
+            )
+
+    def required_fields(self) -> tuple[str, ...]:
+        """Return the boxes around the nodules."""
+        return ("nodules",)
 
     def augmentation_kinds(self) -> frozenset[AugmentationKind]:
         """Return no shift, as it places its crops itself, and no warp, which boxes don't follow."""

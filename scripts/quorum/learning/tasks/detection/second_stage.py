@@ -21,7 +21,6 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import progress
 from quorum.data.datasets import ONLY_TRAINED
-from quorum.learning.networks.two_stage_detector import TwoStageDetectorConfig
 from quorum.learning.networks.two_stage_detector.model import (
     TwoStageDetector,
     patch_offsets_vox,
@@ -232,18 +231,7 @@ class SecondStageTask(DetectionTask):
 
 
 def create(run: RunSpec, config: DetectionConfig) -> AnyTask:
-    """Return the task that trains a run's second stage, and scores both.
-
-    Raises:
-        InputError: If the network has no second stage, or its first one isn't trained.
-    """
-    settings = run.settings
-    if not isinstance(settings.network, TwoStageDetectorConfig) or not settings.start_from.weights:
-        raise InputError(
-            "task.stage is 2, but there is no trained first stage with a second one after it",
-            "the network two_stage_detector, and a local_detector in start_from.weights",
-            "copy the experiment two_stage_detector",
-        )
+    """Return the task that trains a run's second stage, and scores both."""
     return SecondStageTask(run)
 
 

@@ -17,6 +17,10 @@ class MassesConfig(TaskConfig):
         "Hu 2023, Label-free liver tumor segmentation (arXiv 2303.14869), for synthetic tumours"
     )
 
+    def required_fields(self) -> tuple[str, ...]:
+        """Return the boxes around the nodules, by which backgrounds are chosen."""
+        return ("nodules",)
+
     def augmentation_kinds(self) -> frozenset[AugmentationKind]:
         """Return only flips. The synthesis places and varies the crops itself."""
         return frozenset({"flip"})

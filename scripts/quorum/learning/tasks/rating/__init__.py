@@ -17,6 +17,11 @@ class RatingConfig(TaskConfig):
 
     source = "Frank and Hall 2001 (doi 10.1007/3-540-44795-4_13), ordinal classification"
     is_explainable = True
+    network_kind = "classifier"
+
+    def required_fields(self) -> tuple[str, ...]:
+        """Return the readers' ratings."""
+        return ("ratings",)
 
     def mask_experiment(self) -> str | None:
         """Return the segmentation experiment in `masks_from`."""

@@ -1,6 +1,8 @@
 """Segmentation: a nodule around a given point, or the structures of whole images."""
 
 from quorum.config.task import TASKS, TaskConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
 
 
 @TASKS.register
@@ -19,6 +21,7 @@ class SegmentationConfig(TaskConfig):
     )
     predicts_masks = True
     is_planned = True
+    network_kind = "segmenter"
 
     @property
     def oversampling(self) -> list[str]:
@@ -28,3 +31,16 @@ class SegmentationConfig(TaskConfig):
             "favours_hard_shapes": self.favours_hard_shapes,
         }
         return [name for name in is_enabled if is_enabled[name]]
+
+    def check_training(self, settings: TrainingConfig) -> None:
+        """Refuse batches in which no nodule would be left to chance."""
+        if len(self.oversampling) >= settings.batch_size:
+            raise InputError(
+                f"{' and '.join(self.oversampling)} would choose every nodule of a batch",
+                f"batches of at least {len(self.oversampling) + 1}",
+                "increase batch_size",
+            )
+
+    def required_fields(self) -> tuple[str, ...]:
+        """Return the readers' ratings, if these have to show which nodules are ground glass."""
+        return ("ratings",) if self.favours_ground_glass else ()

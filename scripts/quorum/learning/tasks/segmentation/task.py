@@ -222,12 +222,6 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
             self.arrays = (*self.arrays, "staple")
         if config.favours_ground_glass:
             self.columns = ("ratings",)
-        if len(config.oversampling) >= self.settings.batch_size:
-            raise InputError(
-                f"{' and '.join(config.oversampling)} would choose every nodule of a batch",
-                f"batches of at least {len(config.oversampling) + 1}",
-                "increase batch_size",
-            )
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have masks, and note those with a hard shape."""
