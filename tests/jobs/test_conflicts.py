@@ -7,6 +7,7 @@ from quorum.core.errors import InputError
 from quorum.jobs.study import Study
 
 SMALL_CUBE = {"make_samples": {"spacing_mm": [0.5] * 3, "shape_vox": [32] * 3}}
+HARD_SHAPES = {"name": "segmentation", "favours_hard_shapes": True}
 
 
 def refusal(**content) -> str:
@@ -17,7 +18,8 @@ def refusal(**content) -> str:
 
 def test_a_small_cube_names_both_crops_once_and_their_correction_is_enough():
     message = refusal(**SMALL_CUBE)
-    assert message.startswith("in threshold, ball, unet, crop_vox is [32, 64, 64] and training_")
+    assert "in threshold, ball, crop_vox is [32, 64, 64] and training_crop_vox is" in message
+    assert "in unet, crop_vox is" in message
     crops = {"crop_vox": [32] * 3, "training_crop_vox": [24] * 3}
     Study.from_config(SMALL_CUBE | {"train_model": crops})
 
@@ -27,7 +29,7 @@ def test_one_line_has_the_conflicts_of_all_blocks_and_experiments():
         run_folds=[9],
         group_annotations={"method": "by_reader"},
         experiments=["unet", "centre_map"],
-        train_model={"crop_vox": [15, 32, 32]},
+        train_model={"crop_vox": [15, 32, 32], "training_crop_vox": [16, 32, 32]},
     )
     assert message.startswith("there are 5 problems")
     for phrase in ("run_folds is [9]", "by_reader", "larger than crop_vox", "halved", "'nodules'"):
@@ -56,7 +58,7 @@ def test_a_folder_has_no_boxes_and_no_ratings(experiment, field, tmp_path, monke
         ({"experiments": ["classes"]}, "reads 'class'"),
         ({"train_model": {"network": {"name": "class_map"}}}, "in unet, the network class_map is"),
         ({"train_model": {"start_from": {"weights": "experiment:unet3"}}}, "'unet3' is unknown"),
-        ({"train_model": {"task": {"favours_hard_shapes": True}, "batch_size": 1}}, "every nodule"),
+        ({"train_model": {"task": HARD_SHAPES, "batch_size": 1}}, "every nodule"),
     ],
 )
 def test_a_conflict_that_a_step_would_find_late_is_found_first(content, phrase):

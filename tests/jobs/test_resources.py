@@ -20,7 +20,8 @@ def study(tmp_path, monkeypatch):
     """A study of whole images with four runs, on a machine of 256 GB."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(resources_module, "machine_mb", lambda: 256_000)
-    flags = ["--config", "make_samples={shape_vox: null}", "experiments=[unet]"]
+    flags = ["--config", "source={kind: phantom_lungs}", "make_samples={shape_vox: null}"]
+    flags += ["experiments=[unet]"]
     return SnakemakeCall.build([*flags, "run_folds=[0, 1, 2, 3]", "seeds=[0]"]).load_study()
 
 

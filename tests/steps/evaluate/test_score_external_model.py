@@ -14,7 +14,7 @@ from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table, write_table
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.steps.evaluate.score_external_model import score_external_model
-from quorum.study_config import StudyConfig
+from quorum.jobs.study import Study
 
 PRETRAINED = load_model(pretrained_path("segmentation"))
 
@@ -61,4 +61,4 @@ def test_a_model_of_another_voxel_size_is_refused(tmp_path):
 
 def test_a_study_with_both_external_models_and_experiments_is_refused():
     with pytest.raises(InputError, match="also on the experiments' test set"):
-        StudyConfig.parse({"external_models": {"mine": "model.pt"}}, "a test")
+        Study.from_config({"external_models": {"mine": "model.pt"}})
