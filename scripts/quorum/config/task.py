@@ -1,17 +1,14 @@
 """The block `train_model.task`. Each task is a plugin."""
 
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar
+from typing import ClassVar
 
 from quorum.config.augmentation import ALL_KINDS, AugmentationKind
-from quorum.config.network import NetworkKind
+from quorum.config.network import NetworkConfig, NetworkKind
 from quorum.config.types import Shape
 from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
-
-if TYPE_CHECKING:
-    from quorum.config.training import TrainingConfig
 
 
 class TaskConfig(Settings):
@@ -47,8 +44,8 @@ class TaskConfig(Settings):
         """Whether a logistic regression on frozen features can learn it."""
         return False
 
-    def check_training(self, settings: "TrainingConfig") -> None:
-        """Raise an `InputError` if the task can't be learned with an experiment's settings."""
+    def check_training(self, network: NetworkConfig, weights: str | None, batch_size: int) -> None:
+        """Raise an `InputError` if the network, starting weights or batches don't suit the task."""
 
     def required_fields(self) -> tuple[str, ...]:
         """Return the samples' fields that it reads, such as `nodules`; not `label_columns`."""

@@ -405,7 +405,9 @@ class TrainingConfig(AugmentationSettings):
         """
         raise_together(
             errors_of(
-                lambda: self.task.check_training(self),
+                lambda: self.task.check_training(
+                    self.network, self.start_from.weights, self.batch_size
+                ),
                 self._check_training_crop,
                 self._check_network,
             )

@@ -265,7 +265,7 @@ class Study:
             lambda: self._check_fields(settings),
             lambda: self._check_crops(settings),
             lambda: _check_network_kind(settings),
-            lambda: strategy and strategy.check(settings),
+            lambda: strategy.check(settings) if strategy else None,
             settings.check,
             *(functools.partial(self.experiment, other) for other in others if other),
         )

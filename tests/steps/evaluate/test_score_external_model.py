@@ -12,9 +12,9 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table, write_table
+from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.steps.evaluate.score_external_model import score_external_model
-from quorum.jobs.study import Study
 
 PRETRAINED = load_model(pretrained_path("segmentation"))
 

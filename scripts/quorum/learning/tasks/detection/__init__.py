@@ -5,8 +5,8 @@ from typing import Literal, Self
 from pydantic import NonNegativeInt, model_validator
 
 from quorum.config.augmentation import AugmentationKind
+from quorum.config.network import NetworkConfig
 from quorum.config.task import TASKS, TaskConfig
-from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.networks.two_stage_detector import TwoStageDetectorConfig
 
@@ -33,10 +33,10 @@ class DetectionConfig(TaskConfig):
     )
     network_kind = "detector"
 
-    def check_training(self, settings: TrainingConfig) -> None:
+    def check_training(self, network: NetworkConfig, weights: str | None, batch_size: int) -> None:
         """Refuse a second stage if the network has none, or its first one isn't trained."""
-        has_two_stages = isinstance(settings.network, TwoStageDetectorConfig)
-        if self.stage == 2 and not (has_two_stages and settings.start_from.weights):
+        has_two_stages = isinstance(network, TwoStageDetectorConfig)
+        if self.stage == 2 and not (has_two_stages and weights):
             raise InputError(
                 "task.stage is 2, but there is no trained first stage with a second one after it",
                 "the network two_stage_detector, and a local_detector in start_from.weights",

@@ -1,7 +1,7 @@
 """Segmentation: a nodule around a given point, or the structures of whole images."""
 
+from quorum.config.network import NetworkConfig
 from quorum.config.task import TASKS, TaskConfig
-from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 
 
@@ -32,9 +32,9 @@ class SegmentationConfig(TaskConfig):
         }
         return [name for name in is_enabled if is_enabled[name]]
 
-    def check_training(self, settings: TrainingConfig) -> None:
+    def check_training(self, network: NetworkConfig, weights: str | None, batch_size: int) -> None:
         """Refuse batches in which no nodule would be left to chance."""
-        if len(self.oversampling) >= settings.batch_size:
+        if len(self.oversampling) >= batch_size:
             raise InputError(
                 f"{' and '.join(self.oversampling)} would choose every nodule of a batch",
                 f"batches of at least {len(self.oversampling) + 1}",
