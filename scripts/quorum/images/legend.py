@@ -11,6 +11,10 @@ Plane: TypeAlias = tuple[_Vector, _Vector, _Vector]
 UNNAMED_STRUCTURE = "roi"
 """The name of the only structure of a data set that doesn't name it."""
 
+# ASSUME: 2D images show the same field of view if nearly all sides are within this factor of the
+# median's.
+MAX_RESIZE_RATIO = 3
+
 HU = "HU"
 EIGHT_BIT = "8-bit"
 """The unit of photographs: 0 is black, and 255 white."""

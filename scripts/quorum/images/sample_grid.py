@@ -12,9 +12,6 @@ from quorum.images.resampling import resample_all
 # ASSUME: a spacing within 1 % of the grid's needs no resampling (choice).
 SPACING_TOLERANCE = 0.01
 _MIN_COVERED_SHARE = 0.5
-# ASSUME: 2D images show the same field of view if nearly all sides are within this factor of the
-# median's.
-MAX_RESIZE_RATIO = 3
 
 
 def nominal_geometry(geometry: Geometry, legend: Legend) -> Geometry:

@@ -10,9 +10,8 @@ from quorum.core.arrays import Array, BoolArray
 from quorum.core.settings import Settings
 from quorum.images.geometry import Geometry
 from quorum.images.intensities import body_values, sorted_percentile
-from quorum.images.legend import Legend, Plane
+from quorum.images.legend import MAX_RESIZE_RATIO, Legend, Plane
 from quorum.images.orientation import AXIAL, angle_deg
-from quorum.images.sample_grid import MAX_RESIZE_RATIO
 
 # ASSUME: an image is far from the training images if its field of view is twice as long as the
 # longest, or half as long as the shortest. Without a spacing, size is scale, so less is (choice).

@@ -17,8 +17,8 @@ from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import never_trained_parts
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import MAX_RESIZE_RATIO
 from quorum.images.orientation import THICK_SLICES_RATIO, are_slices_thick, find_orientation
-from quorum.images.sample_grid import MAX_RESIZE_RATIO
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels, probed_voxels
 from quorum.learning.planning.fingerprint import (
