@@ -15,6 +15,9 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import NamedTuple
+from unittest import mock
+
+from forked_snakemake import fork_snakemake
 
 from quorum.jobs.environment import JOB_VARIABLES
 
@@ -44,13 +47,11 @@ def planned_commands(dry_run: subprocess.CompletedProcess) -> list[Command]:
 
 def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
     """Call the steps that `quorum train` would run in the working directory."""
-    argv = [sys.executable, "-m", "quorum", "train", *flags, "--dry-run", "--printshellcmds"]
+    flags = [*flags, "--dry-run", "--printshellcmds"]
     triggers = []
     os.environ.update(JOB_VARIABLES | dict(os.environ))
     for _ in range(_MAX_CHECKPOINTS + 1):
-        dry_run = subprocess.run(
-            [*argv, *triggers], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
-        )
+        dry_run = _plan([*flags, *triggers])
         checkpoints = re.findall(r"^(?:local)?checkpoint (\w+):", dry_run.stdout, re.M)
         for command in planned_commands(dry_run):
             # An input that waits for a checkpoint is <TBD>.
@@ -65,6 +66,20 @@ def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
         # Snakemake has no record of the steps that were called, so only the files' times count.
         triggers = ["--rerun-triggers", "mtime"]
     sys.exit("error: a checkpoint is planned again and again")
+
+
+def _plan(flags: list[str]) -> subprocess.CompletedProcess:
+    """Make the call of Snakemake that `quorum train` would make, in a fork."""
+    # Each fork imports this script again, and needs none of these.
+    from quorum.cli import workflow
+    from quorum.core.command_line import parse_flags
+    from quorum.jobs.call import snakemake_environment
+
+    with mock.patch.object(workflow, "run_workflow", return_value=0) as run_workflow:
+        workflow.train(**parse_flags(workflow.train, flags, unknown_to="snakemake_flags"))
+    call = run_workflow.call_args.args[0]
+    _python, _dash_m, _snakemake, *snakemake_flags = call.argv()
+    return fork_snakemake(Path.cwd(), snakemake_flags, snakemake_environment())
 
 
 def _call(command: Command) -> None:

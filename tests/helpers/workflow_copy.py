@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import yaml
+from forked_snakemake import fork_snakemake
 from made_once import made_before
 
 from quorum.config.experiment import experiment_paths
@@ -20,6 +21,7 @@ STEPS_IN_PROCESS = ROOT / "tests/helpers/steps_in_process.py"
 PARTS = ("Snakefile", "Makefile", "config", "envs", "profiles", "scripts", "workflow")
 # A copy has Python's compiled files, but not those that another process is writing.
 BEING_WRITTEN = shutil.ignore_patterns("*.pyc.*", "*.json.[0-9]*", ".*", "*.egg-info")
+_FLAGS_WITHOUT_JOBS = {"-n", "--list-rules", "--lint"}
 # A network with few channels, and just enough steps to learn to outline a nodule.
 TINY_TRAINING = {
     "network": {"channels": [4, 8, 16]},
@@ -138,7 +140,10 @@ def call(folder: Path, *argv, **variables) -> subprocess.CompletedProcess:
 
 
 def snakemake(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
-    """Run Snakemake in `folder`."""
+    """Run Snakemake in `folder`. If the flags rule out any job, a fork saves half of the time."""
+    # PYTHONPATH may name a `sitecustomize`, which only a new Python would import.
+    if _FLAGS_WITHOUT_JOBS.intersection(flags) and "PYTHONPATH" not in variables:
+        return fork_snakemake(folder, flags, environment_of(variables))
     return call(folder, sys.executable, "-m", "snakemake", *flags, **variables)
 
 

@@ -3,8 +3,9 @@
 import json
 
 import pytest
+from forked_snakemake import fork_snakemake
 from needs import quick_only
-from workflow_copy import snakemake
+from workflow_copy import environment_of, snakemake
 
 CASES = [
     ("selct_nodules={num_patients: 3}", ["'selct_nodules'", "'select_nodules'"]),
@@ -22,7 +23,7 @@ CASES = [
 
 @pytest.mark.parametrize(("setting", "phrases"), quick_only(CASES, *CASES[::3]))
 def test_a_bad_setting_is_a_one_line_error_that_says_what_was_expected(project, setting, phrases):
-    result = snakemake(project, "--cores", "1", "--config", setting)
+    result = fork_snakemake(project, ["--cores", "1", "--config", setting], environment_of({}))
     assert result.returncode != 0
     errors = [line for line in result.stdout.splitlines() if line.startswith("error: ")]
     assert len(errors) == 1, result.stdout
