@@ -16,6 +16,7 @@ co_primary:
     meaning: Mean Dice of the model with each reader minus mean Dice between pairs of readers; mean over nodules.
   - name: volume
     meaning: For each nodule and left-out reader, error of that reader's volume minus error of the model's, both against the majority of the other three, as a fraction of the mean of both volumes; mean over readers, then nodules.
+# For other lesions than nodules, two readers are enough.
 nodules:
   num_readers: 4
   meaning: Nodules marked by four readers that lie entirely within the cube; the others are counted and reported separately.

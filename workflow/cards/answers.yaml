@@ -217,6 +217,7 @@ statistics:
     {% if facts.fifth_reader_result %}
     The fifth-reader test has the intervals of its analysis plan. Its null hypothesis, that the model
     is worse than a reader by at least the margin, was tested at a one-sided alpha of 0.025.
+    {{ 'The default margins were chosen for lung nodules.' if not facts.is_lidc }}
     {% endif %}
     {% if facts.correction %}
     Segmentations were compared with paired permutation tests, clustered by {{ terms.patient }} and

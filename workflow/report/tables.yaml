@@ -209,7 +209,7 @@ fifth-reader:
     num_patients:
     num_seeds:
     num_truncated: 'left out: larger than the cube'
-    num_too_few_readers: 'left out: fewer than four readers'
+    num_too_few_readers: 'left out: too few {reader}s'
     access: test-set access
 
 fifth_reader_sensitivity:

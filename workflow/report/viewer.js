@@ -753,7 +753,7 @@ class CubeDialog {
 
   /** @param {string} sampleId */
   open(sampleId) {
-    this.#dialog.setAttribute("aria-label", `the cube of nodule ${sampleId}`);
+    this.#dialog.setAttribute("aria-label", `the cube of ${sampleId}`);
     this.#dialog.showModal();
     this.#show(sampleId, false);
   }
@@ -793,7 +793,7 @@ class CubeDialog {
     const [cube, library] = await Promise.all([loadCube(sampleId), loadNiivue()]);
     const scene = await buildScene(cube, showsWholeCube);
     const canvas = createElement("canvas", { tabIndex: 0 });
-    const description = `Nodule ${sampleId} in three planes and in 3D; the sliders move the planes`;
+    const description = `${sampleId} in three planes and in 3D; the sliders move the planes`;
     canvas.setAttribute("aria-label", description);
     const caption = createElement("output");
     this.#stage.replaceChildren(canvas, caption);

@@ -201,7 +201,7 @@ def test_scores_that_cannot_be_compared_are_refused(tmp_path):
     usual, fewer, phantom = write_runs(tmp_path, "scores", runs)
     with pytest.raises(InputError, match="given twice"):
         read_runs([usual, usual], "scores")
-    with pytest.raises(InputError, match="different nodules"):
+    with pytest.raises(InputError, match="different samples"):
         require_same_cohort(read_runs([usual, fewer], "scores"))
     with pytest.raises(InputError, match="cut_out and phantom"):
         read_runs([usual, phantom], "scores")

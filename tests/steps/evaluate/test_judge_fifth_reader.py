@@ -25,6 +25,7 @@ from quorum.results.evaluation.analysis_plan import (
     log_test_set_access,
     read_frozen_plan,
 )
+from quorum.results.evaluation.comparison import against_others
 from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
 from quorum.results.report.inputs import ReportInputs
@@ -265,13 +266,25 @@ def test_an_improper_access_to_the_test_set_gets_no_verdict():
 
 def test_truncated_nodules_and_those_of_three_readers_are_left_out_and_counted():
     votes = votes_table(make_cases(5) + make_cases(1, num_readers=3), seed=0)
-    votes = votes.assign(is_located=True, is_truncated=votes.index == 0)
+    votes = votes.assign(is_located=True, structure="nodule", is_truncated=votes.index == 0)
     (test,) = StructureTest.all_of(votes, PLAN)
     rows, _ = test.judge(obstacle=None)
     assert "4 patients" in rows[0]["no_verdict_reason"]
     assert [row["endpoint"] for row in rows] == ["others", "readers", "volume"]
     for row in rows:
         assert (row["num_samples"], row["num_truncated"], row["num_too_few_readers"]) == (4, 1, 1)
+
+
+def test_other_lesions_than_nodules_are_tested_whether_they_have_three_readers_or_four():
+    votes = votes_table(make_cases(1) + make_cases(5, num_readers=3), seed=0)
+    votes = votes.assign(is_located=True, structure="metastasis")
+    (test,) = StructureTest.all_of(votes, PLAN)
+    assert (len(test.votes), test.left_out["num_too_few_readers"]) == (6, 0)
+
+    scores = make_scores(nodules=4)
+    scores = scores[(scores["reference"] != "others4") | (scores["sample_id"] == "nodule03")]
+    assert against_others(scores)["sample_id"].nunique() == 1
+    assert against_others(scores.assign(structure="metastasis"))["sample_id"].nunique() == 4
 
 
 def test_results_list_failures_first_and_then_the_largest_deficit_in_dice():

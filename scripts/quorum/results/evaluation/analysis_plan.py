@@ -45,7 +45,7 @@ class Endpoint(Settings):
 
 
 class IncludedNodules(Settings):
-    """The nodules that the test includes."""
+    """The nodules that the test includes. Of other structures, it includes all with two readers."""
 
     num_readers: int = Field(ge=4, le=8)
     """Number of readers per nodule, at least 4."""

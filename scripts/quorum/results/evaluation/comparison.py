@@ -19,13 +19,14 @@ from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.data_kinds import DATA_LABELS
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.data.samples.shards import NODULE
 from quorum.results.evaluation.scores import CONSENSUS, LATENT, MODEL
 
 CROSS_VALIDATION = "cross_validation"
 """The name of all folds together, in the column `part`."""
 
-# ASSUME: readers are only left out if three others remain; two have no majority, only a union. If
-# no sample has four readers, those with the most count: two are each other's reference.
+# ASSUME: a nodule's readers are only left out if three others remain; two have no majority, only a
+# union. If none has four readers, those with the most count: two are each other's reference.
 MIN_READERS_LEFT_OUT = 4
 
 NO_CLAIM = {kind: label.no_claim_reason for kind, label in DATA_LABELS.items()}
@@ -99,8 +100,8 @@ def require_same_cohort(scores: pd.DataFrame, distributions: pd.DataFrame | None
     cohorts = scores.groupby("experiment", sort=False)["sample_id"].agg(frozenset)
     if cohorts.nunique() > 1:
         raise InputError(
-            f"the experiments {', '.join(cohorts.index)} were scored on different nodules",
-            "the same nodules for every row of a table",
+            f"the experiments {', '.join(cohorts.index)} were scored on different samples",
+            "the same samples for every row of a table",
             "run the same folds for every experiment",
         )
     if distributions is not None and _scored_samples(distributions) != _scored_samples(scores):
@@ -152,11 +153,13 @@ def model_against(scores: pd.DataFrame, reference: str = CONSENSUS) -> pd.DataFr
 def against_others(scores: pd.DataFrame) -> pd.DataFrame:
     """Return the rows whose reference is the majority of all readers but one.
 
-    Samples with fewer than `MIN_READERS_LEFT_OUT` readers are excluded, unless none has more.
+    Nodules with fewer than `MIN_READERS_LEFT_OUT` readers are excluded, unless none has more. Of
+    other structures, all samples count, as in the fifth-reader test.
     """
     rows = scores[scores["reference"].str.fullmatch(r"others\d+")]
     num_readers = rows.groupby("sample_id")["reference"].transform("nunique")
-    return rows[num_readers >= min(MIN_READERS_LEFT_OUT, max(num_readers, default=0))]
+    has_enough = num_readers >= min(MIN_READERS_LEFT_OUT, max(num_readers, default=0))
+    return rows[has_enough | (rows["structure"] != NODULE)]
 
 
 def against_single_readers(scores: pd.DataFrame) -> pd.DataFrame:

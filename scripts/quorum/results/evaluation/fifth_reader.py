@@ -23,7 +23,7 @@ from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
-from quorum.data.samples.shards import SampleSet
+from quorum.data.samples.shards import NODULE, SampleSet
 from quorum.data.splits.split import TEST_PART
 from quorum.images.geometry import tight_box
 from quorum.pages.formatting import format_count, python_rows
@@ -60,7 +60,8 @@ class StructureTest:
             if not (num_readers > 1).any():
                 continue
             included = whole
-            if rows["is_located"].all() or plan.version == 1:
+            # The plan's number of readers is for nodules. Other lesions may have fewer.
+            if (structure == NODULE and rows["is_located"].all()) or plan.version == 1:
                 # If no sample has as many readers as planned, those with the most count.
                 included = whole[num_readers >= min(plan.nodules.num_readers, num_readers.max())]
             num_all, num_whole, num_included = (

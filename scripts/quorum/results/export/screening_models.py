@@ -118,7 +118,7 @@ def why_unsuitable(model: TrainedModel) -> str | None:
         return "uses a physical unit other than HU"
     if any(plane_name(normal) != "axial" for normal, _, _ in run.legend.planes):
         return "has learned from slices that aren't axial"
-    if run.structures and settings.task.family not in _SEARCHING_TASKS:
+    if (run.structures or run.legend.structures) and settings.task.family not in _SEARCHING_TASKS:
         return "has learned other structures than nodules"
     return None
 

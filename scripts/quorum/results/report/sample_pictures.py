@@ -73,13 +73,13 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
         contours=_reference_contours(inputs, index, labels, consensus, view)
         + _model_contours(inputs, sample_id, view),
         view=view,
-        note=display.label if samples.is_whole else "",
+        note="" if _are_lung_nodules(samples) else display.label,
     )
 
 
 def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask]) -> Display:
     """Return how to show a sample, given its image (channel, z, y, x) and masks, or one slice."""
-    if samples.is_hu and not samples.is_whole:
+    if _are_lung_nodules(samples):
         return LUNG
     return choose_display(
         image,
@@ -88,6 +88,11 @@ def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask])
         channel_names=[channel.name for channel in samples.legend.channels],
         is_slice=1 not in samples.shape_vox,
     )
+
+
+def _are_lung_nodules(samples: SampleSet) -> bool:
+    # The cubes of a user's folder name their structure.
+    return samples.is_hu and not (samples.is_whole or samples.legend.structures)
 
 
 def sample_view(samples: SampleSet, index: int, shown: BoolArray, cut: Sequence[Mask]) -> View:

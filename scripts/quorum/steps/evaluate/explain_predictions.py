@@ -123,7 +123,7 @@ def explain_predictions(
         parts = read_table(splits, "splits")
         targets, num_left_out = _positive_nodules(trained, task, samples, parts, config)
     explainer = _Explainer(trained, task, samples, config, choose_device())
-    results = [explainer.explain(target) for target in progress(targets, "nodules")]
+    results = [explainer.explain(target) for target in progress(targets, "samples")]
 
     _write_maps(out_maps, results, trained, samples, config)
     evidence_table = "explanation_evidence"
@@ -137,7 +137,7 @@ def explain_predictions(
     write_table(evidence, out_evidence, evidence_table)
     dropped = {"empty prediction": num_left_out}
     came_in = len(targets) + num_left_out
-    log_counts("nodules", came_in=came_in, dropped=dropped, went_out=len(targets))
+    log_counts("samples", came_in=came_in, dropped=dropped, went_out=len(targets))
 
 
 class _Target(NamedTuple):

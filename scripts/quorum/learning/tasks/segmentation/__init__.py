@@ -36,7 +36,7 @@ class SegmentationConfig(TaskConfig):
         """Refuse batches in which no nodule would be left to chance."""
         if len(self.oversampling) >= batch_size:
             raise InputError(
-                f"{' and '.join(self.oversampling)} would choose every nodule of a batch",
+                f"{' and '.join(self.oversampling)} would choose every sample of a batch",
                 f"batches of at least {len(self.oversampling) + 1}",
                 "increase batch_size",
             )

@@ -111,7 +111,8 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
 
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
-        self._training_dice = TrainingDice(run.structures or ("nodule",), run.settings)
+        names = run.structures or [structure.name for structure in run.legend.structures[:1]]
+        self._training_dice = TrainingDice(names or ["nodule"], run.settings)
 
     @property
     def needs_staple(self) -> bool:
