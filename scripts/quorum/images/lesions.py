@@ -6,7 +6,7 @@ Each is a `Mask` of its own, so that memory grows with the lesions, and not with
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Self, TypeAlias
 
@@ -37,6 +37,7 @@ _MIN_COMPONENTS_TO_TELL = 5
 
 # Voxels of one component share a face, an edge or a corner.
 _TOUCHING = np.ones((3, 3, 3), bool)
+_MAX_LABELLED_AT_ONCE_VOX = 1 << 18
 
 _LESION_WORDS = re.compile(
     r"(lesion|tumou?r|nodule|node|polyp|cyst|cancer|infarct|aneurysm|plaque|bleed|microbleed)s?"
@@ -111,11 +112,11 @@ def label_components(mask: BoolArray) -> IntArray:
 
 def split_components(mask: Mask) -> list[Mask]:
     """Return a mask's connected components, the largest first, each in its own box."""
-    numbers = label_components(mask.inside)
-    components = [
-        mask.part(box, numbers[box] == number)
-        for number, box in enumerate(scipy.ndimage.find_objects(numbers), start=1)
-    ]
+    components = []
+    for part in _separate(mask):
+        numbers = label_components(part.inside)
+        for number, box in enumerate(scipy.ndimage.find_objects(numbers), start=1):
+            components.append(part.part(box, numbers[box] == number))
     return sorted(components, key=lambda component: -component.num_voxels)
 
 
@@ -162,6 +163,23 @@ def equivalent_diameter_mm(lesion: Mask, spacing_mm: Spacing) -> float:
     if lesion.shape[0] == 1:
         return math.sqrt(4 / math.pi * lesion.num_voxels * math.prod(spacing_mm[1:]))
     return math.cbrt(6 / math.pi * lesion.num_voxels * math.prod(spacing_mm))
+
+
+def long_axis_mm(mask: BoolArray, pixel_spacing_mm: Spacing) -> float:
+    """Return the largest distance between two voxel centres within a slice of a mask (z, y, x).
+
+    The pixels' spacing is (y, x). The result is 0 if no slice has two voxels.
+    """
+    longest_mm = 0.0
+    for plane in mask:
+        # Only the first and the last voxel of a row can be an end of the axis.
+        rows = np.flatnonzero(plane.any(axis=1))
+        first = plane[rows].argmax(axis=1)
+        last = plane.shape[1] - 1 - plane[rows, ::-1].argmax(axis=1)
+        ends = np.column_stack([np.tile(rows, 2), np.concatenate([first, last])])
+        distances_mm = scipy.spatial.distance.pdist(ends * np.asarray(pixel_spacing_mm))
+        longest_mm = float(distances_mm.max(initial=longest_mm))
+    return longest_mm
 
 
 def is_covered(lesion: Mask, by: Mask) -> bool:
@@ -278,6 +296,21 @@ def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
     surface = sum(_count_faces(inside, axis) / spacing_mm[axis] for axis in axes)
     thickness_mm = 2 * len(axes) * np.count_nonzero(inside) / surface
     return float((inside.shape * spacing_mm)[axes].max() / thickness_mm)
+
+
+def _separate(mask: Mask) -> Iterator[Mask]:
+    """Yield a large mask in parts that empty planes separate. These are much quicker to label."""
+    if mask.inside.size > _MAX_LABELLED_AT_ONCE_VOX:
+        for axis in range(3):
+            is_filled = mask.inside.any(axis=tuple({0, 1, 2} - {axis}))
+            if is_filled.all():
+                continue
+            box = [slice(0, side) for side in mask.inside.shape]
+            for (run,) in scipy.ndimage.find_objects(scipy.ndimage.label(is_filled)[0]):
+                box[axis] = run
+                yield from _separate(mask.part(box, mask.inside[*box]))
+            return
+    yield mask
 
 
 def _min_lesion_vox(shape: Sequence[int], spacing_mm: Spacing, min_lesion_mm: float) -> float:

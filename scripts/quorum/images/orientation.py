@@ -21,6 +21,7 @@ from numpy.typing import ArrayLike, NDArray
 from quorum.core.arrays import FloatArray
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.legend import Plane
+from quorum.images.mask import Mask
 
 AXIAL: Plane = ((0, 0, 1), (0, 1, 0), (1, 0, 0))
 STANDARD_PLANES: dict[str, Plane] = {
@@ -71,6 +72,16 @@ class Orientation:
         """Return a view of a reoriented array (.., z, y, x) with the stored axes."""
         unflipped = flip_array(array, self.flips)
         return np.moveaxis(unflipped, [-3, -2, -1], [axis - 3 for axis in self.order])
+
+    def undo_mask(self, mask: Mask) -> Mask:
+        """Return a reoriented mask with the stored axes."""
+        box = [
+            slice(length - side.stop, length - side.start) if is_flipped else side
+            for side, length, is_flipped in zip(mask.box, mask.shape, self.flips, strict=True)
+        ]
+        axes = np.argsort(self.order).tolist()
+        shape = tuple(mask.shape[axis] for axis in axes)
+        return Mask(shape, tuple(box[axis] for axis in axes), self.undo(mask.inside))
 
     def apply_to_geometry(self, geometry: Geometry) -> Geometry:
         """Return the geometry of the reoriented arrays. Every voxel keeps its LPS position."""

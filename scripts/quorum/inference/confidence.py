@@ -23,6 +23,9 @@ class SoftDiceConfidence:
         num_structures: How many the model has.
         thresholds: As in `MaskRule`: the lowest probability in each mask; None after a softmax.
         is_exclusive: Whether a voxel only goes to the most probable structure.
+
+    Attributes:
+        peaks: Each structure's highest probability so far: (structure,).
     """
 
     def __init__(
@@ -32,6 +35,7 @@ class SoftDiceConfidence:
         self._is_exclusive = is_exclusive
         self._shared = np.zeros(num_structures)
         self._total = np.zeros(num_structures)
+        self.peaks = np.zeros(num_structures)
 
     def add(self, tile: Tile, backend: ArrayBackend) -> None:
         """Add a tile, given the operations on its probabilities."""
@@ -43,7 +47,9 @@ class SoftDiceConfidence:
         )
         by_voxel = probabilities.reshape(len(probabilities), -1)
         self._total += backend.to_numpy(by_voxel @ weights.reshape(-1))
-        for number, mask in self._masks(probabilities, backend):
+        highest = backend.highest(probabilities)
+        self.peaks = np.maximum(self.peaks, highest)
+        for number, mask in self._masks(probabilities, highest, backend):
             weights_inside = weights * mask
             self._total[number] += float(weights_inside.sum())
             self._shared[number] += float((weights_inside * probabilities[number]).sum())
@@ -54,13 +60,13 @@ class SoftDiceConfidence:
         return [round(float(confidence), 3) for confidence in confidences]
 
     def _masks(
-        self, probabilities: DeviceArray, backend: ArrayBackend
+        self, probabilities: DeviceArray, highest: FloatArray, backend: ArrayBackend
     ) -> Iterator[tuple[int, DeviceArray]]:
         """Yield the number and the mask (z, y, x) of each structure that may have a voxel."""
         thresholds = self._thresholds
         # After a softmax, the winner has at least the mean probability of all classes.
         lowest = 1 / (len(probabilities) + 1) if thresholds is None else thresholds
-        candidates = np.flatnonzero(backend.highest(probabilities) >= lowest).tolist()
+        candidates = np.flatnonzero(highest >= lowest).tolist()
         if not candidates:
             return
         background = 1 - probabilities.sum(0)

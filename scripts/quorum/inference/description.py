@@ -127,15 +127,24 @@ class SegmenterDescription(ModelDescription):
     largest_component: tuple[str, ...]
     """The structures of which only the largest connected component is kept."""
     min_confidences: dict[str, _Threshold] = Field(default_factory=dict)
-    """For each structure that some training cases lack, the confidence below which it's dropped."""
+    """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
+    keeps_specks: tuple[str, ...] = ()
+    """The structures of lesions whose components below the minimum size stay in the masks."""
 
     def without_postprocessing(self) -> Self:
         """Return a description that keeps every predicted structure and component."""
-        min_confidences = dict.fromkeys(self.min_confidences, 0.0)
-        return self.replace(largest_component=(), min_confidences=min_confidences)
+        return self.replace(
+            largest_component=(),
+            min_confidences=dict.fromkeys(self.min_confidences, 0.0),
+            keeps_specks=self.legend.lesions,
+        )
+
+    def is_lesion(self, structure: int) -> bool:
+        """Return whether each component of the structure of this number is judged by itself."""
+        return bool(self.legend.structures) and self.legend.structures[structure].is_lesion
 
     def is_unsure(self, structure: int, confidence: float) -> bool:
-        """Return whether the structure of this number is dropped at a soft Dice confidence."""
+        """Return whether an organ, or one of a structure's lesions, is dropped at a confidence."""
         return confidence < self.min_confidences.get(self.structures[structure], 0)
 
     @model_validator(mode="after")

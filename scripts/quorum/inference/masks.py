@@ -21,6 +21,7 @@ from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
 from quorum.inference.description import SegmenterDescription
+from quorum.inference.objects import object_row
 from quorum.inference.postprocessing import SizeUnit, describe_dropped
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction, StructureRow, lowest
@@ -66,6 +67,7 @@ class SegmentedImage:
         legend: The structures, with the labels of the training masks.
         masks: On the image's own grid.
         removals: What post-processing removed from them.
+        objects: The lesions on that grid, including the dropped ones, by their numbers.
     """
 
     def __init__(
@@ -80,7 +82,12 @@ class SegmentedImage:
         self._has_labels = all(structure.values for structure in self.legend.structures)
         weights = grid_weights(image.prepared_grid, image.reoriented_grid)
         segmentation = segmenter.segment(
-            image.prepared, constants, weights=weights, storage=storage
+            image.prepared,
+            constants,
+            weights=weights,
+            spacing_mm=image.orientation.apply_to_geometry(image.original.geometry).spacing_mm,
+            coverage=image.orientation.apply(image.original.coverage),
+            storage=storage,
         )
         self._maps = segmentation.probabilities
         self._agreements = segmentation.agreements
@@ -88,6 +95,11 @@ class SegmentedImage:
         self._dropped_vox = segmentation.dropped_vox
         self._model = segmenter.model
         self.removals = segmentation.removals
+        self._num_specks = segmentation.num_specks
+        self.objects = [
+            replace(each, mask=image.orientation.undo_mask(each.mask))
+            for each in segmentation.objects
+        ]
         reoriented = segmentation.masks
         values = np.ascontiguousarray(image.orientation.undo(reoriented.values))
         self.masks = LabelMap(values, reoriented.table).without(~image.original.coverage)
@@ -104,6 +116,19 @@ class SegmentedImage:
         """The removals that may have taken the structure itself, in words."""
         unit = self._size_unit
         return [removal.describe(unit) for removal in self.removals if removal.needs_review]
+
+    def object_rows(self) -> list[Row]:
+        """Return the `objects` as rows of objects.csv."""
+        case, original = self.image.case, self.image.original
+        measure = partial(
+            object_row,
+            name=case.name,
+            image=original.values,
+            geometry=original.geometry,
+            units=[channel.unit for channel in case.legend.channels],
+            has_spacing=self.image.has_spacing,
+        )
+        return [measure(each) for each in self.objects]
 
     def labels(self) -> IntArray:
         """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""

@@ -7,11 +7,9 @@ import math
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-import numpy as np
-import scipy  # Loads its parts on first use.
-
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
+from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 
 # ASSUME: a removed component may be the structure itself if it has this share of the kept one's
@@ -102,28 +100,26 @@ def keep_largest_components(
 
 
 def largest_component(mask: Mask, structure: str) -> tuple[Mask, Removal | None]:
-    """Return a structure's largest component, in the same box, and what that removes, if anything.
-
-    Voxels that touch at a corner are connected.
-    """
-    components, num_components = scipy.ndimage.label(mask.inside, structure=np.ones((3, 3, 3)))
-    if num_components <= 1:
+    """Return a structure's largest component, and what that removes, if anything."""
+    components = split_components(mask)
+    if len(components) <= 1:
         return mask, None
-    sizes_vox = np.bincount(components[mask.inside])[1:]
-    largest = int(sizes_vox.argmax())
-    boxes = scipy.ndimage.find_objects(components)
-    is_distant = [_is_distant(box, boxes[largest]) for box in boxes]
-    min_shares = np.where(is_distant, _MIN_DISTANT_RIVAL_SHARE, _MIN_RIVAL_SHARE)
-    is_rival = np.delete(sizes_vox >= min_shares * sizes_vox[largest], largest)
-    num_removed = mask.num_voxels - int(sizes_vox[largest])
+    largest, *others = components
+    largest_vox = largest.num_voxels
+    num_removed = mask.num_voxels - largest_vox
     removal = Removal(
         structure,
-        num_components=num_components - 1,
+        num_components=len(others),
         num_voxels=num_removed,
         share=num_removed / mask.num_voxels,
-        needs_review=bool(is_rival.any()),
+        needs_review=any(_is_rival(other, largest.box, largest_vox) for other in others),
     )
-    return Mask(mask.shape, mask.box, components == largest + 1), removal
+    return largest, removal
+
+
+def _is_rival(removed: Mask, kept_box: Sequence[slice], kept_vox: int) -> bool:
+    min_share = _MIN_DISTANT_RIVAL_SHARE if _is_distant(removed.box, kept_box) else _MIN_RIVAL_SHARE
+    return removed.num_voxels >= min_share * kept_vox
 
 
 def _is_distant(box: Sequence[slice], kept_box: Sequence[slice]) -> bool:

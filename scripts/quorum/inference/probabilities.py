@@ -1,6 +1,7 @@
 """Keep an image's probabilities tile by tile, and put them together one structure at a time."""
 
 import math
+from collections import defaultdict
 from typing import IO, NamedTuple
 
 import numpy as np
@@ -27,7 +28,7 @@ class ProbabilityMaps:
         self._shape_vox = shape_vox
         self._storage = storage
         self._tiles: list[list[_StoredTile]] = [[] for _ in range(num_structures)]
-        self._erased: dict[int, Mask] = {}
+        self._erased: dict[int, list[Mask]] = defaultdict(list)
 
     def add(self, box: Box, values: FloatArray, weights: list[FloatArray]) -> None:
         """Store a `Tile`, whose values are (structure, z, y, x)."""
@@ -38,7 +39,7 @@ class ProbabilityMaps:
 
     def erase(self, structure: int, mask: Mask) -> None:
         """Give a structure the probability 0 in a mask."""
-        self._erased[structure] = mask
+        self._erased[structure].append(mask)
 
     def of(self, structure: int) -> FloatArray:
         """Return one structure's probability: float32 (z, y, x)."""
@@ -49,7 +50,7 @@ class ProbabilityMaps:
             values = np.frombuffer(content, np.float32).reshape(tile.shape_vox)
             # Rounding may lift a sum of weights just above 1.
             probability[tile.box] = interpolate(values, tile.weights).clip(0, 1)
-        if erased := self._erased.get(structure):
+        for erased in self._erased[structure]:
             probability[erased.box][erased.inside] = 0
         return probability
 

@@ -2,6 +2,7 @@
 
 import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import IO, NamedTuple
 
 import numpy as np
@@ -11,13 +12,16 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
 from quorum.images.label_map import LabelMap, LabelMapBuilder
+from quorum.images.lesions import Spacing
 from quorum.images.mask import Mask
-from quorum.images.resampling import interpolator
+from quorum.images.resampling import interpolate, interpolator
 from quorum.images.sliding_windows import Tile, Window, even_starts, stitch
 from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
+from quorum.inference.lesions import LesionCollector
 from quorum.inference.networks import Networks
+from quorum.inference.objects import PredictedObject, numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
 
@@ -37,7 +41,11 @@ class Segmentation(NamedTuple):
     confidences: list[float]
     """Each structure's soft Dice confidence, before post-processing."""
     dropped_vox: dict[str, int]
-    """The size of each structure that was dropped because the model is unsure of it."""
+    """What was dropped of each structure: an unsure organ, or unsure lesions and specks."""
+    objects: list[PredictedObject]
+    """The lesions, including the dropped ones, by their numbers."""
+    num_specks: dict[str, int]
+    """For each structure of lesions: how many of its components are below the minimum size."""
 
 
 class Segmenter(NamedTuple):
@@ -52,19 +60,24 @@ class Segmenter(NamedTuple):
         constants: Sequence[float],
         *,
         weights: Sequence[FloatArray] | None = None,
+        spacing_mm: Spacing | None = None,
+        coverage: BoolArray | None = None,
         storage: IO[bytes] | None = None,
     ) -> Segmentation:
         """Segment an image in overlapping windows, with the mean probability of the runs.
 
         The probabilities are interpolated to the target grid before they are turned into masks, as
-        in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z). If a structure is dropped for its
+        in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z). If an organ is dropped for its
         low confidence, the image is segmented again without it. Its voxels thus go to the next most
-        probable structure: a false infarct leaves no hole in the myocardium.
+        probable structure: a false infarct leaves no hole in the myocardium. Lesions are kept or
+        dropped one by one, which needs no second pass.
 
         Args:
             image: What to segment.
             constants: Its `clinical_constants`.
             weights: The `grid_weights` to the target grid; by default, that is the image's.
+            spacing_mm: The size of that grid's voxels; by default, that of the model's.
+            coverage: Where that grid (z, y, x) has data. No lesion extends beyond it.
             storage: An empty file in which to keep the probabilities, if they are wanted.
 
         Raises:
@@ -73,48 +86,96 @@ class Segmenter(NamedTuple):
         model = self.model
         if weights is None:
             weights = [np.eye(side) for side in image.shape_vox]
-        shape = tuple(len(matrix) for matrix in weights)
+        if spacing_mm is None:
+            spacing_mm = model.spacing_zyx_mm
+        if model.legend.has_spacing is False:
+            spacing_mm = (1, 1, 1)
+        if coverage is None:
+            coverage = np.broadcast_to(True, [len(matrix) for matrix in weights])
         runs = _RunsOnImage(self, image, constants)
-        raw_masks, maps, confidences = self._assemble(runs.tiles(weights), shape, storage)
+        assembly = self._assemble(runs.tiles(weights), coverage, storage)
+        confidences = assembly.confidences
 
         dropped_vox = {
-            name: size_vox
-            for number, name in enumerate(model.structures)
+            model.structures[number]: size_vox
+            for number, size_vox in enumerate(assembly.sizes_vox)
+            if size_vox and not model.is_lesion(number)
             if model.is_unsure(number, confidences[number])
-            if (size_vox := raw_masks.mask(number).num_voxels)
         }
+        # A structure that wasn't found at first mustn't appear in place of a dropped one.
+        is_kept = np.greater(assembly.sizes_vox, 0)
+        is_kept &= [name not in dropped_vox for name in model.structures]
         if dropped_vox:
-            # A structure that wasn't found at first mustn't appear in place of a dropped one.
-            is_kept = raw_masks.counts @ raw_masks.table > 0
-            is_kept &= [name not in dropped_vox for name in model.structures]
             tiles = (self._with_only(is_kept, tile) for tile in runs.tiles(weights))
-            raw_masks, maps, _ = self._assemble(tiles, shape, storage)
+            assembly = self._assemble(tiles, coverage, storage)
 
+        lesions = assembly.lesions.select(spacing_mm)
+        for number in np.flatnonzero(is_kept).tolist():
+            for mask in lesions.added[number]:
+                assembly.masks.add(mask, number)
+            if size_vox := sum(mask.num_voxels for mask in lesions.removed[number]):
+                dropped_vox[model.structures[number]] = size_vox
+        raw_masks = assembly.masks.build()
         masks, removals = keep_largest_components(
             raw_masks, model.structures, model.largest_component
         )
-        if maps:
-            for number in (model.structures.index(removal.structure) for removal in removals):
-                maps.erase(number, _difference(raw_masks.mask(number), masks.mask(number)))
-        return Segmentation(masks, maps, runs.agreements(), removals, confidences, dropped_vox)
+        objects = lesions.objects
+        for removal in removals:
+            number = model.structures.index(removal.structure)
+            removed = _difference(raw_masks.mask(number), masks.mask(number))
+            lesions.removed[number].append(removed)
+            objects = [_dropped_if_in(removed, removal.structure, each) for each in objects]
+        if assembly.maps:
+            for number, removed_masks in lesions.removed.items():
+                for mask in removed_masks:
+                    assembly.maps.erase(number, mask)
+        return Segmentation(
+            masks,
+            assembly.maps,
+            runs.agreements(),
+            removals,
+            confidences,
+            dropped_vox,
+            numbered(objects),
+            {model.structures[number]: count for number, count in lesions.num_specks.items()},
+        )
 
     def _assemble(
-        self, tiles: Iterable[Tile], shape: tuple[int, ...], storage: IO[bytes] | None
-    ) -> tuple[LabelMap, ProbabilityMaps | None, list[float]]:
-        """Return an image's masks, probabilities and confidences, before post-processing."""
+        self, tiles: Iterable[Tile], coverage: BoolArray, storage: IO[bytes] | None
+    ) -> "_Assembly":
+        """Return what an image's tiles show, before post-processing."""
         backend = self.networks.backend
+        shape = coverage.shape
         num_structures = len(self.model.structures)
         rule = MaskRule.of(self.model)
         builder = LabelMapBuilder(shape, num_structures)
+        lesions = LesionCollector(self.model, shape)
+        sizes_vox = [0] * num_structures
         maps = None if storage is None else ProbabilityMaps(shape, num_structures, storage)
         confidence = rule.new_confidence(num_structures)
         for tile in tiles:
             confidence.add(tile, backend)
             for number, inside in rule.apply(tile.probabilities, backend, tile.weights):
-                builder.add(Mask(shape, tile.box, inside), number)
+                is_lesion = self.model.is_lesion(number)
+                mask = Mask(shape, tile.box, inside & coverage[tile.box] if is_lesion else inside)
+                sizes_vox[number] += mask.num_voxels
+                if not is_lesion:
+                    builder.add(mask, number)
+                elif mask.num_voxels:
+                    values = interpolate(backend.to_numpy(tile.probabilities[number]), tile.weights)
+                    lesions.add(number, mask, values, self._runners_up(number, tile, rule))
             if maps:
                 maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
-        return builder.build(), maps, confidence.by_structure()
+        return _Assembly(builder, lesions, sizes_vox, maps, confidence.by_structure())
+
+    def _runners_up(
+        self, structure: int, tile: Tile, rule: "MaskRule"
+    ) -> Iterator[tuple[int, BoolArray]]:
+        """Yield what `rule.apply` would without a structure, if others could take its voxels."""
+        is_other = np.arange(len(self.model.structures)) != structure
+        if rule.is_exclusive and is_other.any():
+            others = self._with_only(is_other, tile).probabilities
+            yield from rule.apply(others, self.networks.backend, tile.weights)
 
     def _with_only(self, is_kept: BoolArray, tile: Tile) -> Tile:
         """Return a tile's probabilities, given that only some structures (structure,) are there."""
@@ -201,6 +262,17 @@ class MaskRule(NamedTuple):
         yield from ((number, winner == number) for number in candidates)
 
 
+class _Assembly(NamedTuple):
+    """What an image's tiles show."""
+
+    masks: LabelMapBuilder
+    """It has the organs, but no lesions yet."""
+    lesions: LesionCollector
+    sizes_vox: list[int]
+    maps: ProbabilityMaps | None
+    confidences: list[float]
+
+
 class _RunsOnImage:
     """The runs' networks on one image. It counts how well their masks agree, window by window."""
 
@@ -233,7 +305,7 @@ class _RunsOnImage:
     def agreements(self) -> list[float | None]:
         """Return each structure's mean Dice of all pairs of runs.
 
-        Two empty masks agree fully, and a mask that its run is unsure of counts as empty.
+        Two empty masks agree fully, and a mask that its run is wholly unsure of counts as empty.
         """
         first, second = np.triu_indices(self._model.num_runs, k=1)
         if not len(first):
@@ -241,7 +313,10 @@ class _RunsOnImage:
         shared = self._shared.copy()
         for run, confidences in enumerate(self._confidences):
             for number, confidence in enumerate(confidences.by_structure()):
-                if self._model.is_unsure(number, confidence):
+                peak = confidences.peaks[number]
+                if self._model.is_unsure(
+                    number, peak if self._model.is_lesion(number) else confidence
+                ):
                     shared[number, run, :] = shared[number, :, run] = 0
         total = shared[:, first, first] + shared[:, second, second]
         dice = dice_of_counts(shared[:, first, second], total, if_empty=1)
@@ -295,6 +370,11 @@ class _RunsOnImage:
             for number in masks[first].keys() & masks[second].keys():
                 is_shared = masks[first][number] & masks[second][number] & is_covered
                 self._shared[number, first, second] += np.count_nonzero(is_shared)
+
+
+def _dropped_if_in(removed: Mask, structure: str, lesion: PredictedObject) -> PredictedObject:
+    is_removed = lesion.structure == structure and lesion.mask.num_shared(removed)
+    return replace(lesion, is_dropped=True) if is_removed else lesion
 
 
 def _difference(mask: Mask, other: Mask) -> Mask:

@@ -4,11 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 
-import numpy as np
-from scipy import ndimage
-from scipy.spatial.distance import pdist
-
 from quorum.core.arrays import BoolArray
+from quorum.images.lesions import long_axis_mm
 from quorum.images.scans import Scan
 
 Kind: TypeAlias = Literal["nodule", "mass", "indeterminate opacity"]
@@ -62,19 +59,5 @@ def measure_on_series(mask: BoolArray, first_slice: int, scan: Scan) -> MaskSize
     voxel_volumes_mm3 = thicknesses_mm[:, None, None] * axis_y.spacing_mm * axis_x.spacing_mm
     return MaskSize(
         volume_mm3=float((mask * voxel_volumes_mm3).sum()),
-        long_axis_mm=_long_axis_mm(mask, (axis_y.spacing_mm, axis_x.spacing_mm)),
+        long_axis_mm=long_axis_mm(mask, (axis_y.spacing_mm, axis_x.spacing_mm)),
     )
-
-
-def _long_axis_mm(mask: BoolArray, pixel_spacing_mm: tuple[float, float]) -> float:
-    """Return the largest distance between two voxel centres within a slice of a mask (z, y, x).
-
-    The pixels' spacing is (y, x). The result is 0 if no slice has two voxels.
-    """
-    longest_mm = 0.0
-    for plane in mask:
-        border = plane & ~ndimage.binary_erosion(plane)
-        points_mm = np.argwhere(border) * np.asarray(pixel_spacing_mm)
-        if len(points_mm) > 1:
-            longest_mm = max(longest_mm, float(pdist(points_mm).max()))
-    return longest_mm

@@ -18,7 +18,8 @@ from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
 from quorum.images.resampling import grid_weights
 from quorum.inference.crops import NetworkImage
-from quorum.inference.postprocessing import SizeUnit, describe_dropped
+from quorum.inference.objects import PredictedObject
+from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
@@ -68,6 +69,10 @@ class SegmentedSample(NamedTuple):
     """For each structure, the mean Dice between two runs; None for a single run."""
     confidences: list[float]
     """Each structure's soft Dice confidence, before post-processing."""
+    objects: list[PredictedObject]
+    """The lesions, including the dropped ones, by their numbers."""
+    num_specks: dict[str, int]
+    """For each structure of lesions: how many of its components are below the minimum size."""
 
 
 class NoduleSegmenter:
@@ -179,21 +184,28 @@ class WholeImageSegmenter:
             image,
             clinical_constants(clinical, self._segmenter.model),
             weights=weights,
+            spacing_mm=geometry.spacing_mm,
+            coverage=coverage,
             storage=io.BytesIO() if keeps_probabilities else None,
         )
         unit = SizeUnit.of(geometry, has_spacing=samples.legend.has_spacing is not False)
         for removal in result.removals:
             LOG.info("%s: %s", samples.sample_id[index], removal.describe(unit))
         for name, size_vox in result.dropped_vox.items():
-            confidence = result.confidences[self._segmenter.model.structures.index(name)]
-            sentence = describe_dropped(name, unit.describe(size_vox), confidence)
-            LOG.info("%s: %s", samples.sample_id[index], sentence)
+            size = unit.describe(size_vox)
+            LOG.info("%s: dropped %s of %s", samples.sample_id[index], size, name)
         probabilities = None
         if maps := result.probabilities:
             by_structure = [maps.of(number) for number in range(result.masks.num_structures)]
             probabilities = np.stack(by_structure) * coverage
-        masks = result.masks.without(~coverage)
-        return SegmentedSample(masks, probabilities, result.agreements, result.confidences)
+        return SegmentedSample(
+            result.masks.without(~coverage),
+            probabilities,
+            result.agreements,
+            result.confidences,
+            result.objects,
+            result.num_specks,
+        )
 
     def _read(self, index: int) -> NetworkImage:
         coverage = self._samples.array("coverage", index) > 0

@@ -18,6 +18,10 @@ from a reader's centre; whole images have none.
                                                  nodule's mask is where it reaches the threshold
     label_map/<row>    int    (z, y, x)          only for whole images: each voxel's row of
     label_table/<row>  uint8  (value, masks)     this table, which has 1 for the masks it is in
+    objects/<row>      record (objects,)         only if some structures are lesions: each one's
+                                                 column of `structure`, confidence, is_dropped and
+                                                 box, in the order of their numbers
+    object_voxels/<row>  bool (voxels,)          their masks in these boxes, one after the other
     samples        uint8    (n, draws, z, y, x)  only for probabilistic models: sampled masks,
                                                  0 or 1, from the first click
 
@@ -42,6 +46,8 @@ from quorum.core.hdf5 import open_hdf5
 from quorum.core.tables import Row
 from quorum.data.samples.shards import NODULE, WHOLE_BOX, SampleSet
 from quorum.images.label_map import LabelMap
+from quorum.images.mask import Mask
+from quorum.inference.objects import PredictedObject
 
 SCHEMA = "quorum-predictions"
 SCHEMA_VERSION = 3
@@ -59,6 +65,14 @@ MaskIndex: TypeAlias = int | np.integer | slice | list[int] | IntArray
 """Some of a sample's masks. As in NumPy, a single number drops the axis."""
 
 _ALL_MASKS = slice(None)
+_OBJECT = np.dtype(
+    [
+        ("structure", np.int32),
+        ("confidence", float),
+        ("is_dropped", bool),
+        ("box", np.int32, (3, 2)),
+    ]
+)
 _PREDICT_AGAIN = "run the rule predict_samples again"
 
 
@@ -126,6 +140,7 @@ class PredictionsWriter:
         num_masks = len(structures) * len(offsets_mm)
         self.has_probabilities = has_probabilities
         self._sample_id = sample_id
+        self._structures = structures
         self._shape_vox = tuple(cube_vox)
 
         self._file = h5py.File(path, "w", libver=("earliest", "v110"))
@@ -226,6 +241,23 @@ class PredictionsWriter:
         self._file["inside_crop"][row] = box
         for column, probability in enumerate(() if probabilities is None else probabilities):
             self.put(row, column, click=np.nan, box=box, probability=probability)
+
+    def put_objects(self, row: int, objects: Sequence[PredictedObject]) -> None:
+        """Store a whole image's lesions, including the dropped ones, in their numbers' order."""
+        records = [
+            (
+                self._structures.index(each.structure),
+                each.confidence,
+                each.is_dropped,
+                [(side.start, side.stop) for side in each.mask.box],
+            )
+            for each in objects
+        ]
+        self._file[f"objects/{row}"] = np.array(records, _OBJECT)
+        voxels = np.concatenate(
+            [np.zeros(0, bool), *(each.mask.inside.ravel() for each in objects)]
+        )
+        self._file.create_dataset(f"object_voxels/{row}", data=voxels, compression="gzip")
 
     def put_agreement(self, row: int, column: int, dice_between_runs: float) -> None:
         """Store how well an ensemble's runs agree on a mask of `put`."""
@@ -356,6 +388,27 @@ class Predictions:
         what = f"the label map of {sample_id} in {self.path} is damaged"
         raise InputError(what, "one of the sample's size, with its table", _PREDICT_AGAIN)
 
+    def objects(self, sample_id: str) -> list[PredictedObject] | None:
+        """Return a whole image's lesions by their numbers, including the dropped ones.
+
+        None if the file has none: its model knows no lesions, or gives them no confidence.
+        """
+        if "objects" not in self.arrays:
+            return None
+        row = self.row_of[sample_id]
+        shape = tuple(self.size_vox[row].tolist())
+        objects = []
+        with self._reading(), open_predictions(self.path) as file:
+            records = file[f"objects/{row}"][()].tolist()
+            voxels = file[f"object_voxels/{row}"][()]
+            for number, (column, confidence, is_dropped, box) in enumerate(records, start=1):
+                sides = box[:, 1] - box[:, 0]
+                inside, voxels = np.split(voxels, [sides.prod()])
+                mask = Mask(shape, tuple(map(slice, *box.T.tolist())), inside.reshape(sides))
+                structure = self.structure[column]
+                objects.append(PredictedObject(mask, structure, confidence, is_dropped, number))
+        return objects
+
     def indices_in(self, samples: SampleSet) -> list[int]:
         """Return each predicted sample's index in the shards.
 
@@ -386,7 +439,7 @@ class Predictions:
 
     def _reading(self) -> AbstractContextManager[None]:
         expected = "a complete file of predictions"
-        return reading(self.path, expected, _PREDICT_AGAIN, (OSError, KeyError))
+        return reading(self.path, expected, _PREDICT_AGAIN, (OSError, LookupError, ValueError))
 
 
 def open_predictions(path: str | Path) -> h5py.File:

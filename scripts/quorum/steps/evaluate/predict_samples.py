@@ -123,10 +123,13 @@ def predict_samples(
         # The file has a row per sample, and a column per click or, in whole images, per structure.
         for row, index in enumerate(progress(indices, "samples")):
             if isinstance(segmenter, WholeImageSegmenter):
-                masks, probabilities, agreements, _ = segmenter.segment(
+                predicted = segmenter.segment(
                     index, samples.native_masks(index), keeps_probabilities=writer.has_probabilities
                 )
-                writer.put_image(row, masks, probabilities)
+                writer.put_image(row, predicted.masks, predicted.probabilities)
+                if first_model.run.legend.lesions:
+                    writer.put_objects(row, predicted.objects)
+                agreements = predicted.agreements
             else:
                 agreements = _put_nodule(writer, row, index, segmenter, sampler)
             for column, agreement in enumerate(agreements):

@@ -1,0 +1,101 @@
+"""The objects that a model finds in an image, such as lesions, and their rows in objects.csv."""
+
+import itertools
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.tables import Row
+from quorum.images.geometry import Geometry
+from quorum.images.lesions import long_axis_mm
+from quorum.images.mask import Mask
+from quorum.images.orientation import upright_orientation
+
+OBJECTS_TABLE = "predicted_objects"
+"""The schema of `object_row`."""
+
+_MM3_PER_ML = 1000
+
+
+@dataclass(frozen=True, eq=False)
+class PredictedObject:
+    """One object that a model has found."""
+
+    mask: Mask
+    structure: str
+    confidence: float
+    """From 0 to 1. For a lesion, it is the highest probability in its mask."""
+    is_dropped: bool = False
+    """Whether post-processing has removed it from the image's masks."""
+    number: int = 0
+    """Its value in an instance map, from `numbered`."""
+
+
+def numbered(objects: Sequence[PredictedObject]) -> list[PredictedObject]:
+    """Return an image's objects with numbers from 1: the kept ones, then the dropped ones.
+
+    Among each, the largest comes first. No two have the same number, whatever their structures.
+    """
+    ordered = sorted(objects, key=lambda each: (each.is_dropped, -each.mask.num_voxels))
+    return [replace(each, number=number) for number, each in enumerate(ordered, start=1)]
+
+
+def object_row(
+    predicted: PredictedObject,
+    name: str,
+    image: Array,
+    geometry: Geometry,
+    *,
+    units: Sequence[str],
+    has_spacing: bool,
+) -> Row:
+    """Return an object's row of objects.csv.
+
+    Args:
+        predicted: On the image's grid.
+        name: That of the image.
+        image: Its values as they are in its files: (channel, z, y, x).
+        geometry: Its grid.
+        units: That of each channel.
+        has_spacing: Whether the grid's spacing is the true one. If not, nothing is given in mm.
+    """
+    mask = predicted.mask
+    box = [(side.start, side.stop) for side in mask.box]
+    starts, stops = np.transpose(box)
+    center_vox = mask.center_vox
+    means = image[:, *mask.box][:, mask.inside].mean(axis=1, dtype=np.float64)
+    # The diameter is measured in the scanner's slices, however the file orders its axes.
+    upright = upright_orientation(geometry)
+    spacing_mm = np.take(geometry.spacing_mm, upright.order) if has_spacing else np.ones(3)
+    diameter = round(long_axis_mm(upright.apply(mask.inside), spacing_mm[1:]), 2)
+    row: Row = {
+        "image": name,
+        "structure": predicted.structure,
+        "number": predicted.number,
+        "confidence": predicted.confidence,
+        "is_dropped": predicted.is_dropped,
+        "num_voxels": mask.num_voxels,
+        "center_vox": center_vox[::-1].round(1).tolist(),
+        "box_vox": [*starts[::-1].tolist(), *stops[::-1].tolist()],
+        "mean_intensity": [float(f"{mean:.5g}") for mean in means],
+        "intensity_unit": "; ".join(dict.fromkeys(units) if len(set(units)) == 1 else units),
+    }
+    if not has_spacing:
+        return row | {"longest_diameter_px": diameter}
+
+    row["longest_diameter_mm"] = diameter
+    row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(2).tolist()
+    row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(2).tolist()
+    if 1 in geometry.shape:
+        return row | {"area_mm2": mask.num_voxels * math.prod(spacing_mm[1:].tolist())}
+    return row | {"volume_ml": mask.num_voxels * math.prod(geometry.spacing_mm) / _MM3_PER_ML}
+
+
+def _box_lps_mm(part: Geometry) -> FloatArray:
+    """Return x0 y0 z0 x1 y1 z1 of the box along the patient's axes that encloses a grid."""
+    ends_mm = [(axis.lower_mm[0], axis.upper_mm[-1]) for axis in part.axes]
+    corners = np.array([part.to_lps_mm(corner) for corner in itertools.product(*ends_mm)])
+    return np.concatenate([corners.min(axis=0), corners.max(axis=0)])

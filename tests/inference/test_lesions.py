@@ -1,0 +1,137 @@
+"""A prediction lists its lesions, and keeps or drops each by its own confidence."""
+
+import numpy as np
+import pytest
+import SimpleITK as sitk
+
+from quorum.images.legend import Channel, Legend, Structure
+from quorum.inference.description import SegmenterDescription
+from quorum.inference.networks import Networks
+from quorum.inference.predictor import Predictor
+from quorum.inference.segmenting import Segmenter
+from quorum.results.prediction.prediction_files import (
+    PredictionAttributes,
+    Predictions,
+    PredictionsWriter,
+)
+
+LIVER = Structure("liver", (1,), 1)
+TUMOUR = Structure("tumour", (2,), 2, is_lesion=True)
+# All three lie across the borders of tiles.
+SURE = np.s_[2:10, 4:20, 5:9]
+SMALL = np.s_[10:13, 22:25, 14:17]
+UNSURE = np.s_[4:9, 10:15, 20:25]
+SPECK = np.s_[1, 1, 28]
+
+
+class ReadsPercent(Networks):
+    """A voxel's value is the tumour's probability; most else is the other structure."""
+
+    def __init__(self, num_runs):
+        self.num_runs = num_runs
+
+    def predict(self, crops):
+        tumour = crops.clip(min=0) / 100
+        for _ in range(self.num_runs):
+            yield np.concatenate([0.9 * (1 - tumour), tumour], axis=1)
+
+    def heat_map(self, crop, output):
+        return None
+
+
+def predictor_with(structures=(LIVER, TUMOUR), num_runs=1, **changes):
+    model = SegmenterDescription(
+        name="liver",
+        num_runs=num_runs,
+        legend=Legend((Channel("CT", "HU"),), structures, has_spacing=True),
+        num_channels=1,
+        image_unit="HU",
+        spacing_zyx_mm=(1, 1, 1),
+        crop_vox=(8, 16, 16),
+        clinical={},
+        structures=[structure.name for structure in structures],
+        thresholds=None,
+        largest_component=(),
+        min_confidences={"tumour": 0.9},
+    )
+    return Predictor(Segmenter(model.replace(**changes), ReadsPercent(num_runs)), None, ())
+
+
+def scan(unsure=80, width=30):
+    values = np.full((16, 28, width), 2, np.int16)
+    values[-1] = -1000
+    values[SURE] = 60
+    values[3, 18, 6] = 99
+    values[SMALL] = values[SPECK] = 95
+    values[UNSURE] = unsure
+    return sitk.GetImageFromArray(values)
+
+
+def lesions_of(result):
+    return [
+        (each.number, each.mask.num_voxels, round(each.confidence, 4), each.is_dropped)
+        for each in result._segmented.objects
+    ]
+
+
+@pytest.mark.parametrize("width", [30, 90])
+def test_each_lesion_is_kept_or_dropped_by_its_own_peak_in_any_field_of_view(width):
+    result = predictor_with().predict(scan(width=width))
+    assert lesions_of(result) == [(1, 512, 0.99, False), (2, 27, 0.95, False), (3, 125, 0.8, True)]
+    assert result.mask("tumour").sum() == 512 + 27
+    for dropped in (UNSURE, SPECK):
+        assert (result.labels[dropped] == LIVER.label).all()
+        assert not result.probabilities[1][dropped].any()
+
+
+def test_keep_all_keeps_unsure_lesions_and_specks():
+    result = predictor_with().with_options(keep_all=True).predict(scan())
+    assert [size for _, size, _, is_dropped in lesions_of(result) if not is_dropped] == [
+        512,
+        125,
+        27,
+    ]
+    assert result.mask("tumour").sum() == 512 + 125 + 27 + 1
+
+
+def test_a_lesion_that_is_not_the_largest_component_is_listed_as_dropped():
+    result = predictor_with(largest_component=["tumour"]).predict(scan())
+    assert [is_dropped for *_, is_dropped in lesions_of(result)] == [False, True, True]
+
+
+def test_a_dropped_lesion_leaves_no_hole_in_another():
+    oedema = Structure("oedema", (1,), 1, is_lesion=True)
+    result = predictor_with((oedema, TUMOUR)).predict(scan())
+    assert (result.labels[UNSURE] == oedema.label).all()
+    assert lesions_of(result)[0][1] == result.mask("oedema").sum()
+
+
+@pytest.mark.parametrize("orientation", ["LPS", "RAI", "SRP"])
+def test_a_lesion_has_the_same_measurements_however_the_file_orders_its_axes(orientation):
+    result = predictor_with().predict(sitk.DICOMOrient(scan(), orientation))
+    row = result._segmented.object_rows()[0]
+    assert row["center_lps_mm"] == [6.5, 11.5, 5.5]
+    assert row["box_lps_mm"] == [4.5, 3.5, 1.5, 8.5, 19.5, 9.5]
+    assert row["longest_diameter_mm"] == pytest.approx(np.hypot(15, 3), abs=0.01)
+    assert row["volume_ml"] == pytest.approx(0.512)
+    assert row["mean_intensity"] == pytest.approx([60 + 39 / 512], abs=0.001)
+    assert row["intensity_unit"] == "HU"
+
+
+def test_a_file_of_predictions_keeps_the_dropped_lesions(tmp_path):
+    segmented = predictor_with().predict(scan())._segmented
+    attributes = dict.fromkeys(PredictionAttributes.__required_keys__, 0)
+    with PredictionsWriter(
+        tmp_path / "p.h5",
+        attributes,
+        sample_id=["ill", "healthy"],
+        cube_vox=segmented.masks.shape,
+        structures=["liver", "tumour"],
+    ) as writer:
+        writer.put_objects(0, segmented.objects)
+        writer.put_objects(1, [])
+    predictions = Predictions(tmp_path / "p.h5")
+    assert predictions.objects("healthy") == []
+    for read, written in zip(predictions.objects("ill"), segmented.objects, strict=True):
+        assert vars(read) | {"mask": None} == vars(written) | {"mask": None}
+        assert np.array_equal(read.mask.to_array(), written.mask.to_array())
