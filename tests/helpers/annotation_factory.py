@@ -17,13 +17,15 @@ import pandas as pd
 from made_once import made_before, made_once
 
 from quorum.chest.rating_scales import RATINGS
-from quorum.config.cohort import GroupingConfig
+from quorum.config.cohort import CohortConfig, GroupingConfig
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.datasets.lidc.annotations import describe_annotations
 from quorum.steps.filter.group_annotations import group_annotations
 from quorum.steps.filter.list_series import list_series
+from quorum.steps.filter.measure_agreement import measure_agreement
 from quorum.steps.filter.read_annotations import read_annotations
+from quorum.steps.filter.select_nodules import select_nodules
 
 SliceContour = tuple[float, np.ndarray, np.ndarray]
 """z [mm], rows and columns."""
@@ -192,6 +194,31 @@ def real_tables() -> dict[str, Path]:
     run = made_before("tiny_run")
     folder = run / "results" if run else made_once("real_tables", _make_real_tables)
     return {name: folder / file for name, file in REAL_TABLES.items()}
+
+
+def real_agreement() -> dict[str, Path]:
+    """Return the paths of LIDC-IDRI's `nodules` with four readers, and of their `agreement`."""
+    folder = made_once("real_agreement", _measure_real_agreement)
+    return {name: folder / f"{name}.csv" for name in ("nodules", "agreement")}
+
+
+def _measure_real_agreement(folder: Path) -> None:
+    tables = real_tables()
+    geometry = {name: tables[name] for name in ("series", "slices")}
+    select_nodules(
+        **geometry,
+        nodules=tables["nodules"],
+        out_nodules=folder / "nodules.csv",
+        out_attrition=folder / "attrition.csv",
+        config=CohortConfig(min_annotations=4, max_annotations=4, num_patients=None),
+    )
+    measure_agreement(
+        **geometry,
+        nodules=folder / "nodules.csv",
+        contours=tables["contours"],
+        out_agreement=folder / "agreement.csv",
+        threads=2,
+    )
 
 
 def _make_real_tables(folder: Path) -> None:

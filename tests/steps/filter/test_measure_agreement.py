@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from annotation_factory import cube_contours, default_tables, real_tables, ring
+from annotation_factory import cube_contours, default_tables, real_agreement, ring
 
 from quorum.agreement.consensus import majorities_of_others
 from quorum.core.tables import read_table, write_table
@@ -113,15 +113,11 @@ def test_an_empty_cohort_gives_an_empty_table(tmp_path):
 
 
 @pytest.mark.slow
-def test_agreement_on_lidcs_four_reader_nodules_has_the_published_means(tmp_path):
+def test_agreement_on_lidcs_four_reader_nodules_has_the_published_means():
     """Each of the 897 nodules has four readers, who form six pairs."""
-    tables = real_tables()
-    nodules = read_table(tables["nodules"], "nodules")
-    four = nodules[nodules["num_annotations"] == 4]
-    write_table(four, tmp_path / "nodules.csv", "nodules")
-    agreement = run_measure_agreement(
-        tables, tmp_path / "nodules.csv", tmp_path / "agreement.csv", threads=2
-    )
+    tables = real_agreement()
+    four = read_table(tables["nodules"], "nodules")
+    agreement = read_table(tables["agreement"], "agreement")
     pairs = agreement[agreement["kind"] == "pair"]
     others = agreement[agreement["kind"] == "against_others"]
     assert (len(pairs), len(others)) == (897 * 6, 897 * 4)

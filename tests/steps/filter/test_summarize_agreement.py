@@ -2,27 +2,20 @@
 
 import numpy as np
 import pytest
-from annotation_factory import default_tables, real_tables
+from annotation_factory import default_tables, real_agreement, real_tables
 
-from quorum.config.cohort import CohortConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.steps.filter.measure_agreement import measure_agreement
-from quorum.steps.filter.select_nodules import select_nodules
 from quorum.steps.filter.summarize_agreement import summarize_agreement
 
 
-def run_summarize_agreement(tables, folder, cohort=None):
-    """Compare the readers of a cohort, by default of all nodules; return summary and extremes."""
-    shared = {
-        "nodules": cohort or tables["nodules"],
-        "series": tables["series"],
-        "contours": tables["contours"],
-    }
-    agreement = folder / "agreement.csv"
-    measure_agreement(**shared, slices=tables["slices"], out_agreement=agreement, threads=2)
+def run_summarize_agreement(tables, cohort, agreement, folder):
+    """Summarize the agreement of a cohort's readers; return summary and extremes."""
     summarize_agreement(
-        **shared,
+        nodules=cohort,
+        series=tables["series"],
+        contours=tables["contours"],
         all_nodules=tables["nodules"],
         annotations=tables["annotations"],
         agreement=agreement,
@@ -40,7 +33,11 @@ def value_of(summary, measure: str) -> float:
 
 
 def test_a_tiny_cohort_gets_its_measures_by_stratum_and_its_extremes(tmp_path):
-    summary, extremes = run_summarize_agreement(default_tables(), tmp_path)
+    tables = default_tables()
+    inputs = {name: tables[name] for name in ("nodules", "series", "slices", "contours")}
+    agreement = tmp_path / "agreement.csv"
+    measure_agreement(**inputs, out_agreement=agreement, threads=2)
+    summary, extremes = run_summarize_agreement(tables, tables["nodules"], agreement, tmp_path)
     assert set(summary["stratum"]) >= {"all", "diameter_mm", "slice_spacing_mm"}
     assert value_of(summary, "diversity") == pytest.approx(1 - value_of(summary, "iou"))
     # In part of LIDC-IDRI, these two scales were reportedly used the wrong way round.
@@ -58,17 +55,10 @@ def test_a_tiny_cohort_gets_its_measures_by_stratum_and_its_extremes(tmp_path):
 @pytest.mark.slow
 def test_lidc_idris_nodules_of_four_readers_have_their_known_agreement(real_data, tmp_path):
     """The readers' agreement as measured with pylidc's masks."""
-    tables = real_tables()
-    cohort = tmp_path / "nodules.csv"
-    select_nodules(
-        nodules=tables["nodules"],
-        series=tables["series"],
-        slices=tables["slices"],
-        out_nodules=cohort,
-        out_attrition=tmp_path / "attrition.csv",
-        config=CohortConfig(min_annotations=4, max_annotations=4, num_patients=None),
+    four = real_agreement()
+    summary, _ = run_summarize_agreement(
+        real_tables(), four["nodules"], four["agreement"], tmp_path
     )
-    summary, _ = run_summarize_agreement(tables, tmp_path, cohort)
     measured = {"dice": 0.773, "iou": 0.642, "diversity": 0.358}
     for measure, expected in measured.items():
         assert value_of(summary, measure) == pytest.approx(expected, abs=1e-3)
