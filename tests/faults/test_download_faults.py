@@ -4,6 +4,7 @@ After a temporary fault, the files are the same as without it; a permanent fault
 one-line error, and the next run, on a working network, completes them.
 """
 
+import logging
 import re
 import subprocess
 from pathlib import Path
@@ -138,29 +139,29 @@ PERMANENT = {
     "name", quick_only(TEMPORARY, "reset in the middle of a file", "body with one byte changed")
 )
 def test_after_a_temporary_fault_the_files_equal_those_of_a_run_without_faults(
-    network, tmp_path, name
+    network, tmp_path, caplog, name
 ):
     proxy, address, sound, expected = network
     shard = through_endpoint(sound, tmp_path, address)
     fault, times, listing = TEMPORARY[name]
     proxy.spoil(fault, times=times, listing=listing)
-    result = run_download(shard, attempts=8, stall_s=STALL_S if "stall" in name else LONG_STALL_S)
+    with caplog.at_level(logging.INFO):
+        shard.download(attempts=8, stall_s=STALL_S if "stall" in name else LONG_STALL_S)
     num_hits = proxy.num_hits
     assert num_hits, "the fault was never met"
     proxy.spoil(None, times=0)  # the network works again
-    assert result.returncode == 0, result.stderr
     assert shard.digests() == expected
     assert shard.stray_files() == []
-    print(f"fault table: {name} | {num_hits} answers | {logged_reasons(result)} | equal")
+    print(f"fault table: {name} | {num_hits} answers | {logged_reasons(caplog.text)} | equal")
 
 
-def logged_reasons(result) -> str:
+def logged_reasons(log: str) -> str:
     """Return the distinct reasons for a run's retries, and its error, each cut short.
 
     They are only printed, in the tests' lines "fault table: ...", which `pytest -rP` shows.
     """
     # Matches "(<reason>); trying again in" or a line "error: <message>"; the other group is empty.
-    matches = re.findall(r"\((.*)\); trying again in|^(error: .*)", result.stderr, flags=re.M)
+    matches = re.findall(r"\((.*)\); trying again in|^(error: .*)", log, flags=re.M)
     reasons = dict.fromkeys("".join(pair)[:160] for pair in matches)
     return "; ".join(reasons) or "nothing"
 
@@ -177,10 +178,9 @@ def test_a_permanent_fault_is_a_one_line_error_and_a_later_run_completes_the_fil
     result = run_download(shard, attempts=1)
     proxy.spoil(None, times=0)  # the network works again
     assert_one_line_error(result, message)
-    reasons = logged_reasons(result)
+    reasons = logged_reasons(result.stderr)
     assert not (tmp_path / "results" / "shard00").exists()
-    result = run_download(shard)
-    assert result.returncode == 0, result.stderr
+    shard.download(attempts=3, stall_s=LONG_STALL_S)
     assert shard.digests() == expected
     assert shard.stray_files() == []
     print(f"fault table: always {name} | {reasons} | the next run equal")
