@@ -65,6 +65,14 @@ def exported(tmp_path_factory):
     return folder
 
 
+@pytest.fixture(scope="module")
+def scored(exported, tmp_path_factory):
+    """A copy of the exported benchmark whose masks have been scored."""
+    folder = shutil.copytree(exported, tmp_path_factory.mktemp("scored"), dirs_exist_ok=True)
+    score(folder)
+    return folder
+
+
 def segment(folder, model):
     """Write a mask of each exported test image; `model` maps a SimpleITK image to its mask.
 
@@ -86,6 +94,10 @@ def score(folder, **flags) -> pd.DataFrame:
         benchmark=folder / "tiny.yaml",
         **flags,
     )
+    return verdict_of(folder)
+
+
+def verdict_of(folder) -> pd.DataFrame:
     return read_table(folder / "out/verdict.csv", "benchmark_verdict").set_index("endpoint")
 
 
@@ -126,11 +138,11 @@ def test_nnunet_gets_the_benchmarks_folds(entry):
     assert splits == [{"train": [second], "val": [first]}, {"train": [first], "val": [second]}]
 
 
-def test_non_inferiority_is_shown_for_good_masks_but_not_for_empty_ones(entry):
-    verdict = score(entry)
+def test_non_inferiority_is_shown_for_good_masks_but_not_for_empty_ones(scored, entry):
+    verdict = verdict_of(scored)
     assert set(verdict["verdict"]) == {"not_inferior"}
     assert set(verdict["num_samples"]) == {NUM_TEST}
-    summary = read_table(entry / "out/summary.csv", "benchmark_summary")
+    summary = read_table(scored / "out/summary.csv", "benchmark_summary")
     dice = summary.set_index(["measure", "reference", "side"]).sort_index().loc["dice", "others"]
     # The summary's Dice against the other readers agrees with the verdict's.
     assert dice.loc["reader", "value"] == pytest.approx(verdict.loc["others", "reader"])
@@ -143,18 +155,12 @@ def test_non_inferiority_is_shown_for_good_masks_but_not_for_empty_ones(entry):
     assert empty["reader"].equals(verdict["reader"])
 
 
-def test_masks_may_be_stored_with_flipped_axes(entry):
-    expected = score(entry)
+def test_masks_may_be_stored_with_flipped_axes_or_uncompressed(scored, entry):
     segment(entry, lambda image: sitk.DICOMOrient(image > THRESHOLD_HU, "RAS"))
-    pd.testing.assert_frame_equal(score(entry), expected)
-
-
-def test_masks_may_be_uncompressed(entry):
-    expected = score(entry)
     path = next((entry / "masks").iterdir())
     sitk.WriteImage(sitk.ReadImage(path), path.with_suffix(""))  # .nii.gz becomes .nii
     path.unlink()
-    pd.testing.assert_frame_equal(score(entry), expected)
+    pd.testing.assert_frame_equal(score(entry), verdict_of(scored))
 
 
 def test_lidcs_patients_are_recognised_under_the_names_of_its_copies(tmp_path):
@@ -183,12 +189,6 @@ def test_an_empty_list_of_patients_is_refused(entry):
         score(entry)
 
 
-def test_a_test_patient_is_recognised_by_the_name_of_an_exported_file(entry):
-    image = min((entry / "raw" / DATASET_NAME / "imagesTs").iterdir())
-    (entry / "seen.csv").write_text(f"patient_id\n{image.name}\n")
-    assert score(entry).loc["others", "num_seen_patients"] == 1
-
-
 def test_unknown_ids_count_as_unseen_only_once_the_user_confirms_it(entry):
     (entry / "seen.csv").write_text("patient_id\nTEST-0000\ncase_17\n")
     verdict = score(entry).loc["others"]
@@ -197,12 +197,14 @@ def test_unknown_ids_count_as_unseen_only_once_the_user_confirms_it(entry):
     assert score(entry, other_collections=True).loc["others", "num_seen_patients"] == 0
 
 
-def test_a_model_that_saw_a_test_patient_is_flagged(entry):
+def test_a_model_that_saw_test_patients_is_flagged_by_their_ids_or_exported_files(entry):
+    last_sample_id = open_shards([entry / "shard.h5"]).sample_id[-1]
+    (image,) = (entry / "raw" / DATASET_NAME / "imagesTs").glob(f"{last_sample_id}*")
     # TEST-0000 is the training patient. TEST-0003 is a test patient, and counts only once.
-    (entry / "seen.csv").write_text("patient_id\nTEST-0000\nTEST-0003\nTEST-0003\n")
+    (entry / "seen.csv").write_text(f"patient_id\nTEST-0000\nTEST-0003\nTEST-0003\n{image.name}\n")
     verdict = score(entry).loc["others"]
-    assert (verdict["verdict"], verdict["num_seen_patients"]) == ("none", 1)
-    assert "saw 1 of the test patients" in verdict["no_verdict_reason"]
+    assert (verdict["verdict"], verdict["num_seen_patients"]) == ("none", 2)
+    assert "saw 2 of the test patients" in verdict["no_verdict_reason"]
 
 
 @pytest.mark.parametrize(

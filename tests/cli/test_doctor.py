@@ -1,6 +1,7 @@
 """`quorum doctor` on described GPUs, with a scripted sinfo and a local S3 server."""
 
 import contextlib
+import functools
 import os
 import shutil
 import socket
@@ -18,6 +19,7 @@ from quorum.cli.doctor import doctor
 from quorum.data.samples.source import DATASETS
 from quorum.jobs import readiness
 from quorum.jobs.call import SnakemakeCall
+from quorum.jobs.dry_run import plan_run
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
 from quorum.jobs.readiness import Level
 from quorum.learning.training import devices
@@ -164,6 +166,10 @@ def test_an_unfit_partition_is_an_error_only_if_the_profile_is_used(tmp_path, gp
     assert readiness.check_partitions(profile, is_used=False)[0].level == Level.WARNING
 
 
+# The dry runs don't depend on the partitions, so the cases below share them.
+cached_plan_run = functools.cache(plan_run)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("cpu_limit", "gpu_limit", "level", "phrase"),
@@ -181,6 +187,7 @@ def test_the_rules_own_times_must_fit_the_partitions(
     monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.defpath}")
     monkeypatch.setattr(readiness, "check_servers", lambda study: [])
     monkeypatch.setattr(devices, "inspect_machine", lambda: A100)
+    monkeypatch.setattr(readiness, "plan_run", cached_plan_run)
     install_sinfo(tmp_path, f"cpu|up|{cpu_limit}|(null)", f"gpu|up|{gpu_limit}|gpu:1")
     flags = ["--workflow-profile", str(SLURM_PROFILE), "--config", "seeds=[0]", "run_folds=[0]"]
     with contextlib.suppress(SystemExit):
