@@ -1,13 +1,21 @@
 """A prediction lists its lesions, and keeps or drops each by its own confidence."""
 
+from functools import partial
+
 import numpy as np
+import pandas as pd
 import pytest
 import SimpleITK as sitk
 
+from quorum.core.tables import read_table
 from quorum.images.legend import Channel, Legend, Structure
+from quorum.inference.batch import Batch
 from quorum.inference.description import SegmenterDescription
+from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
-from quorum.inference.predictor import Predictor
+from quorum.inference.objects import OBJECTS_TABLE
+from quorum.inference.page import ReviewPage, ShownEnsemble
+from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.segmenting import Segmenter
 from quorum.results.prediction.prediction_files import (
     PredictionAttributes,
@@ -109,13 +117,61 @@ def test_a_dropped_lesion_leaves_no_hole_in_another():
 @pytest.mark.parametrize("orientation", ["LPS", "RAI", "SRP"])
 def test_a_lesion_has_the_same_measurements_however_the_file_orders_its_axes(orientation):
     result = predictor_with().predict(sitk.DICOMOrient(scan(), orientation))
-    row = result._segmented.object_rows()[0]
+    row = result.objects.iloc[0]
     assert row["center_lps_mm"] == [6.5, 11.5, 5.5]
     assert row["box_lps_mm"] == [4.5, 3.5, 1.5, 8.5, 19.5, 9.5]
     assert row["longest_diameter_mm"] == pytest.approx(np.hypot(15, 3), abs=0.01)
     assert row["volume_ml"] == pytest.approx(0.512)
     assert row["mean_intensity"] == pytest.approx([60 + 39 / 512], abs=0.001)
     assert row["intensity_unit"] == "HU"
+
+
+@pytest.mark.parametrize("num_runs", [1, 3])
+def test_a_narrowly_dropped_lesion_is_checked_before_a_clearly_dropped_one(num_runs):
+    predictor = predictor_with(num_runs=num_runs)
+    narrow, clear, none = (
+        predictor.predict(scan(unsure))._segmented.summarize().expected_quality
+        for unsure in (89, 55, 2)
+    )
+    assert narrow < 0.9 * min(clear, none)
+
+
+def test_the_folder_lists_what_python_gives(tmp_path):
+    images = tmp_path / "images"
+    images.mkdir()
+    sitk.WriteImage(sitk.DICOMOrient(scan(), "RAI"), images / "ill.nii.gz")
+    sitk.WriteImage(sitk.Minimum(scan(), 2), images / "healthy.nii.gz")
+    predictor = predictor_with()
+    read = partial(predictor.read_case, outputs=Outputs("none", False, False))
+    batch = Batch(list_images(images, predictor.models[0]), images, read, recipe={})
+    out = tmp_path / "out"
+    # The second time, all comes from the folder's records.
+    for _ in range(2):
+        page = ReviewPage([ShownEnsemble("liver", "", "masks", 1, "")], ["liver", "tumour"], 9)
+        batch.predict(page, out, adds=True)
+
+    result = predictor.predict(images / "ill.nii.gz")
+    objects = read_table(out / "objects.csv", OBJECTS_TABLE)
+    pd.testing.assert_frame_equal(objects, result.objects.assign(image=objects["image"]))
+    instances = sitk.GetArrayFromImage(sitk.ReadImage(out / "instances/ill.nii.gz"))
+    assert np.array_equal(instances, result.instances)
+    assert np.array_equal(instances > 0, result.mask("tumour"))
+    assert np.bincount(instances.ravel())[1:].tolist() == [512, 27]
+    sizes = read_table(out / "structures.csv", "segmented_images").query("structure == 'tumour'")
+    counts = sizes[["num_lesions", "num_dropped_lesions", "num_specks", "removed_voxels"]]
+    assert counts.to_numpy().tolist() == [[0, 0, 0, 0], [2, 1, 1, 126]]
+    assert (out / "index.html").read_text().count("<li><svg") == 3
+
+
+def test_structures_with_a_file_each_have_instances_with_the_same_names(tmp_path):
+    structures = (Structure("oedema", is_lesion=True), Structure("tumour", is_lesion=True))
+    result = predictor_with(structures).predict(scan())
+    result.write(tmp_path, "ct")
+    for name, rows in result.objects.query("not is_dropped").groupby("structure"):
+        assert (tmp_path / f"masks/ct/{name}.nii.gz").exists()
+        numbers = sitk.GetArrayFromImage(sitk.ReadImage(tmp_path / f"instances/ct/{name}.nii.gz"))
+        assert np.unique(numbers)[1:].tolist() == rows["number"].tolist()
+    assert len(read_table(tmp_path / "objects/ct.csv", OBJECTS_TABLE)) == 4
 
 
 def test_a_file_of_predictions_keeps_the_dropped_lesions(tmp_path):

@@ -12,7 +12,6 @@ from quorum.core.errors import DropReason, InputError
 from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
-from quorum.core.tables import Row
 from quorum.core.terminal import say
 from quorum.inference.batch import count_reasons
 from quorum.inference.classes import parse_thresholds
@@ -24,6 +23,7 @@ from quorum.inference.page import ReviewPage
 from quorum.inference.predictor import Outputs
 from quorum.inference.results import CaseResult
 from quorum.inference.scale import Scale
+from quorum.pages.formatting import Record
 from quorum.results.new_images.many_images import load_for_many_images
 from quorum.screening.points import Point
 
@@ -66,13 +66,14 @@ def predict(
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results, an
             experiment's folder in its train_model, or model.pt files.
         out_folder: It gets index.html and cases.csv; masks on each image's own grid, with
-            structures.csv; classes.csv; for nodules, boxes.csv and ratings.csv.
+            structures.csv; for lesions, objects.csv and instances; classes.csv; for nodules,
+            boxes.csv and ratings.csv.
         overwrite: Replace the folder's earlier predictions, instead of adding to them. Files that
             you added or edited are never deleted.
         pattern: A pattern of the images' paths in the folder, such as `{case}/*_{channel}.nii.gz`.
             Repeat the flag for several. By default, those of training are tried.
-        keep_all: Skip post-processing: keep the structures that the model is unsure of, and all
-            connected components. Use it if you would rather review a mark than miss a lesion.
+        keep_all: Skip post-processing: keep the lesions and organs that the model is unsure of, and
+            all connected components. Use it if you would rather review a mark than miss a lesion.
         scale: For 2D images without a pixel size: `resize` them to the size of the training images,
             or `keep` their scale, as tiles of a slide need. By default, they are resized if the
             model was trained on whole images.
@@ -141,11 +142,17 @@ def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropRea
 
 
 def _count_results(results: Sequence[CaseResult]) -> Iterator[str]:
-    """Yield a line each on the predicted classes, the empty structures and the dropped ones."""
+    """Yield a line each on the lesions, the predicted classes, and what is empty or dropped."""
 
-    def rows_of(table: str) -> list[Row]:
+    def rows_of(table: str) -> list[Record]:
         return [row for result in results for row in result.rows.get(table, ())]
 
+    if lesions := [row for row in rows_of("segmented_images") if "num_lesions" in row]:
+        kept, dropped_lesions, specks = (
+            sum(row[column] for row in lesions)
+            for column in ("num_lesions", "num_dropped_lesions", "num_specks")
+        )
+        yield f"lesions: {kept:,} kept, {dropped_lesions:,} dropped; specks: {specks:,}"
     classes = Counter(row["class"] for row in rows_of("classified_images") if row["is_called"])
     empty = Counter(
         row["structure"] for row in rows_of("segmented_images") if not row["num_voxels"]

@@ -171,7 +171,9 @@ class Batch:
         predictions = predict(folder / _FILES)
         result = CaseResult.of(case.name, predictions)
         if page.shows_pictures_of(result):
-            result = result._replace(pictures=predictions.draw())
+            result = result._replace(
+                pictures=predictions.draw(), close_ups=predictions.draw_close_ups()
+            )
         record = CaseRecord(case.images, digest, file_digests(folder / _FILES), result)
         Records(self.recipe, {case.name: record}).write(folder)
         return record

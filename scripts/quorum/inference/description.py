@@ -130,6 +130,8 @@ class SegmenterDescription(ModelDescription):
     """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
     keeps_specks: tuple[str, ...] = ()
     """The structures of lesions whose components below the minimum size stay in the masks."""
+    never_absent: tuple[str, ...] = ()
+    """The structures of lesions that no training case lacks."""
 
     def without_postprocessing(self) -> Self:
         """Return a description that keeps every predicted structure and component."""
@@ -142,6 +144,10 @@ class SegmenterDescription(ModelDescription):
     def is_lesion(self, structure: int) -> bool:
         """Return whether each component of the structure of this number is judged by itself."""
         return bool(self.legend.structures) and self.legend.structures[structure].is_lesion
+
+    def may_be_absent(self, structure: str) -> bool:
+        """Return whether some training cases lack a structure."""
+        return structure in self.min_confidences and structure not in self.never_absent
 
     def is_unsure(self, structure: int, confidence: float) -> bool:
         """Return whether an organ, or one of a structure's lesions, is dropped at a confidence."""

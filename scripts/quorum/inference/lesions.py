@@ -16,10 +16,7 @@ from quorum.images.geometry import tight_box
 from quorum.images.lesions import Spacing, find_lesions, split_components
 from quorum.images.mask import Mask
 from quorum.inference.description import SegmenterDescription
-from quorum.inference.objects import PredictedObject
-
-# A float32 near 1 has seven decimals, and blending the windows blurs the last.
-_CONFIDENCE_DECIMALS = 6
+from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 
 
 class LesionSelection(NamedTuple):
@@ -112,7 +109,7 @@ class LesionCollector:
             in_box = voxels - [side.start for side in lesion.box]
             is_in_box = ((in_box >= 0) & (in_box < lesion.inside.shape)).all(axis=1)
             peak = probabilities[is_in_box][lesion.inside[*in_box[is_in_box].T]].max()
-            confidences.append(min(round(float(peak), _CONFIDENCE_DECIMALS), 1.0))
+            confidences.append(min(round(float(peak), CONFIDENCE_DECIMALS), 1.0))
         return confidences
 
 

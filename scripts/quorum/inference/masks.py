@@ -13,6 +13,7 @@ from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.folders.parsers.soft_masks import WHITE
+from quorum.folders.preview.planes import Outline, draw_close_ups
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image
@@ -21,11 +22,23 @@ from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
 from quorum.inference.description import SegmenterDescription
-from quorum.inference.objects import object_row
-from quorum.inference.postprocessing import SizeUnit, describe_dropped
+from quorum.inference.objects import PredictedObject, instance_map, object_row
+from quorum.inference.postprocessing import (
+    SizeUnit,
+    describe_confidence,
+    describe_counts,
+    describe_dropped,
+)
 from quorum.inference.preparation import NewImage
-from quorum.inference.results import Prediction, StructureRow, lowest
+from quorum.inference.results import (
+    MAX_DROPPED_CLOSE_UPS,
+    MAX_KEPT_CLOSE_UPS,
+    CloseUp,
+    Prediction,
+    StructureRow,
+)
 from quorum.inference.segmenting import Segmenter
+from quorum.pages.formatting import Record
 from quorum.pages.pictures import structure_color
 
 DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
@@ -145,7 +158,7 @@ class SegmentedImage:
         return probability
 
     def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
-        """Write the files of this name into `masks` and `dicom` in a folder."""
+        """Write the files of this name into `masks`, `dicom` and `instances` in a folder."""
         image = self.image
         new_masks = (
             NewMask.of(structure, self.masks.mask(number))
@@ -158,6 +171,8 @@ class SegmentedImage:
         is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE
         if image.suffix == ".png" and self._has_labels and is_dark:
             _add_palette(folder / "masks" / f"{safe_file_name(name)}.png", labels)
+        if self.legend.lesions:
+            self._write_instances(folder / "instances", name)
 
     def write_probabilities(self, folder: Path, name: str) -> None:
         """Write a file per structure into `probabilities` in a folder, one after the other."""
@@ -169,59 +184,139 @@ class SegmentedImage:
 
     def summarize(self) -> Prediction:
         """Return the sizes of the structures, for structures.csv and for the page."""
-        unit = self._size_unit
-        structures = self.legend.structures
-        removed_vox = {removal.structure: removal.num_voxels for removal in self.removals}
-        removed_vox |= self._dropped_vox
         sizes_vox = (self.masks.counts @ self.masks.table).tolist()
-        rows: list[Row] = []
-        shown = []
-        for structure, size_vox, agreement, confidence in zip(
-            structures, sizes_vox, self._agreements, self._confidences, strict=True
-        ):
-            num_removed = removed_vox.get(structure.name, 0)
-            size = unit.describe(size_vox) if size_vox else "not found"
-            removed = unit.describe(num_removed) if num_removed else ""
-            shown.append(StructureRow(structure.name, size, removed, confidence, agreement))
-            rows.append(
-                {
-                    "image": self.image.case.name,
-                    "structure": structure.name,
-                    "value": structure.label if self._has_labels else None,
-                    "num_voxels": size_vox,
-                    "volume_ml": unit.volume_ml(size_vox),
-                    "dice_between_runs": agreement,
-                    "confidence": confidence,
-                    "removed_voxels": num_removed,
-                    "removed_ml": unit.volume_ml(num_removed),
-                    "is_dropped": structure.name in self._dropped_vox,
-                }
-            )
+        rows = [self._structure_row(*pair) for pair in enumerate(sizes_vox)]
+        shown = [self._shown_row(*pair) for pair in enumerate(rows)]
         contours = {
             structure.name: partial(self.masks.mask, number)
-            for number, structure in enumerate(structures)
+            for number, structure in enumerate(self.legend.structures)
         }
         remarks = [
-            describe_dropped(row.name, row.removed, row.confidence)
-            for row in shown
-            if row.name in self._dropped_vox
+            describe_dropped(each.name, each.removed, each.confidence)
+            for each, row in zip(shown, rows, strict=True)
+            if row["is_dropped"]
         ]
-        return Prediction(
-            "segmented_images", rows, self._expected_quality, remarks, contours, shown
-        )
+        quality = self._expected_quality(sizes_vox)
+        return Prediction("segmented_images", rows, quality, remarks, contours, shown)
 
-    @property
-    def _expected_quality(self) -> float:
-        agreement = lowest(self._agreements)
-        if agreement is not None:
-            return agreement
+    def draw_close_ups(self) -> list[CloseUp]:
+        """Return pictures of the largest kept lesions, and of the most confident dropped ones."""
+        kept = [each for each in self.objects if not each.is_dropped]
+        dropped = [each for each in self.objects if each.is_dropped]
+        dropped.sort(key=lambda each: -each.confidence)
+        shown = kept[:MAX_KEPT_CLOSE_UPS] + dropped[:MAX_DROPPED_CLOSE_UPS]
+        if not shown:
+            return []
+        original = self.image.original
+        outlines = [
+            Outline(each.structure, f"{each.structure} {each.number}", each.mask, each.is_dropped)
+            for each in shown
+        ]
+        case = replace(
+            self.image.case, legend=Legend(self.image.case.legend.channels, self.legend.structures)
+        )
+        pictures = draw_close_ups(case, original.values, original.geometry, outlines)
+        return [
+            CloseUp(
+                picture,
+                each.number,
+                self._size_unit.describe(each.mask.num_voxels),
+                describe_confidence(each.confidence),
+                each.is_dropped,
+            )
+            for each, picture in zip(shown, pictures, strict=True)
+        ]
+
+    def _write_instances(self, folder: Path, name: str) -> None:
+        """Write one file or, if `masks` has several or lesions may overlap, one per structure."""
+        legend = self.legend
+        writer = MaskWriter(name, legend, self.image.original.geometry, self.image.suffix)
+        is_one_file = self._has_labels and (legend.has_disjoint_labels or len(legend.lesions) == 1)
+        lesions = [structure for structure in legend.structures if structure.is_lesion]
+        for structure in [None] if is_one_file else lesions:
+            objects = self._objects_of(structure.name) if structure else self.objects
+            numbers = instance_map(objects, self.masks.shape)
+            path = writer.write_instances(folder, numbers, structure)
+            if path.suffix == ".png" and numbers.dtype == np.uint8:
+                _add_palette(path, range(1, int(numbers.max()) + 1))
+
+    def _objects_of(self, structure: str) -> list[PredictedObject]:
+        return [each for each in self.objects if each.structure == structure]
+
+    def _dropped_confidences(self, number: int) -> list[float]:
+        """Return those of a structure's dropped lesions, or that of a dropped organ."""
+        name = self._model.structures[number]
+        if self._model.is_lesion(number):
+            return [each.confidence for each in self._objects_of(name) if each.is_dropped]
+        return [self._confidences[number]] if name in self._dropped_vox else []
+
+    def _structure_row(self, number: int, size_vox: int) -> Row:
+        unit = self._size_unit
+        structure = self.legend.structures[number]
+        name = structure.name
+        removed_vox = self._dropped_vox.get(name, 0)
+        removed_vox += sum(each.num_voxels for each in self.removals if each.structure == name)
+        num_dropped = len(self._dropped_confidences(number))
+        row: Row = {
+            "image": self.image.case.name,
+            "structure": name,
+            "value": structure.label if self._has_labels else None,
+            "num_voxels": size_vox,
+            "volume_ml": unit.volume_ml(size_vox),
+            "dice_between_runs": self._agreements[number],
+            "confidence": self._confidences[number],
+            "removed_voxels": removed_vox,
+            "removed_ml": unit.volume_ml(removed_vox),
+            "is_dropped": num_dropped > 0 and not (structure.is_lesion and size_vox),
+        }
+        if structure.is_lesion:
+            row["num_lesions"] = len(self._objects_of(name)) - num_dropped
+            row["num_dropped_lesions"] = num_dropped
+            row["num_specks"] = self._num_specks.get(name, 0)
+        return row
+
+    def _shown_row(self, number: int, row: Record) -> StructureRow:
+        unit = self._size_unit
+        name = row["structure"]
+        size = unit.describe(row["num_voxels"]) if row["num_voxels"] else "not found"
+        removed = unit.describe(row["removed_voxels"]) if row["removed_voxels"] else ""
+        if self._model.is_lesion(number):
+            num_dropped_specks = 0 if name in self._model.keeps_specks else row["num_specks"]
+            if kept := describe_counts(row["num_lesions"]):
+                size = f"{kept}, {size}"
+            if dropped := describe_counts(row["num_dropped_lesions"], num_dropped_specks):
+                removed = f"{dropped}, {removed}"
+        confidence = (
+            max(self._dropped_confidences(number)) if row["is_dropped"] else row["confidence"]
+        )
+        return StructureRow(name, size, removed, confidence, row["dice_between_runs"])
+
+    def _expected_quality(self, sizes_vox: Sequence[int]) -> float:
+        model = self._model
         qualities = []
-        for name, confidence in zip(self._model.structures, self._confidences, strict=True):
-            is_empty = confidence == 0 or name in self._dropped_vox
-            may_be_absent = name in self._model.min_confidences
-            qualities.append(1 - confidence if is_empty and may_be_absent else confidence)
+        for number, name in enumerate(model.structures):
+            quality = self._agreements[number]
+            if quality is None:
+                quality = (
+                    self._confidences[number] if sizes_vox[number] else model.may_be_absent(name)
+                )
+            qualities.append(quality * (1 - self._doubt(number)))
         # With the lowest confidence, one structure that is never found would give all images 0.
-        return round(float(np.mean(qualities)), 3)
+        return round(float(np.mean(qualities) if model.num_runs == 1 else min(qualities)), 3)
+
+    def _doubt(self, number: int) -> float:
+        """Return how narrowly anything of a structure was dropped, from 0 to 1.
+
+        It is the odds of the highest dropped confidence over those of the threshold. It counts less
+        with each lesion that is kept: one more matters less to a patient who has twenty.
+        """
+        name = self._model.structures[number]
+        threshold = self._model.min_confidences.get(name, 0)
+        below = [each for each in self._dropped_confidences(number) if each < threshold]
+        if not below:
+            return 0
+        odds_ratio = max(below) * (1 - threshold) / (threshold * (1 - max(below)))
+        return odds_ratio / (1 + sum(not each.is_dropped for each in self._objects_of(name)))
 
     @property
     def _size_unit(self) -> SizeUnit:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from quorum.core.arrays import Array, FloatArray
+from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
 from quorum.images.lesions import long_axis_mm
@@ -16,6 +16,9 @@ from quorum.images.orientation import upright_orientation
 
 OBJECTS_TABLE = "predicted_objects"
 """The schema of `object_row`."""
+
+CONFIDENCE_DECIMALS = 6
+"""Peaks crowd near 1. A float32 has seven decimals there, and blending windows blurs the last."""
 
 _MM3_PER_ML = 1000
 
@@ -41,6 +44,15 @@ def numbered(objects: Sequence[PredictedObject]) -> list[PredictedObject]:
     """
     ordered = sorted(objects, key=lambda each: (each.is_dropped, -each.mask.num_voxels))
     return [replace(each, number=number) for number, each in enumerate(ordered, start=1)]
+
+
+def instance_map(objects: Sequence[PredictedObject], shape: tuple[int, ...]) -> IntArray:
+    """Return an array (z, y, x) with the number of each kept object in its voxels."""
+    kept = [each for each in objects if not each.is_dropped]
+    numbers = np.zeros(shape, np.min_scalar_type(max((each.number for each in kept), default=0)))
+    for each in kept:
+        numbers[each.mask.box][each.mask.inside] = each.number
+    return numbers
 
 
 def object_row(

@@ -19,7 +19,7 @@ from quorum.folders.voxels.reading import CaseImage
 from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
-from quorum.inference.results import CaseResult
+from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
 from quorum.pages.templating import open_templates, read_style
 
 _TEMPLATES = Path(__file__).parent / "templates"
@@ -67,10 +67,10 @@ class ReviewPage:
     def add(self, case: CaseResult) -> None:
         """Add an image."""
         if not self.shows_pictures_of(case):
-            case = case._replace(pictures=())
+            case = _without_pictures(case)
         bisect.insort(self.cases, case, key=self.order)
         if len(self.cases) > self._max_pictured:
-            self.cases[self._max_pictured] = self.cases[self._max_pictured]._replace(pictures=())
+            self.cases[self._max_pictured] = _without_pictures(self.cases[self._max_pictured])
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
         """Write index.html into a folder, with links to some files."""
@@ -82,6 +82,8 @@ class ReviewPage:
             files=files,
             has_nodules=self._ensembles[0].is_for_nodules,
             excluded=excluded,
+            max_kept=MAX_KEPT_CLOSE_UPS,
+            max_dropped=MAX_DROPPED_CLOSE_UPS,
             colors=contour_colors(self._legend),
             is_ranked=any(case.expected_quality is not None for case in self.cases),
             has_warnings=any(case.warnings for case in self.cases),
@@ -105,6 +107,10 @@ def draw_contours(
     return draw_planes(
         replace(case, legend=legend), image.values, image.geometry, outlines, display
     )
+
+
+def _without_pictures(case: CaseResult) -> CaseResult:
+    return case._replace(pictures=(), close_ups=())
 
 
 # Cached, because compiling the template takes longer than filling it.

@@ -73,7 +73,22 @@ class Removal:
 
 def describe_dropped(structure: str, size: str, confidence: float) -> str:
     """Return a sentence like `Removal.describe` for a structure that was dropped as a whole."""
-    return f"{structure} ({size}) was dropped, as the model's confidence is only {confidence:.2f}"
+    shown = describe_confidence(confidence)
+    return f"{structure} ({size}) was dropped, as the model's confidence is only {shown}"
+
+
+def describe_confidence(confidence: float) -> str:
+    """Return a confidence with two decimals or, near 1, with as many as tell it from 1."""
+    decimals = math.ceil(-math.log10(1 - confidence)) + 1 if 0.99 < confidence < 1 else 2
+    return f"{confidence:.{decimals}f}"
+
+
+def describe_counts(num_lesions: int, num_specks: int = 0) -> str:
+    """Return words such as `3 lesions and 1 speck`, without a count of 0."""
+    counts = {"lesion": num_lesions, "speck": num_specks}
+    return " and ".join(
+        f"{count:,} {noun}{'s' if count > 1 else ''}" for noun, count in counts.items() if count
+    )
 
 
 def keep_largest_components(

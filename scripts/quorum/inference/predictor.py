@@ -10,13 +10,14 @@ from pathlib import Path
 from typing import IO, TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
+import pandas as pd
 import SimpleITK as sitk
 
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.files import raise_for_disk_error, safe_file_name
 from quorum.core.logs import collecting_warnings
-from quorum.core.tables import write_table
+from quorum.core.tables import make_table, write_table
 from quorum.folders.cases import Case, CaseLabel
 from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
@@ -34,9 +35,10 @@ from quorum.inference.in_memory import (
 )
 from quorum.inference.listing import channel_sources, list_images, require_same_channels, root_of
 from quorum.inference.masks import DicomFormat, SegmentedImage, structure_legend
+from quorum.inference.objects import OBJECTS_TABLE, instance_map
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage, check_and_prepare, read_new_image, with_channels
-from quorum.inference.results import CasePredictions
+from quorum.inference.results import CasePredictions, Prediction
 from quorum.inference.scale import Scale
 from quorum.inference.segmenting import Segmenter
 
@@ -100,6 +102,17 @@ class Result:
             maps[structure] = self._axes.arrange(segmented.probability(structure))
         return maps
 
+    @cached_property
+    def objects(self) -> pd.DataFrame:
+        """The lesions as in objects.csv, including the dropped ones; empty for other models."""
+        return make_table(self._segmented.object_rows() if self._segmented else [], OBJECTS_TABLE)
+
+    @cached_property
+    def instances(self) -> Array:
+        """Each voxel's `number` in `objects`, or 0. Where lesions overlap, the smaller counts."""
+        objects = self._segmented.objects if self._segmented else []
+        return self._axes.arrange(instance_map(objects, self.geometry.shape))
+
     @property
     def classes(self) -> tuple[str, ...]:
         """The predicted classes; none without a classifier."""
@@ -135,7 +148,8 @@ class Result:
         """Write the files that `quorum predict` would, each atomically, and return their paths.
 
         Args:
-            folder: It gets `masks`, `dicom`, `probabilities` and `classes`, as far as they apply.
+            folder: It gets `masks`, `instances`, `objects`, `dicom`, `probabilities` and `classes`,
+                as far as they apply.
             name: The image's name in them. Earlier files of this name are replaced.
             probabilities: Whether to write each structure's.
             dicom: How the masks of a DICOM series are written besides NIfTI. If that can't be
@@ -161,6 +175,9 @@ class Result:
     ) -> None:
         if self._segmented:
             self._segmented.write_masks(folder, name, dicom)
+            if self._segmented.legend.lesions:
+                path = folder / "objects" / f"{safe_file_name(name)}.csv"
+                write_table(self.objects.assign(image=name), path, OBJECTS_TABLE)
             if probabilities:
                 self._with_probabilities().write_probabilities(folder, name)
         if self._classified:
@@ -324,6 +341,8 @@ class Predictor:
             if segmented:
                 segmented.write_masks(folder, shown.case.name, outputs.dicom)
                 predictions.append(segmented.summarize())
+            if segmented and segmented.legend.lesions:
+                predictions.append(Prediction(OBJECTS_TABLE, segmented.object_rows(), None, [], {}))
             if segmented and outputs.probabilities:
                 segmented.write_probabilities(folder, shown.case.name)
             if classified:
@@ -336,7 +355,8 @@ class Predictor:
         all_names = [*self.contour_names, HOT_REGION]
         draw = partial(draw_contours, shown.case, shown.original, contours, all_names)
         all_warnings = _join_warnings([*reading_warnings, *warnings], segmented, classified)
-        return CasePredictions(predictions, draw, all_warnings, channels)
+        draw_close_ups = segmented.draw_close_ups if segmented else list
+        return CasePredictions(predictions, draw, all_warnings, channels, draw_close_ups)
 
     def _apply(
         self, prepared: Sequence[NewImage], storage: IO[bytes] | None

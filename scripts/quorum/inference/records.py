@@ -11,7 +11,7 @@ from quorum.core.output_folders import OutputFolder
 from quorum.core.provenance import current_provenance
 from quorum.folders.cases import Case
 from quorum.inference.description import ModelDescription
-from quorum.inference.results import CaseResult, StructureRow
+from quorum.inference.results import CaseResult, CloseUp, StructureRow
 
 Recipe: TypeAlias = Mapping[str, str]
 """Digests of the code, options and models. Each key names a difference, as in `other models`."""
@@ -115,4 +115,6 @@ def _parse_record(values: Any) -> CaseRecord:
         return CaseRecord(sources, digest, {}, excluded=DropReason(*excluded))
     parsed = CaseResult(*result)
     structures = [StructureRow(*row) for row in parsed.structures]
-    return CaseRecord(sources, digest, dict(files), parsed._replace(structures=structures))
+    close_ups = [CloseUp(*each) for each in parsed.close_ups]
+    parsed = parsed._replace(structures=structures, close_ups=close_ups)
+    return CaseRecord(sources, digest, dict(files), parsed)

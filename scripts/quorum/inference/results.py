@@ -10,12 +10,26 @@ from quorum.images.mask import Mask
 
 FILE_BY_TABLE = {
     "segmented_images": "structures.csv",
+    "predicted_objects": "objects.csv",
     "classified_images": "classes.csv",
     "predicted_boxes": "boxes.csv",
     "predicted_ratings": "ratings.csv",
     "evaluated_classes": "class_scores.csv",
     "evaluated_structures": "structure_scores.csv",
 }
+
+MAX_KEPT_CLOSE_UPS = 20
+MAX_DROPPED_CLOSE_UPS = 4
+
+
+class CloseUp(NamedTuple):
+    """A lesion on the page: its picture as HTML, and its size and confidence in words."""
+
+    picture: str
+    number: int
+    size: str
+    confidence: str
+    is_dropped: bool
 
 
 class StructureRow(NamedTuple):
@@ -55,6 +69,8 @@ class CasePredictions(NamedTuple):
     """Why the results need review."""
     channels: str = ""
     """Which file became which channel; empty for grey and colour images."""
+    draw_close_ups: Callable[[], list[CloseUp]] = list
+    """Returns those of its lesions."""
 
 
 class CaseResult(NamedTuple):
@@ -72,6 +88,7 @@ class CaseResult(NamedTuple):
     channels: str = ""
     """See `CasePredictions`."""
     structures: Sequence[StructureRow] = ()
+    close_ups: Sequence[CloseUp] = ()
 
     @staticmethod
     def of(name: str, results: CasePredictions) -> "CaseResult":

@@ -1,5 +1,7 @@
 """The confidence below which a structure is dropped comes from a run's own labelled cases."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
@@ -12,6 +14,7 @@ from quorum.data.samples.shards import open_shards
 from quorum.data.splits.split import RunSamples
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend, Structure
 from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
@@ -69,6 +72,43 @@ def test_a_healthy_held_out_case_gets_an_empty_mask(tmp_path, model):
 def test_a_threshold_needs_enough_cases_of_both_kinds(tmp_path, model, healthy, expected):
     samples = write_samples(tmp_path, healthy)
     assert with_min_confidences(model, samples, PARTS).calibration.min_confidences == expected
+
+
+def write_metastases(folder, num_lesions, spacing_mm=1):
+    """Return images with bright lesions and one faint spot each. None is healthy."""
+    spacing = (spacing_mm,) * 3
+    lesions = np.zeros((1, *SHAPE), bool)
+    for start in range(0, 4 * num_lesions, 4):
+        lesions[:, 2:5, 2:5, start : start + 3] = True
+    image = np.where(lesions, 400, -1000).astype(np.int16)
+    image[:, 2:5, 10:13, 4:7] = -280
+    with ShardWriter(folder / "shard.h5", spacing_mm=spacing, structures=["tumour"]) as writer:
+        for name in ("a", "b", "scored"):
+            masks = LabelMap.from_readers(lesions)
+            geometry = Geometry.regular(SHAPE, spacing)
+            writer.add(Sample(name, name, image, masks=masks, num_readers=1, geometry=geometry))
+    return open_shards(folder / "shard.h5")
+
+
+@pytest.mark.parametrize(
+    ("num_lesions", "spacing_mm", "num_kept"),
+    [(3, 1, 3), (2, 1, 3), (3, 0.01, 4)],
+    ids=["the faint spot is dropped", "too few lesions", "the readers' lesions are specks"],
+)
+def test_lesions_get_a_threshold_without_a_healthy_case(
+    tmp_path, model, num_lesions, spacing_mm, num_kept
+):
+    samples = write_metastases(tmp_path, num_lesions, spacing_mm)
+    legend = Legend(structures=(Structure("tumour", is_lesion=True),))
+    model = replace(model, run=model.run.replace(legend=legend))
+    parts = RunSamples(train=[0, 1], validate=[], score=[2])
+    model = with_min_confidences(model, samples, parts)
+    assert (
+        WholeImageSegmenter([model], samples).segment(2).masks.mask(0).num_voxels == 27 * num_kept
+    )
+    assert with_min_confidences(model, samples, parts).calibration.min_confidences == (
+        model.calibration.min_confidences
+    )
 
 
 @pytest.mark.parametrize("column", ["drawn_by", "is_sparse"])

@@ -25,6 +25,8 @@ from quorum.pages.pictures import (
 )
 
 _SIDE_PX = 320
+_CLOSE_UP_PX = 128
+_MIN_CLOSE_UP_VOX = 48
 _IGNORED = "ignored"
 _WHITE = "#ffffff"
 
@@ -81,13 +83,7 @@ def draw_planes(
     The slices suit the outlines, and so does the display, unless one is given.
     """
     masks = [outline.mask for outline in outlines if outline.name != _IGNORED]
-    channels = case.legend.channels
-    display = display or choose_display(
-        image,
-        masks,
-        is_hu=any(channel.unit == HU for channel in channels[:1]),
-        channel_names=[channel.name for channel in channels],
-    )
+    display = display or _choose_display(case, image, masks)
     slices = best_slices(masks, geometry.shape)
     colors = contour_colors(case.legend)
     axes = upright_orientation(geometry).order
@@ -97,8 +93,7 @@ def draw_planes(
     pictures = []
     for axis in axes:
         plane = _Plane(geometry, axis, slices[axis])
-        levels = display.levels(np.nan_to_num(image[:, *plane.box]))
-        pixels = np.dstack([plane.fit(colour) for colour in np.moveaxis(levels, -1, 0)])
+        pixels = plane.pixels(image, display)
         contours = _contours(plane, outlines, colors)
         title = f"{case.name}, {plane_name(geometry.vector(axis))}" if len(axes) > 1 else case.name
         note = display.label if axis == axes[-1] else ""
@@ -106,29 +101,84 @@ def draw_planes(
     return pictures
 
 
-class _Plane:
-    """One slice of a grid, as radiologists view it: with the front or the head at the top."""
+def draw_close_ups(
+    case: Case, image: Array, geometry: Geometry, outlines: Sequence[Outline]
+) -> list[Markup]:
+    """Return a small picture of each outline in an image (channel, z, y, x), in its best slice."""
+    axis = upright_orientation(geometry).order[0]
+    display = _choose_display(case, image, [outline.mask for outline in outlines])
+    colors = contour_colors(case.legend)
+    pictures = []
+    for outline in outlines:
+        mask = outline.mask
+        index = best_slices([mask], geometry.shape)[axis]
+        plane = _Plane(geometry, axis, index, around=mask)
+        pixels = plane.pixels(image, display)
+        contours = _contours(plane, [outline], colors)
+        pictures.append(Picture(outline.label, pixels, contours, is_resized=True).inline())
+    return pictures
 
-    def __init__(self, geometry: Geometry, axis: int, index: int) -> None:
+
+class _Plane:
+    """One slice of a grid, as radiologists view it: with the front or the head at the top.
+
+    Given a mask, it is a close-up of the part `around` that.
+    """
+
+    def __init__(
+        self, geometry: Geometry, axis: int, index: int, around: Mask | None = None
+    ) -> None:
         ranges = [(0, length) for length in geometry.shape]
+        if around:
+            ranges = _surroundings(around, geometry, axis)
         ranges[axis] = (index, index + 1)
         self.box = [slice(start, stop) for start, stop in ranges]
-        self._orientation = upright_orientation(geometry.part(ranges))
-        extent_mm = np.multiply(geometry.shape, geometry.spacing_mm)
+        part = geometry.part(ranges)
+        self._orientation = upright_orientation(part)
+        self._side_px = _CLOSE_UP_PX if around else _SIDE_PX
+        extent_mm = np.multiply(part.shape, geometry.spacing_mm)
         sides_mm = extent_mm[list(self._orientation.order[1:])]
-        self._size_px = np.maximum(np.rint(sides_mm / sides_mm.max() * _SIDE_PX).astype(int), 1)
+        self._size_px = np.maximum(
+            np.rint(sides_mm / sides_mm.max() * self._side_px).astype(int), 1
+        )
+
+    def pixels(self, image: Array, display: Display) -> Array:
+        """Return the picture (rows, columns, colours) of an image (channel, z, y, x)."""
+        levels = display.levels(np.nan_to_num(image[:, *self.box]))
+        return np.dstack([self.fit(colour) for colour in np.moveaxis(levels, -1, 0)])
 
     def fit(self, values: Array) -> Array:
         """Return the values (z, y, x) in `box`, resized to fit into the middle of a square."""
         height, width = self._size_px.tolist()
         upright = Image.fromarray(self._orientation.apply(values)[0])
         resized = upright.resize((width, height), Image.Resampling.BILINEAR)
-        margins = [(spare // 2, spare - spare // 2) for spare in _SIDE_PX - self._size_px]
+        margins = [(spare // 2, spare - spare // 2) for spare in self._side_px - self._size_px]
         return np.pad(np.asarray(resized), margins)
 
     def contour(self, mask: Mask) -> str:
         is_inside = mask.within(self.box)
         return plane_contour(self.fit(is_inside.astype(np.float32))) if is_inside.any() else ""
+
+
+def _choose_display(case: Case, image: Array, masks: Sequence[Mask]) -> Display:
+    channels = case.legend.channels
+    return choose_display(
+        image,
+        masks,
+        is_hu=any(channel.unit == HU for channel in channels[:1]),
+        channel_names=[channel.name for channel in channels],
+    )
+
+
+def _surroundings(mask: Mask, geometry: Geometry, axis: int) -> list[tuple[int, int]]:
+    """Return the ranges of a box around a mask: a square across an axis, if the grid allows."""
+    spacing_mm = np.array(geometry.spacing_mm)
+    extent_mm = np.delete(mask.inside.shape * spacing_mm, axis).max()
+    side_mm = max(2 * extent_mm, _MIN_CLOSE_UP_VOX * np.delete(spacing_mm, axis).min())
+    sides_vox = np.minimum(np.ceil(side_mm / spacing_mm).astype(int), geometry.shape)
+    centers_vox = np.array([(side.start + side.stop) // 2 for side in mask.box])
+    starts = np.clip(centers_vox - sides_vox // 2, 0, geometry.shape - sides_vox)
+    return list(zip(starts.tolist(), (starts + sides_vox).tolist(), strict=True))
 
 
 def _contours(plane: _Plane, outlines: Sequence[Outline], colors: dict[str, str]) -> list[Contour]:

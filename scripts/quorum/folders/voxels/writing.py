@@ -116,6 +116,12 @@ class MaskWriter:
             else:
                 write_volume(path, values, self._geometry, method)
 
+    def write_instances(self, folder: Path, numbers: IntArray, structure: Structure | None) -> Path:
+        """Write an instance map (z, y, x) of one structure, or of all, and return its path."""
+        path = self._path(folder, self._format, structure)
+        write_labels(path, numbers, self._geometry)
+        return path
+
     def _path(self, folder: Path, suffix: str, structure: Structure | None = None) -> Path:
         path = folder / f"{self._name}{suffix}"
         if structure and len(self._structures) > 1:
@@ -127,7 +133,9 @@ class MaskWriter:
         """Return one label per voxel: the most probable, or the innermost of nested regions."""
         values = [value for structure in self._structures for value in structure.values]
         are_nested = len(set(values)) < len(values)
-        labels = np.full(self._geometry.shape, self._background, np.int32)
+        written = [self._background, *(structure.label for structure in self._structures)]
+        is_bytes = all(0 <= label <= WHITE for label in written)
+        labels = np.full(self._geometry.shape, self._background, np.uint8 if is_bytes else np.int32)
         highest = np.zeros(self._geometry.shape, np.float32)
         if are_nested:
             masks = sorted(masks, key=lambda new: -len(new.structure.values))

@@ -1,7 +1,7 @@
-"""Choose the confidence below which a model drops a structure that some cases lack."""
+"""Choose the confidence below which a model drops a lesion, or an organ that some cases lack."""
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -10,6 +10,9 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
+from quorum.images.lesions import Lesions, find_lesions, is_covered
+from quorum.images.mask import Mask
+from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 from quorum.learning.planning.fingerprint import MIN_CASES_OF_EACH_KIND, has_both_kinds
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
@@ -21,62 +24,92 @@ _MAX_2D_IMAGES = 100
 # ASSUME: a miss is as bad as two false positives, and at most one hit in 20 is given up (choice).
 _COST_OF_MISS = 2
 _MAX_LOST_SHARE = 0.05
+# The lowest peak that a lesion usually has: below it, the background is more probable.
+_FAINTEST_PEAK = 0.5
 
 
 def with_min_confidences(
     model: TrainedModel, samples: SampleSet, parts: RunSamples
 ) -> TrainedModel:
-    """Return a model with a threshold for each structure that some of its training cases lack.
+    """Return a model with a threshold for its lesions, and for each organ that some cases lack.
 
-    With too few cases that have the structure, or that lack it, the threshold is 0.
+    With too few hits, or too few cases that lack an organ, the threshold is 0. Specks are dropped,
+    unless they are a notable part of the readers' own masks, as in microscopy.
 
     Args:
-        model: One that has just been trained. Unless it segments whole images, it stays as it is.
+        model: A trained one, whose thresholds are replaced. Unless it segments whole images, it
+            stays as it is.
         samples: All samples of the study.
         parts: Those of the model's run. The scored ones aren't read.
     """
     if not isinstance(model.calibration, WholeImageCalibration):
         return model
-    cases = _validation_first(parts)
-    is_absent = samples.is_absent[cases]
-    is_present = samples.is_present[cases]
+    calibration = model.calibration.replace(min_confidences={})
+    names = np.array(model.run.structures)
+    is_lesion = np.isin(names, model.run.legend.lesions)
     may_be_absent = samples.is_absent[parts.train].any(axis=0)
-    judged = np.flatnonzero(may_be_absent & has_both_kinds(samples, cases))
+    cases = _validation_first(parts)
+    is_judged = is_lesion | (may_be_absent & has_both_kinds(samples, cases))
 
-    names = model.run.structures
-    chosen = {names[number]: 0.0 for number in np.flatnonzero(may_be_absent)}
-    if len(judged):
-        max_cases = _MAX_VOLUMES if samples.shape_vox[0] > 1 else _MAX_2D_IMAGES
-        kinds = np.hstack([is_absent[:, judged], is_present[:, judged]])
-        rows = np.flatnonzero((kinds & (kinds.cumsum(axis=0) <= max_cases)).any(axis=1))
-        confidences, is_hit = _predict(model, samples, [cases[row] for row in rows])
-        for number in judged:
-            of_hits = confidences[is_hit[:, number], number]
-            of_absent = confidences[is_absent[rows, number], number]
-            threshold = choose_min_confidence(of_hits, of_absent)
-            chosen[names[number]] = threshold
-            LOG.info("%s: kept from a confidence of %g", names[number], threshold)
-    return replace(model, calibration=model.calibration.replace(min_confidences=chosen))
+    chosen = dict.fromkeys(names[is_lesion | may_be_absent].tolist(), 0.0)
+    evidence = _gather(replace(model, calibration=calibration), samples, cases, is_judged)
+    for name, seen in evidence.items():
+        chosen[name] = choose_min_confidence(np.array(seen.of_hits), np.array(seen.of_false))
+        LOG.info(
+            "%s: kept from a confidence of %g (%d hits)", name, chosen[name], len(seen.of_hits)
+        )
+    calibration = calibration.replace(
+        min_confidences=chosen,
+        keeps_specks=[name for name, seen in evidence.items() if seen.needs_specks],
+        never_absent=names[is_lesion & ~may_be_absent].tolist(),
+    )
+    return replace(model, calibration=calibration)
 
 
-def choose_min_confidence(of_hits: FloatArray, of_absent: FloatArray) -> float:
-    """Return the threshold that best separates hits from absent structures; 0 if none does.
+def choose_min_confidence(of_hits: FloatArray, of_false: FloatArray) -> float:
+    """Return the threshold that best separates hits from false positives; 0 if none does.
 
-    It lies midway between two of the confidences. Of equally good ones, it is the lowest. Empty
-    masks take part, since a model that marks none of its healthy training cases may mark new ones.
+    It lies midway between two of the confidences. Of equally good ones, it is the lowest.
 
     Args:
-        of_hits: The confidence in each case whose structure the model has hit.
-        of_absent: That in each case without the structure; 0 for an empty mask.
+        of_hits: The confidence in each organ or lesion that the model has hit.
+        of_false: That in each false positive. A case without one takes part with the lowest
+            confidence, since a model that marks none of its healthy cases may mark new ones.
     """
     if len(of_hits) < MIN_CASES_OF_EACH_KIND:
         return 0.0
-    levels = np.union1d(of_hits, of_absent)
-    thresholds = np.append(0, (levels[:-1] + levels[1:]) / 2)
-    lost = (of_hits < thresholds[:, None]).mean(axis=1)
-    avoided = (of_absent < thresholds[:, None]).mean(axis=1)
+    levels = np.union1d(of_hits, of_false)
+    thresholds = np.append(0, (levels[:-1] + levels[1:]) / 2).round(CONFIDENCE_DECIMALS)
+    lost = np.searchsorted(np.sort(of_hits), thresholds) / len(of_hits)
+    avoided = np.searchsorted(np.sort(of_false), thresholds) / len(of_false)
     gains = np.where(lost <= _MAX_LOST_SHARE, avoided - _COST_OF_MISS * lost, 0)
-    return round(float(thresholds[gains.argmax()]), 4)
+    return float(thresholds[gains.argmax()])
+
+
+@dataclass
+class _Evidence:
+    """The confidences in one structure's hits and false positives, over some cases."""
+
+    of_hits: list[float] = field(default_factory=list)
+    of_false: list[float] = field(default_factory=list)
+    lesions_vox: int = 0
+    specks_vox: int = 0
+
+    @property
+    def needs_specks(self) -> bool:
+        return self.specks_vox > _MAX_LOST_SHARE * (self.specks_vox + self.lesions_vox)
+
+    def add_lesions(
+        self, predicted: Sequence[PredictedObject], reference: Lesions, marked: Mask
+    ) -> None:
+        """Add a case. Nothing that any reader has `marked` is a false positive."""
+        self.lesions_vox += sum(lesion.num_voxels for lesion in reference.masks)
+        self.specks_vox += sum(speck.num_voxels for speck in reference.specks)
+        for lesion in reference.masks:
+            if hits := [each.confidence for each in predicted if is_covered(lesion, each.mask)]:
+                self.of_hits.append(max(hits))
+        of_false = [each.confidence for each in predicted if not each.mask.num_shared(marked)]
+        self.of_false += of_false or [_FAINTEST_PEAK]
 
 
 def _validation_first(parts: RunSamples) -> list[int]:
@@ -85,18 +118,40 @@ def _validation_first(parts: RunSamples) -> list[int]:
     return list(dict.fromkeys([*shuffle(parts.validate).tolist(), *shuffle(parts.train).tolist()]))
 
 
-def _predict(
-    model: TrainedModel, samples: SampleSet, cases: Sequence[int]
-) -> tuple[FloatArray, BoolArray]:
-    """Return the model's confidences, and whether it hits the reference: both (case, structure)."""
+def _gather(
+    model: TrainedModel, samples: SampleSet, cases: Sequence[int], is_judged: BoolArray
+) -> dict[str, _Evidence]:
+    """Predict the first cases with and without each structure that `is_judged` (structure,)."""
+    if not is_judged.any():
+        return {}
+    is_present = samples.is_present[list(cases)] & is_judged
+    is_absent = samples.is_absent[list(cases)] & is_judged
+    kinds = np.hstack([is_present, is_absent])
+    max_cases = _MAX_VOLUMES if samples.shape_vox[0] > 1 else _MAX_2D_IMAGES
+    is_needed = (kinds & (kinds.cumsum(axis=0) <= max_cases)).any(axis=1)
+
+    run = model.run
     segmenter = WholeImageSegmenter([model], samples)
-    is_hit = samples.is_present[list(cases)]
-    confidences = np.zeros(is_hit.shape)
-    for row, index in enumerate(cases):
-        predicted = segmenter.segment(index)
-        references = samples.consensus_map(index, model.run.consensus)
-        confidences[row] = predicted.confidences
-        for number in np.flatnonzero(is_hit[row]).tolist():
-            mask = predicted.masks.mask(number)
-            is_hit[row, number] = mask.num_voxels and mask.dice(references.mask(number)) > HIT_DICE
-    return confidences, is_hit
+    evidence = {run.structures[number]: _Evidence() for number in np.flatnonzero(is_judged)}
+    for row in np.flatnonzero(is_needed).tolist():
+        # Interpolation lowers the peaks of small lesions, so this needs the grid of the files.
+        native = samples.native_masks(cases[row])
+        predicted = segmenter.segment(cases[row], native)
+        references = native.consensus_map(run.consensus)
+        for number in np.flatnonzero(is_present[row] | is_absent[row]).tolist():
+            name = run.structures[number]
+            if name in run.legend.lesions:
+                evidence[name].add_lesions(
+                    [
+                        each
+                        for each in predicted.objects
+                        if each.structure == name and not each.is_dropped
+                    ],
+                    find_lesions(references.mask(number), native.geometry.spacing_mm),
+                    marked=native.masks.mask(number),
+                )
+            elif is_absent[row, number]:
+                evidence[name].of_false.append(predicted.confidences[number])
+            elif predicted.masks.mask(number).dice(references.mask(number)) > HIT_DICE:
+                evidence[name].of_hits.append(predicted.confidences[number])
+    return evidence

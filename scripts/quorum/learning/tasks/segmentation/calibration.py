@@ -96,13 +96,17 @@ class WholeImageCalibration(Calibration):
     largest_component_gains: dict[str, float] = Field(default_factory=dict)
     """What that added to the mean Dice of each structure for which it was tried."""
     min_confidences: dict[str, _Probability] = Field(default_factory=dict)
-    """For each structure that some training cases lack, the confidence below which it's dropped."""
+    """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
+    keeps_specks: tuple[str, ...] = ()
+    """The structures of lesions whose components below the minimum size stay in the masks."""
+    never_absent: tuple[str, ...] = ()
+    """The structures of lesions that no training case lacks."""
 
     def summary(self) -> CalibrationSummary:
         """Return the Dice, the thresholds and the post-processing."""
         details = self.model_dump(
             mode="json",
-            include={"thresholds", "largest_component_gains", "min_confidences"},
+            include={"thresholds", "largest_component_gains", "min_confidences", "keeps_specks"},
             exclude_none=True,
             exclude_defaults=True,
         )
