@@ -36,6 +36,7 @@ from quorum.inference.results import (
     CloseUp,
     Prediction,
     StructureRow,
+    lowest,
 )
 from quorum.inference.segmenting import Segmenter
 from quorum.pages.formatting import Record
@@ -293,16 +294,17 @@ class SegmentedImage:
 
     def _expected_quality(self, sizes_vox: Sequence[int]) -> float:
         model = self._model
-        qualities = []
-        for number, name in enumerate(model.structures):
-            quality = self._agreements[number]
-            if quality is None:
-                quality = (
-                    self._confidences[number] if sizes_vox[number] else model.may_be_absent(name)
-                )
-            qualities.append(quality * (1 - self._doubt(number)))
-        # With the lowest confidence, one structure that is never found would give all images 0.
-        return round(float(np.mean(qualities) if model.num_runs == 1 else min(qualities)), 3)
+        quality = lowest(self._agreements)
+        if quality is None:
+            structures = zip(model.structures, sizes_vox, self._confidences, strict=True)
+            qualities = [
+                confidence if size_vox else float(model.may_be_absent(name))
+                for name, size_vox, confidence in structures
+            ]
+            # With the lowest, one structure that is never found would give all images 0.
+            quality = float(np.mean(qualities))
+        doubt = max(map(self._doubt, range(len(model.structures))))
+        return round(quality * (1 - doubt), 3)
 
     def _doubt(self, number: int) -> float:
         """Return how narrowly anything of a structure was dropped, from 0 to 1.
