@@ -1,6 +1,7 @@
 """Copies of the project, running Snakemake in them, and reading its dry runs, for tests."""
 
 import compileall
+import json
 import os
 import shutil
 import subprocess
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import yaml
 from forked_snakemake import fork_snakemake
-from made_once import made_before
+from made_once import made_before, made_once
 
 from quorum.config.experiment import experiment_paths
 from quorum.core.code_digest import import_closure, save_code_summaries
@@ -145,6 +146,27 @@ def snakemake(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
     if _FLAGS_WITHOUT_JOBS.intersection(flags) and "PYTHONPATH" not in variables:
         return fork_snakemake(folder, flags, environment_of(variables))
     return call(folder, sys.executable, "-m", "snakemake", *flags, **variables)
+
+
+def shared_dry_run(study: str) -> subprocess.CompletedProcess:
+    """Return a bundled study's dry run with its commands, made once for all tests.
+
+    As after the default run, `results` belongs to the phantoms, and other sources are refused.
+    """
+
+    def copy_with_phantoms(folder: Path):
+        (copy_project(folder) / "results").mkdir()
+        source = '{"kind": "phantom", "root": null, "volumes": null}'
+        (folder / "results/source.json").write_text(source)
+
+    def plan(folder: Path):
+        project = made_once("project_of_dry_runs", copy_with_phantoms)
+        flags = ("-n", "-p", "--configfile", study_file(project, study))
+        result = snakemake(project, *flags, QUORUM_REAL_DATA="")
+        (folder / "result.json").write_text(json.dumps(vars(result)))
+
+    saved = made_once(f"dry_run_of_{study}", plan) / "result.json"
+    return subprocess.CompletedProcess(**json.loads(saved.read_text()))
 
 
 def quorum(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:

@@ -9,7 +9,7 @@ import pytest
 from rule_steps import SCRIPTS, parse_command, step_module, step_of
 from script_files import script_files
 from steps_in_process import Command, planned_commands
-from workflow_copy import ROOT, copy_project, snakemake, study_file
+from workflow_copy import ROOT, copy_project, shared_dry_run, snakemake
 
 from quorum.core.command_line import parse_flags
 from quorum.screening.worklist.shards import ListedPatient, ListedScan, assign_shards
@@ -111,8 +111,7 @@ def commands(tmp_path_factory) -> list[Command]:
     xml = "read_annotations={xml: annotations.xml}"
     jobs += planned_commands(snakemake(folder, "-n", "-p", "read_xml", "--config", xml))
     for name in ("nlst501", "medmnist_xray", "interobserver", "nodules"):
-        study = study_file(folder, name)
-        jobs += planned_commands(snakemake(folder, "-n", "-p", "--configfile", study))
+        jobs += planned_commands(shared_dry_run(name))
     return jobs
 
 

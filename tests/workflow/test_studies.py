@@ -21,6 +21,7 @@ from workflow_copy import (
     quorum,
     report_text,
     reuse_annotations,
+    shared_dry_run,
     snakemake,
     study_file,
 )
@@ -64,15 +65,9 @@ SELF_CONTAINED = [
 
 
 @pytest.mark.parametrize("name", quick_only(SELF_CONTAINED, "nlst501"))
-def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, name):
-    flags = ("-n", "-p", "--configfile", study_file(project, name))
-    # As after the default run: `results` belongs to the phantoms, and other sources are refused.
-    (project / "results").mkdir()
-    (project / "results/source.json").write_text(
-        '{"kind": "phantom", "root": null, "volumes": null}'
-    )
+def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(name):
     last_rule = "write_comparison" if name == "interobserver" else "write_report"
-    dry_run = snakemake(project, *flags, QUORUM_REAL_DATA="")
+    dry_run = shared_dry_run(name)
     assert last_rule in planned_jobs(dry_run)
     assert_steps_accept_their_flags(planned_commands(dry_run))
 
