@@ -7,6 +7,7 @@ luna16/luna16_detection:
   fine_tuning_budget: 0
   activation: sigmoid
   max_translation: 0.0
+  lesion_crop_share: 0.0
   largest_component: []
   try_largest_component: []
   method: network
@@ -73,6 +74,7 @@ recipe2021/recipe2021:
   fine_tuning_budget: 0
   activation: sigmoid
   max_translation: 0.0
+  lesion_crop_share: 0.0
   largest_component: []
   try_largest_component: []
   method: network

@@ -48,6 +48,7 @@ PLANNED_KEYS = (
     "losses",
     "crop_vox",
     "training_crop_vox",
+    "lesion_crop_share",
     "intensity_window",
     "flip_axes",
     "max_shift_vox",
@@ -276,6 +277,11 @@ class TrainingConfig(AugmentationSettings):
     """Size of the crop at prediction, along z, y and x [voxels], or `auto`."""
     training_crop_vox: Shape | None = (24, 48, 48)
     """Size of the random crop in training [voxels]; empty for `crop_vox`. Smaller is faster."""
+    lesion_crop_share: float = Field(default=0.0, ge=0, le=0.5)
+    """Share of a whole image's crops that show one of its lesions, each with the same chance.
+
+    These come in addition to the third of the crops that follows the masks' volume, as in nnU-Net.
+    """
     intensity_window: tuple[float, float] = (-1000.0, 400.0)
     """Range to which the image is clipped and scaled to -1 .. 1 [the image's unit], or `auto`.
 

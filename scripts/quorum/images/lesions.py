@@ -39,9 +39,11 @@ _MIN_COMPONENTS_TO_TELL = 5
 _TOUCHING = np.ones((3, 3, 3), bool)
 _MAX_LABELLED_AT_ONCE_VOX = 1 << 18
 
+# As in `liver_tumour2`, `LiverTumour` and `GTVp`.
+_WORD = re.compile(r"[A-Z]*[a-z]+|[A-Z]+")
 _LESION_WORDS = re.compile(
     r"(lesion|tumou?r|nodule|node|polyp|cyst|cancer|infarct|aneurysm|plaque|bleed|microbleed)s?"
-    r"|mass(es)?|metastas[ie]s|mets?|(?!str?oma|soma)\w+omas?|gtv\w?\d*|wmh"
+    r"|mass(es)?|metastas[ie]s|mets?|(?!str?oma|soma)\w+omas?|gtv\w?|wmh"
 )
 _ANATOMY_WORDS = re.compile(
     r"(liver|spleen|kidney|pancreas|stomach|gallbladder|bladder|o?esophagus|duodenum|bowel|colon"
@@ -250,14 +252,15 @@ def largest_missed(
     return None
 
 
-def is_lesion_by_name(words: Sequence[str]) -> bool | None:
-    """Return whether the words of a structure's name, in lower case, say that it is a lesion.
+def is_lesion_by_name(name: str) -> bool | None:
+    """Return whether a structure's name says that it is a lesion.
 
     `liver tumour` is one, and `left kidney` isn't. None if they don't tell, as in `liver HCC`.
     """
+    words = [word.casefold() for word in _WORD.findall(name)]
     if any(map(_LESION_WORDS.fullmatch, words)):
         return True
-    nouns = [word for word in words if word not in ("left", "right")]
+    nouns = [word for word in words if word not in ("left", "right", "l", "r")]
     return False if nouns and _ANATOMY_WORDS.fullmatch(nouns[-1]) else None
 
 

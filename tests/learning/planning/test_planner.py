@@ -12,7 +12,11 @@ from quorum.config.training import PLANNED_KEYS, TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.networks.blocks.settings import DINOV2_WEIGHTS
 from quorum.learning.planning.costs import WORK_PER_BUDGET, count_cost
-from quorum.learning.planning.fingerprint import Fingerprint, StructureFingerprint
+from quorum.learning.planning.fingerprint import (
+    Fingerprint,
+    LesionFingerprint,
+    StructureFingerprint,
+)
 from quorum.learning.training.experiments import complete_experiment
 
 CLASSES = {"task": {"name": "classification", "label": "class"}}
@@ -223,8 +227,13 @@ def test_an_organ_may_be_at_any_level_of_a_scan():
     assert plan(VOLUMES.replace(structures=[kidney])).settings.largest_component == ("roi",)
 
 
-def test_a_lesion_that_can_be_anywhere_in_a_volume_keeps_all_components():
-    settings = plan(VOLUMES).settings
+@pytest.mark.parametrize("fingerprint", [VOLUMES, IMAGES_2D])
+@pytest.mark.parametrize("has_sparse_masks", [False, True])
+def test_a_lesion_keeps_all_components_even_if_each_case_has_one(fingerprint, has_sparse_masks):
+    lesion = structure().replace(lesions=LesionFingerprint(num_per_case=1, small_diameter_mm=20))
+    settings = plan(
+        fingerprint.replace(structures=[lesion], has_sparse_masks=has_sparse_masks)
+    ).settings
     assert settings.largest_component == settings.try_largest_component == ()
 
 
@@ -241,7 +250,7 @@ def test_only_several_sequences_are_changed_one_by_one(num_channels, is_mr, is_c
 def plan_for_three_structures(num_cases, **changes):
     structures = [
         structure("liver", spread=0.03),
-        structure("lesion").replace(offset_spread=(0, 0.15, 0.15)),
+        structure("bladder").replace(offset_spread=(0, 0.15, 0.15)),
         structure("vessels", thickness=2, spread=0.03).replace(share_in_one_piece=0.2),
     ]
     structures = [measured.replace(num_cases=num_cases) for measured in structures]
@@ -251,7 +260,7 @@ def plan_for_three_structures(num_cases, **changes):
 def test_with_enough_cases_no_component_is_removed_unless_predictions_gain_from_it():
     settings = plan_for_three_structures(num_cases=40).settings
     assert settings.largest_component == ()
-    assert settings.try_largest_component == ("liver", "lesion")
+    assert settings.try_largest_component == ("liver", "bladder")
     user_settings = plan_for_three_structures(num_cases=40, largest_component=[]).settings
     assert user_settings.try_largest_component == ()
 

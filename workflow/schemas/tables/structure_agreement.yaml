@@ -14,5 +14,5 @@ columns:
   - {name: window, dtype: numbers, unit: null, nullable: true, meaning: "range of intensities inside its masks: 0.5th and 99.5th percentile, of all channels; empty if they are"}
   - {name: round_trip_dice, dtype: number, unit: null, nullable: true, meaning: "Dice of the stored masks, put back on the original grid, with those of the files; missing if these are empty"}
   - {name: round_trip_volume_ratio, dtype: number, unit: null, nullable: true, meaning: their volume over that in the files}
-  - {name: num_lost_parts, dtype: integer, unit: null, nullable: true, meaning: connected parts of the readers' masks of which nothing is left}
+  - {name: num_lost_parts, dtype: integer, unit: null, nullable: true, meaning: "connected components of the readers' masks of which less than a tenth is left; of lesions, specks don't count"}
   - {name: merged_with, dtype: string, unit: null, nullable: true, meaning: "a structure that it differs from in the files, but hardly in the sample"}

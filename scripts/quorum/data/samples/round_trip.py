@@ -1,21 +1,22 @@
 """Resample a stored sample back to the grid of its files, and measure what its masks have lost."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
 import numpy as np
 import pandas as pd
-import scipy  # Loads its parts on first use.
 
 from quorum.agreement.consensus import reader_indices
-from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
+from quorum.core.arrays import FloatArray, ReaderBits
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.sample import Sample
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
+from quorum.images.lesions import find_lesions, is_covered
+from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all
 from quorum.images.sample_grid import as_stored
 
@@ -44,7 +45,11 @@ class RoundTrip:
 
 
 def measure_round_trip(
-    native: Sample, stored: LabelMap, grid: Geometry, structures: Sequence[str]
+    native: Sample,
+    stored: LabelMap,
+    grid: Geometry,
+    structures: Sequence[str],
+    lesions: Collection[str],
 ) -> list[RoundTrip]:
     """Compare each structure's masks in a shard with those that were read from the files.
 
@@ -53,6 +58,7 @@ def measure_round_trip(
         stored: Its masks in the shard.
         grid: Their geometry in the shard.
         structures: Their names.
+        lesions: Those of the names that are lesions.
     """
     if native.masks is None:
         return []
@@ -73,6 +79,7 @@ def measure_round_trip(
             *_crop(original, number, geometry, margin),
             *_crop(stored, number, grid, margin),
             merged.get(name),
+            is_lesion=name in lesions,
         )
         for number, name in enumerate(structures)
     ]
@@ -120,6 +127,25 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
         )
 
 
+def lost_lesion_warnings(masks: pd.DataFrame, lesions: Collection[str]) -> list[str]:
+    """Return a sentence for each structure of which resampling loses lesions, however small.
+
+    Args:
+        masks: Table `structure_agreement`.
+        lesions: The structures that are lesions.
+    """
+    warnings = []
+    for structure, rows in masks[masks["structure"].isin(lesions)].groupby("structure"):
+        damaged = rows[rows["num_lost_parts"] > 0]
+        if len(damaged):
+            warnings.append(
+                f"resampling loses {damaged['num_lost_parts'].sum()} of the readers' lesions of "
+                f"{structure}, in {_describe_cases(damaged, rows)}, so the model can't learn from "
+                "them; to keep them, set a smaller make_samples.spacing_mm"
+            )
+    return warnings
+
+
 def poor_rows(table: pd.DataFrame) -> pd.DataFrame:
     """Return a table's rows with a poor `round_trip_dice`, the worst first."""
     poor = table[table["round_trip_dice"] < _MIN_GOOD_DICE]
@@ -127,7 +153,13 @@ def poor_rows(table: pd.DataFrame) -> pd.DataFrame:
 
 
 def _compare(
-    before: ReaderBits, geometry: Geometry, after: ReaderBits, grid: Geometry, merged: str | None
+    before: ReaderBits,
+    geometry: Geometry,
+    after: ReaderBits,
+    grid: Geometry,
+    merged: str | None,
+    *,
+    is_lesion: bool,
 ) -> RoundTrip:
     if not before.any():
         return RoundTrip()
@@ -138,7 +170,10 @@ def _compare(
         num_before += int(original.sum())
         num_after += int(restored.sum())
         num_shared += int((original & restored).sum())
-        num_lost_parts += _count_lost_components(original, restored)
+        found = find_lesions(Mask.of(original), geometry.spacing_mm)
+        components = found.masks if is_lesion else found.masks + found.specks
+        left = Mask.of(restored)
+        num_lost_parts += sum(not is_covered(component, left) for component in components)
     dice = float(dice_of_counts(num_shared, num_before + num_after, if_empty=np.nan))
     return RoundTrip(dice, num_after / num_before, num_lost_parts, merged)
 
@@ -148,11 +183,6 @@ def _crop(
 ) -> tuple[ReaderBits, Geometry]:
     box = masks.box(structure, margin)
     return masks.readers(structure, box), geometry.part([(side.start, side.stop) for side in box])
-
-
-def _count_lost_components(original: BoolArray, restored: BoolArray) -> int:
-    components, num_components = scipy.ndimage.label(original, np.ones((3, 3, 3)))
-    return int(num_components) - len(np.unique(components[original & restored]))
 
 
 def _find_merged(

@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from quorum.core.errors import Dropped, check_name
 from quorum.folders.cases import Case
-from quorum.folders.masks.label_names import words_of
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.voxels.reading import CaseMasks
 from quorum.images.lesions import LesionEvidence, is_lesion_by_masks, is_lesion_by_name
@@ -45,7 +44,7 @@ def find_lesion_structures(
             check_name(name, names, "structure", f"correct `lesions` in {SETTINGS_FILE}")
         return LesionStructures(tuple(declared), "your settings")
 
-    is_lesion = {name: is_lesion_by_name(words_of(name)) for name in names}
+    is_lesion = {name: is_lesion_by_name(name) for name in names}
     unclear = [name for name in names if is_lesion[name] is None]
     basis = "the names"
     if unclear:

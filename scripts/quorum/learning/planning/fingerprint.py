@@ -1,11 +1,11 @@
 """The fingerprint of a data set: what the planner knows of its training cases."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import combinations
+from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias, TypeVar
 
 import numpy as np
-import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike
 
 from quorum.config.types import Axis, Shape, Spacing
@@ -13,6 +13,7 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, Plane
+from quorum.images.lesions import MIN_LESION_MM, equivalent_diameter_mm, find_lesions
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
 from quorum.images.sparse_masks import SparseMasks
@@ -43,8 +44,6 @@ _MIN_ORGAN_CASES = 10
 _MIN_CONNECTED_SHARE = 0.95
 _MIN_ORGAN_COMPACTNESS = 0.1
 _MAX_ORGAN_SPREAD = 0.1
-# ASSUME: along at least one axis, an organ moves by less than this share of the image (choice).
-_MIN_LESION_SPREAD = 0.08
 # ASSUME: the halves of a pair differ by less than this in width, and are further apart than they
 # are wide (choice).
 _MAX_PAIR_WIDTH_RATIO = 1.5
@@ -53,8 +52,18 @@ _MAX_PAIR_WIDTH_RATIO = 1.5
 _MAX_MIRRORED_SIDE_RATIO = 1.25
 _MIN_MIRRORED_COSINE = 0.95
 _MAX_MIRRORED_OVERLAP = 0.2
+_MIN_SEVERAL_LESIONS = 1.5
 _LARGE_IMAGE_PERCENTILE = 90
 _DECIMALS = 4
+
+
+class LesionFingerprint(Settings):
+    """The lesions of one structure, each of which counts alike."""
+
+    num_per_case: float
+    """Their mean number, in the cases that have the structure."""
+    small_diameter_mm: float
+    """Lower quartile of their equivalent diameters [mm]."""
 
 
 class StructureFingerprint(Settings):
@@ -73,11 +82,16 @@ class StructureFingerprint(Settings):
     """Mean position of its centroid: 0 in the image's middle, -0.5 and 0.5 at its ends."""
     offset_spread: Triple
     """Standard deviation of that position."""
+    lesions: LesionFingerprint | None = None
+    """None for an organ or vessels."""
 
     @property
     def is_connected(self) -> bool:
-        """Whether it is one connected component in nearly all cases."""
-        return self.share_in_one_piece >= _MIN_CONNECTED_SHARE
+        """Whether it is one connected component in nearly all cases, and isn't a lesion.
+
+        The next patient may have a second lesion, even if no training case has.
+        """
+        return not self.lesions and self.share_in_one_piece >= _MIN_CONNECTED_SHARE
 
     @property
     def looks_like_organ(self) -> bool:
@@ -91,11 +105,6 @@ class StructureFingerprint(Settings):
             and compactness >= _MIN_ORGAN_COMPACTNESS
             and max(self.offset_spread[1:]) <= _MAX_ORGAN_SPREAD
         )
-
-    @property
-    def looks_like_lesion(self) -> bool:
-        """Whether its position in a volume varies widely along all three axes."""
-        return min(self.offset_spread) >= _MIN_LESION_SPREAD
 
     @property
     def is_single_organ(self) -> bool:
@@ -144,6 +153,12 @@ class Fingerprint(Settings):
         """Whether all images have a single slice."""
         return self.largest_vox[0] == 1
 
+    @property
+    def has_several_lesions(self) -> bool:
+        """Whether a case with any lesion of a structure usually has more than one."""
+        counts = (each.lesions.num_per_case for each in self.structures if each.lesions)
+        return max(counts, default=0) >= _MIN_SEVERAL_LESIONS
+
 
 class _Measurement(NamedTuple):
     """One reader's mask of a structure in one case; see `StructureFingerprint`."""
@@ -152,6 +167,7 @@ class _Measurement(NamedTuple):
     thickness_mm: FloatArray
     is_connected: bool
     offset: FloatArray
+    lesion_diameters_mm: list[float]
 
 
 def extract_fingerprint(
@@ -191,7 +207,7 @@ def extract_fingerprint(
         left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
         has_exclusive_labels=samples.has_exclusive_labels,
-        structures=measure_structures(masks, samples.structures),
+        structures=measure_structures(masks, samples.structures, samples.lesions),
         has_absent_structures=bool(segmented and has_both_kinds(samples, segmented).any()),
     )
 
@@ -216,13 +232,16 @@ def spread_out(cases: Sequence[_Case], limit: int = _MAX_MEASURED_CASES) -> list
 
 
 def measure_structures(
-    cases: Iterable[tuple[LabelMap, Sequence[float]]], names: Sequence[str]
+    cases: Iterable[tuple[LabelMap, Sequence[float]]],
+    names: Sequence[str],
+    lesions: Collection[str] = (),
 ) -> tuple[StructureFingerprint, ...]:
     """Return the fingerprint of each structure that any case has, by its first reader's masks.
 
     Args:
         cases: Each case's masks, with their spacing along z, y and x [mm].
         names: The structures of the label maps; empty for a single one without a name.
+        lesions: Those of the names that are lesions.
     """
     measurements: dict[str, list[_Measurement]] = {
         name: [] for name in names or [UNNAMED_STRUCTURE]
@@ -234,7 +253,11 @@ def measure_structures(
                 first_reader = (reader_bits & -reader_bits).bit_length() - 1
                 mask = label_map.mask(structure, first_reader)
                 measurements[name].append(_measure(mask, np.array(spacing_mm)))
-    return tuple(_summarize(name, rows) for name, rows in measurements.items() if rows)
+    return tuple(
+        _summarize(name, rows, is_lesion=name in lesions)
+        for name, rows in measurements.items()
+        if rows
+    )
 
 
 def _find_left_right_pair(samples: "SampleSet", indices: Sequence[int]) -> tuple[str, str] | None:
@@ -294,15 +317,15 @@ def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
     inside = mask.inside
     num_voxels = np.count_nonzero(inside)
     num_runs = np.array([_count_runs(inside, axis) for axis in range(3)])
-    components, _ = scipy.ndimage.label(inside, structure=np.ones((3, 3, 3)))
-    largest_vox = np.bincount(components[inside]).max()
-    corner = np.array([side.start for side in mask.box])
-    centroid = corner + np.array(scipy.ndimage.center_of_mass(inside)) + 0.5
+    lesions, specks = find_lesions(mask, spacing_mm)
+    largest = (lesions or specks)[0]
+    diameters_mm = [equivalent_diameter_mm(lesion, spacing_mm) for lesion in lesions]
     return _Measurement(
         extent_mm=inside.shape * spacing_mm,
         thickness_mm=num_voxels / num_runs * spacing_mm,
-        is_connected=bool(largest_vox >= _MIN_SHARE_OF_LARGEST * num_voxels),
-        offset=centroid / mask.shape - 0.5,
+        is_connected=largest.num_voxels >= _MIN_SHARE_OF_LARGEST * num_voxels,
+        offset=(mask.center_vox + 0.5) / mask.shape - 0.5,
+        lesion_diameters_mm=diameters_mm,
     )
 
 
@@ -312,16 +335,26 @@ def _count_runs(inside: BoolArray, axis: int) -> int:
     return int(np.count_nonzero(crossings)) // 2
 
 
-def _summarize(name: str, rows: Sequence[_Measurement]) -> StructureFingerprint:
-    extents_mm, thicknesses_mm, is_connected, offsets = map(np.array, zip(*rows, strict=True))
+def _summarize(name: str, rows: Sequence[_Measurement], *, is_lesion: bool) -> StructureFingerprint:
+    offsets = np.array([row.offset for row in rows])
     return StructureFingerprint(
         name=name,
         num_cases=len(rows),
-        extent_mm=_rounded(np.median(extents_mm, axis=0)),
-        thickness_mm=_rounded(np.median(thicknesses_mm, axis=0)),
-        share_in_one_piece=round(float(is_connected.mean()), _DECIMALS),
+        extent_mm=_rounded(np.median([row.extent_mm for row in rows], axis=0)),
+        thickness_mm=_rounded(np.median([row.thickness_mm for row in rows], axis=0)),
+        share_in_one_piece=round(fmean(row.is_connected for row in rows), _DECIMALS),
         offset=_rounded(offsets.mean(axis=0)),
         offset_spread=_rounded(offsets.std(axis=0)),
+        lesions=_summarize_lesions(rows) if is_lesion else None,
+    )
+
+
+def _summarize_lesions(rows: Sequence[_Measurement]) -> LesionFingerprint:
+    diameters_mm = [diameter_mm for row in rows for diameter_mm in row.lesion_diameters_mm]
+    small_mm = np.percentile(diameters_mm or [MIN_LESION_MM], 25)
+    return LesionFingerprint(
+        num_per_case=round(len(diameters_mm) / len(rows), _DECIMALS),
+        small_diameter_mm=round(float(small_mm), _DECIMALS),
     )
 
 

@@ -44,6 +44,8 @@ _MAX_WARMUP_STEPS = 200
 _OPTIMIZERS = {"muon": (0.007, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5)}
 # ASSUME: the weight of the loss `presence` (choice; tried on a part of BUSI's training images).
 _PRESENCE_WEIGHT = 0.3
+# ASSUME: the share of the crops that are on a lesion (choice; tried on pasted metastases).
+_LESION_CROP_SHARE = 0.25
 # ASSUME: a network overfits fewer cases, so they don't show its false positives (choice).
 _MIN_CASES_TO_TRY_POSTPROCESSING = 20
 # ASSUME: fewer cases don't show whether a structure has a stable position (choice).
@@ -86,6 +88,7 @@ def _choose_all(draft: Draft) -> tuple[TrainingConfig, Plan]:
     choose_intensity_augmentation(draft)
     if segments_whole_images:
         _choose_losses(draft)
+        _choose_lesion_sampling(draft)
 
     cost = None
     if settings.budget and settings.method == "network" and settings.task.is_planned:
@@ -255,6 +258,17 @@ def _choose_losses(draft: Draft) -> None:
         )
 
 
+def _choose_lesion_sampling(draft: Draft) -> None:
+    data = draft.data
+    if data.has_several_lesions and _crops_per_epoch(draft) > data.num_cases:
+        draft.choose(
+            {"lesion_crop_share": _LESION_CROP_SHARE},
+            "a case has several lesions, and a small one should be seen as often as a large one",
+        )
+    else:
+        draft.choose({"lesion_crop_share": 0.0}, "no crop has to choose between several lesions")
+
+
 def _choose_postprocessing(draft: Draft) -> None:
     """Choose the structures that keep only their largest component, or that a run tries it for."""
     if not draft.is_open("largest_component"):
@@ -262,7 +276,7 @@ def _choose_postprocessing(draft: Draft) -> None:
         return
     structures = draft.data.structures
     if draft.data.has_sparse_masks:
-        names = [structure.name for structure in structures]
+        names = [structure.name for structure in structures if not structure.lesions]
         draft.choose(
             {"largest_component": [], "try_largest_component": names},
             "sparse masks don't show how many components a structure has; each run keeps only the "
@@ -271,13 +285,8 @@ def _choose_postprocessing(draft: Draft) -> None:
         return
     num_cases = max((structure.num_cases for structure in structures), default=0)
     if num_cases >= _MIN_CASES_TO_TRY_POSTPROCESSING:
-        # On another scanner, a false positive may be larger than a lesion, which would be removed.
-        candidates = [
-            structure.name
-            for structure in structures
-            if structure.is_connected and not structure.looks_like_lesion
-        ]
-        reason = "every structure has several components or can be anywhere, so all are kept"
+        candidates = [structure.name for structure in structures if structure.is_connected]
+        reason = "every structure is a lesion or has several components, so all are kept"
         if candidates:
             reason = (
                 "these are labelled as one connected component; each run keeps only the largest "

@@ -33,6 +33,8 @@ _THICK_SLICES_PERCENTILE = 10
 # thinnest this many to be learned at all.
 _MIN_TYPICAL_THICKNESS_VOX = 5
 _MIN_THICKNESS_VOX = 2
+# ASSUME: a lesion with this diameter survives resampling, wherever it lies between the voxels.
+_MIN_LESION_DIAMETER_VOX = 2.5
 # ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
 # leaves the typical structure thinner than this.
 _CONTEXT_IN_SLICES = 2
@@ -84,7 +86,7 @@ def plan_resolution(
         return chosen._replace(reason=f"{chosen.reason}, as far as is known before the download")
     segmented = [sample for sample in training if not sample.is_unsegmented]
     masks = _read_masks(source, spread_out(segmented, _NUM_READ_CASES))
-    structures = measure_structures(masks, source.structure_names())
+    structures = measure_structures(masks, source.structure_names(), source.legend().lesions)
     return choose_resolution(
         training_sizes, structures or None, budget, has_linear_probe=has_linear_probe
     )
@@ -139,15 +141,24 @@ def choose_resolution(
         for structure in structures
     }
     limit_mm = _coarsest_spacing(list(thinnest_mm.values()))
-    if limit_mm < affordable_mm[is_coarsened].max():
+    small_lesions_mm = {
+        structure.name: structure.lesions.small_diameter_mm
+        for structure in structures
+        if structure.lesions
+    }
+    lesion_limit_mm = min(small_lesions_mm.values(), default=math.inf) / _MIN_LESION_DIAMETER_VOX
+    if min(limit_mm, lesion_limit_mm) < affordable_mm[is_coarsened].max():
         excess = _MAX_2D_EXCESS if is_2d else _MAX_VOLUME_EXCESS
         spacing_mm = np.maximum(
             _coarsened(finest_mm, extent_mm, excess * wanted_voxels),
-            np.where(is_coarsened, limit_mm, 0),
+            np.where(is_coarsened, min(limit_mm, lesion_limit_mm), 0),
         )
-        thinnest = min(thinnest_mm, key=thinnest_mm.__getitem__)
-        thickness_vox = thinnest_mm[thinnest] / spacing_mm[is_coarsened].max()
-        reason = f"kept fine for {thinnest}, which is then {thickness_vox:.1f} voxels thick"
+        are_lesions_limiting = lesion_limit_mm < limit_mm
+        widths_mm = small_lesions_mm if are_lesions_limiting else thinnest_mm
+        thinnest = min(widths_mm, key=widths_mm.__getitem__)
+        width_vox = widths_mm[thinnest] / spacing_mm[is_coarsened].max()
+        subject = "whose small lesions are" if are_lesions_limiting else "which is"
+        reason = f"kept fine for {thinnest}, {subject} then {width_vox:.1f} voxels thick"
         return Resolution(_rounded(spacing_mm), f"{reason}; {originals}")
 
     are_raster_images = is_2d and bool((spacings_mm == 1).all())

@@ -232,7 +232,7 @@ def _agreement_rows(
     structures = writer.structures
     if masks is None or sample.num_readers == 0 or not structures:
         return []
-    round_trips = measure_round_trip(sample, stored, grid, structures)
+    round_trips = measure_round_trip(sample, stored, grid, structures, writer.legend.lesions)
     voxel_mm3 = math.prod(sample.spacing_mm)
     return [
         {

@@ -6,7 +6,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table
 from quorum.data.samples.description import read_description
-from quorum.data.samples.round_trip import poor_rows, require_no_losses
+from quorum.data.samples.round_trip import lost_lesion_warnings, poor_rows, require_no_losses
 from quorum.images.exclusions import no_samples_error
 
 
@@ -35,8 +35,11 @@ def require_samples(
     sample_table = read_tables(samples, "samples")
     if sample_table.empty:
         raise no_samples_error(dropped_table)
-    if read_description(description).source.refuses_losses:
-        masks = read_tables(structure_agreement, "structure_agreement")
+    data_set = read_description(description)
+    masks = read_tables(structure_agreement, "structure_agreement")
+    for warning in lost_lesion_warnings(masks, data_set.legend.lesions):
+        LOG.warning("warning: %s", warning)
+    if data_set.source.refuses_losses:
         require_no_losses(sample_table, masks)
         for mask in poor_rows(masks).itertuples():
             message = "warning: after resampling, %s in %s has a Dice of %.2f with its file"

@@ -284,12 +284,22 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
             check_name(name, run.structures, "structure", remedy)
         if self.needs_staple:
             self.columns = (*self.columns, STAPLE_TABLE)
+        if self.settings.lesion_crop_share:
+            self.columns = (*self.columns, whole_images.LESION_CENTERS)
+
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
+        """Return the samples that have masks, and find their lesions if crops are to show them."""
+        if self.settings.lesion_crop_share and whole_images.LESION_CENTERS not in samples.columns:
+            samples.columns[whole_images.LESION_CENTERS] = whole_images.lesion_centers(samples)
+        return super().select(samples, indices, part_name)
 
     def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
         """Return a random batch spec, in which some crops are near the foreground."""
         spec = super().sample_batch(store, key)
         generator = key.rng(Stream.LOCATIONS)
         whole_images.oversample_foreground(spec, store, self.settings.train_crop_vox, generator)
+        if self.settings.lesion_crop_share:
+            whole_images.oversample_lesions(spec, store, self.settings, generator)
         return spec
 
     def validate(self, predict: Predict, store: Store) -> Metrics:

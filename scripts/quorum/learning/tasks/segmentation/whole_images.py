@@ -12,9 +12,13 @@ import torch
 from torch import Tensor
 
 from quorum.agreement.consensus import consensus_table
-from quorum.core.arrays import FloatArray, IntArray
+from quorum.config.training import TrainingConfig
+from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
+from quorum.data.samples.shards import SampleSet
+from quorum.images.lesions import split_components
+from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.tasks.segmentation.softmax import softmax_probabilities
 from quorum.learning.training.batches import BatchSpec, clip_starts, fixed_spec
 from quorum.learning.training.crops import crop_batch, read_crops
@@ -22,6 +26,11 @@ from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import STAPLE_TABLE, Store
 
+LESION_CENTERS = "lesion_centers"
+"""The column of `lesion_centers`. It is computed before a training, so that any shards will do."""
+
+# Of more lesions in one sample, crops are only centred on this many, of all sizes.
+_MAX_LESIONS = 256
 # ASSUME: one crop in three, and at least one per batch, is near the foreground (as in nnU-Net).
 _CROPS_PER_FOREGROUND_CROP = 3
 # ASSUME: the more structures share these, the more of the others join them, up to half (choice).
@@ -43,8 +52,6 @@ def oversample_foreground(
 
     A structure that few samples have is chosen more often in those that have it.
     """
-    crop = np.array(crop_vox)
-    max_offset = crop // _NEAR_DIVISOR
     locations = store.columns["places"].numpy()[..., :3]
     rarities = _rarities(store.columns["places"])
     if rarities is None:
@@ -57,11 +64,41 @@ def oversample_foreground(
         if not rarities[index].any():
             continue
         structure = generator.multinomial(1, rarities[index] / rarities[index].sum()).argmax()
-        offset = generator.integers(-max_offset, max_offset + 1)
-        voxels = locations[index].reshape(-1, LOCATIONS_PER_STRUCTURE, 3)[structure].astype(int)
-        center = voxels[generator.integers(len(voxels))] + offset
-        size = store.columns["size_vox"][index].numpy()
-        spec.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
+        voxels = locations[index].reshape(-1, LOCATIONS_PER_STRUCTURE, 3)[structure]
+        _move_near(voxels, spec, row, store, crop_vox, generator)
+
+
+def oversample_lesions(
+    spec: BatchSpec, store: Store, settings: TrainingConfig, generator: np.random.Generator
+) -> None:
+    """Move the last `lesion_crop_share` of a batch's crops near a lesion each, in place.
+
+    The store needs the column `LESION_CENTERS`. A crop of a sample without lesions stays.
+    """
+    batch_size = len(spec.sample)
+    num_moved = int(settings.lesion_crop_share * batch_size + generator.random())
+    for row in range(batch_size - num_moved, batch_size):
+        centers = store.columns[LESION_CENTERS][spec.sample[row]].numpy()
+        if len(centers := centers[centers[:, 0] >= 0]):
+            _move_near(centers, spec, row, store, settings.train_crop_vox, generator)
+
+
+def lesion_centers(samples: SampleSet) -> IntArray:
+    """Return the centre (z, y, x) of each lesion that any reader marked: (sample, lesion, 3).
+
+    Rows of -1 pad it. A speck counts too, since it may be what resampling has left of a lesion.
+    """
+    numbers = [samples.structures.index(name) for name in samples.lesions]
+    has_lesions = samples.columns["structure_vox"][:, numbers].any(axis=1)
+    by_sample = {}
+    for index in np.flatnonzero(has_lesions).tolist():
+        masks = samples.label_map(index)
+        lesions = [lesion for k in numbers for lesion in split_components(masks.mask(k))]
+        by_sample[index] = [lesion.center_vox for lesion in spread_out(lesions, _MAX_LESIONS)]
+    centers = np.full((len(samples), max(map(len, by_sample.values()), default=1), 3), -1, np.int32)
+    for index, of_sample in by_sample.items():
+        centers[index, : len(of_sample)] = np.rint(of_sample)
+    return centers
 
 
 def foreground_voxels(store: Store, index: int) -> IntArray:
@@ -129,6 +166,23 @@ def structure_probabilities(logits: Tensor, run: RunSpec) -> Tensor:
         return probabilities
     by_head: Tensor = probabilities.unflatten(1, (num_structures, -1))
     return by_head.mean(2)
+
+
+def _move_near(
+    voxels: Array,
+    spec: BatchSpec,
+    row: int,
+    store: Store,
+    crop_vox: Sequence[int],
+    generator: np.random.Generator,
+) -> None:
+    """Move one crop of a batch near any of some voxels (n, 3) of its sample."""
+    crop = np.array(crop_vox)
+    max_offset = crop // _NEAR_DIVISOR
+    offset = generator.integers(-max_offset, max_offset + 1)
+    center = voxels[generator.integers(len(voxels))].astype(int) + offset
+    size = store.columns["size_vox"][spec.sample[row]].numpy()
+    spec.start[row] = torch.from_numpy(clip_starts(center - crop // 2, size, crop))
 
 
 # Cached, or each step would take time in proportion to all samples.
