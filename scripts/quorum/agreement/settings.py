@@ -6,7 +6,7 @@ from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
 
 from quorum.core.settings import Settings
 from quorum.folders.settings import FolderSettings
-from quorum.images.lesions import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION_MM
 
 Ties: TypeAlias = Literal["inside", "outside"]
 ReaderNames: TypeAlias = Literal["kept", "letters"]

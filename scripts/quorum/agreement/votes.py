@@ -20,12 +20,12 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.core.tables import Row
 from quorum.images.lesions import (
-    MIN_LESION_MM,
     count_specks,
     label_lesions,
     match_lesions,
     measure_elongation,
 )
+from quorum.images.settings import MIN_LESION_MM
 from quorum.pages.formatting import Record
 
 BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")

@@ -15,13 +15,11 @@ import scipy  # loads its parts on first use
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.mask import Mask
+from quorum.images.settings import MIN_LESION_MM
 
 Spacing: TypeAlias = Sequence[float] | FloatArray
 """A voxel's size along z, y and x [mm; 1 for images without a spacing]."""
 
-# ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
-# an outline can enclose less than a ball of that size).
-MIN_LESION_MM = 2.0
 # ASSUME: a lesion is found by a mask that covers a tenth of it (the overlap of the MSSEG challenge,
 # Commowick 2018, doi 10.1038/s41598-018-31911-7). So a touch isn't enough, and splitting or merging
 # lesions is no error of detection: the overlap judges contours.

@@ -1,8 +1,12 @@
-"""Settings of the check of a series."""
+"""Settings of the check of a series, and the default size from which a lesion counts."""
 
 from pydantic import Field
 
 from quorum.core.settings import Settings
+
+# ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
+# an outline can enclose less than a ball of that size).
+MIN_LESION_MM = 2.0
 
 
 class ImageChecksConfig(Settings):

@@ -13,9 +13,10 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, Plane
-from quorum.images.lesions import MIN_LESION_MM, equivalent_diameter_mm, find_lesions
+from quorum.images.lesions import equivalent_diameter_mm, find_lesions
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
+from quorum.images.settings import MIN_LESION_MM
 from quorum.images.sparse_masks import SparseMasks
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
-from quorum.images.lesions import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION_MM
 
 FIRST_PLAN = CONFIG / "benchmarks" / "lidc_v1_plan.yaml"
 """Version 1 of the plan that Quorum ships."""
