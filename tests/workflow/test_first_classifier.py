@@ -48,9 +48,14 @@ def test_an_unplanned_classifier_is_only_flipped_on_request(
     monkeypatch.chdir(tmp_path)
     folder_per_class(tmp_path / "mine")
     source = {"kind": "folder", "root": "mine"}
-    study = Study.from_config({"source": source, "train_model": {"budget": None, **settings}})
-    assert study.experiment("classes").settings.flip_axes == flip_axes
-    assert study.experiment("unet").settings.flip_axes
+
+    def flip_axes_of(experiment: str, network: str) -> tuple[str, ...]:
+        training = {"budget": None, "network": {"name": network}, **settings}
+        config = {"source": source, "experiments": [experiment], "train_model": training}
+        return Study.from_config(config).experiment(experiment).settings.flip_axes
+
+    assert flip_axes_of("classes", "class_map") == flip_axes
+    assert flip_axes_of("unet", "compact_unet")
 
 
 def write_ct(path, seed, *, has_finding):
