@@ -92,6 +92,13 @@ def test_each_lesion_is_kept_or_dropped_by_its_own_peak_in_any_field_of_view(wid
         assert not result.probabilities[1][dropped].any()
 
 
+def test_a_narrow_peak_is_not_lowered_on_a_finer_grid():
+    fine = sitk.Expand(scan(), [2, 2, 2], sitk.sitkNearestNeighbor)
+    predictor = predictor_with(min_confidences={})
+    result = predictor.predict(fine)
+    assert result.objects["confidence"][0] > result.probabilities[1][result.instances == 1].max()
+
+
 def test_keep_all_keeps_unsure_lesions_and_specks():
     result = predictor_with().with_options(keep_all=True).predict(scan())
     assert [size for _, size, _, is_dropped in lesions_of(result) if not is_dropped] == [

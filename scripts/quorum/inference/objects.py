@@ -30,7 +30,7 @@ class PredictedObject:
     mask: Mask
     structure: str
     confidence: float
-    """From 0 to 1. For a lesion, it is the highest probability in its mask."""
+    """From 0 to 1. For a lesion, it is the network's highest probability in its mask."""
     is_dropped: bool = False
     """Whether post-processing has removed it from the image's masks."""
     number: int = 0
@@ -92,7 +92,7 @@ def object_row(
         "num_voxels": mask.num_voxels,
         "center_vox": center_vox[::-1].round(1).tolist(),
         "box_vox": [*starts[::-1].tolist(), *stops[::-1].tolist()],
-        "mean_intensity": [float(f"{mean:.5g}") for mean in means],
+        "mean_intensity": [_rounded(mean) for mean in means],
         "intensity_unit": "; ".join(dict.fromkeys(units) if len(set(units)) == 1 else units),
     }
     if not has_spacing:
@@ -102,8 +102,13 @@ def object_row(
     row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(2).tolist()
     row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(2).tolist()
     if 1 in geometry.shape:
-        return row | {"area_mm2": mask.num_voxels * math.prod(spacing_mm[1:].tolist())}
-    return row | {"volume_ml": mask.num_voxels * math.prod(geometry.spacing_mm) / _MM3_PER_ML}
+        return row | {"area_mm2": _rounded(mask.num_voxels * math.prod(spacing_mm[1:]))}
+    volume_mm3 = mask.num_voxels * math.prod(geometry.spacing_mm)
+    return row | {"volume_ml": _rounded(volume_mm3 / _MM3_PER_ML)}
+
+
+def _rounded(value: float) -> float:
+    return float(f"{value:.5g}")
 
 
 def _box_lps_mm(part: Geometry) -> FloatArray:

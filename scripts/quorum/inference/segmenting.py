@@ -14,7 +14,7 @@ from quorum.core.overlap import dice_of_counts
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.lesions import Spacing
 from quorum.images.mask import Mask
-from quorum.images.resampling import interpolate, interpolator
+from quorum.images.resampling import interpolator
 from quorum.images.sliding_windows import Tile, Window, even_starts, stitch
 from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
@@ -162,7 +162,7 @@ class Segmenter(NamedTuple):
                 if not is_lesion:
                     builder.add(mask, number)
                 elif mask.num_voxels:
-                    values = interpolate(backend.to_numpy(tile.probabilities[number]), tile.weights)
+                    values = _nearest(backend.to_numpy(tile.probabilities[number]), tile.weights)
                     lesions.add(number, mask, values, self._runners_up(number, tile, rule))
             if maps:
                 maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
@@ -370,6 +370,14 @@ class _RunsOnImage:
             for number in masks[first].keys() & masks[second].keys():
                 is_shared = masks[first][number] & masks[second][number] & is_covered
                 self._shared[number, first, second] += np.count_nonzero(is_shared)
+
+
+def _nearest(probability: FloatArray, weights: Sequence[FloatArray]) -> FloatArray:
+    """Return a tile's probability on the target grid. Interpolating would lower narrow peaks."""
+    for axis, matrix in enumerate(weights):
+        # Rounded, so that the last digits of a header don't decide between two equally near voxels.
+        probability = probability.take(matrix.round(3).argmax(axis=1), axis)
+    return probability
 
 
 def _dropped_if_in(removed: Mask, structure: str, lesion: PredictedObject) -> PredictedObject:

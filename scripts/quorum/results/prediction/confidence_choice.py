@@ -26,6 +26,8 @@ _COST_OF_MISS = 2
 _MAX_LOST_SHARE = 0.05
 # The lowest peak that a lesion usually has: below it, the background is more probable.
 _FAINTEST_PEAK = 0.5
+# ASSUME: a lesion that a network was trained on gets twice the odds of a new one (choice).
+_OVERCONFIDENCE = 2
 
 
 def with_min_confidences(
@@ -48,11 +50,10 @@ def with_min_confidences(
     names = np.array(model.run.structures)
     is_lesion = np.isin(names, model.run.legend.lesions)
     may_be_absent = samples.is_absent[parts.train].any(axis=0)
-    cases = _validation_first(parts)
-    is_judged = is_lesion | (may_be_absent & has_both_kinds(samples, cases))
+    is_judged = is_lesion | (may_be_absent & has_both_kinds(samples, _validation_first(parts)))
 
     chosen = dict.fromkeys(names[is_lesion | may_be_absent].tolist(), 0.0)
-    evidence = _gather(replace(model, calibration=calibration), samples, cases, is_judged)
+    evidence = _gather(replace(model, calibration=calibration), samples, parts, is_judged)
     for name, seen in evidence.items():
         chosen[name] = choose_min_confidence(np.array(seen.of_hits), np.array(seen.of_false))
         LOG.info(
@@ -100,16 +101,26 @@ class _Evidence:
         return self.specks_vox > _MAX_LOST_SHARE * (self.specks_vox + self.lesions_vox)
 
     def add_lesions(
-        self, predicted: Sequence[PredictedObject], reference: Lesions, marked: Mask
+        self,
+        predicted: Sequence[PredictedObject],
+        reference: Lesions,
+        marked: Mask,
+        *,
+        is_trained_on: bool,
     ) -> None:
         """Add a case. Nothing that any reader has `marked` is a false positive."""
         self.lesions_vox += sum(lesion.num_voxels for lesion in reference.masks)
         self.specks_vox += sum(speck.num_voxels for speck in reference.specks)
         for lesion in reference.masks:
             if hits := [each.confidence for each in predicted if is_covered(lesion, each.mask)]:
-                self.of_hits.append(max(hits))
+                self.of_hits.append(_as_if_new(max(hits)) if is_trained_on else max(hits))
         of_false = [each.confidence for each in predicted if not each.mask.num_shared(marked)]
         self.of_false += of_false or [_FAINTEST_PEAK]
+
+
+def _as_if_new(confidence: float) -> float:
+    """Return the confidence to expect of a new lesion like one that the network was trained on."""
+    return confidence / (confidence + _OVERCONFIDENCE * (1 - confidence))
 
 
 def _validation_first(parts: RunSamples) -> list[int]:
@@ -119,13 +130,14 @@ def _validation_first(parts: RunSamples) -> list[int]:
 
 
 def _gather(
-    model: TrainedModel, samples: SampleSet, cases: Sequence[int], is_judged: BoolArray
+    model: TrainedModel, samples: SampleSet, parts: RunSamples, is_judged: BoolArray
 ) -> dict[str, _Evidence]:
     """Predict the first cases with and without each structure that `is_judged` (structure,)."""
     if not is_judged.any():
         return {}
-    is_present = samples.is_present[list(cases)] & is_judged
-    is_absent = samples.is_absent[list(cases)] & is_judged
+    cases = _validation_first(parts)
+    is_present = samples.is_present[cases] & is_judged
+    is_absent = samples.is_absent[cases] & is_judged
     kinds = np.hstack([is_present, is_absent])
     max_cases = _MAX_VOLUMES if samples.shape_vox[0] > 1 else _MAX_2D_IMAGES
     is_needed = (kinds & (kinds.cumsum(axis=0) <= max_cases)).any(axis=1)
@@ -134,7 +146,7 @@ def _gather(
     segmenter = WholeImageSegmenter([model], samples)
     evidence = {run.structures[number]: _Evidence() for number in np.flatnonzero(is_judged)}
     for row in np.flatnonzero(is_needed).tolist():
-        # Interpolation lowers the peaks of small lesions, so this needs the grid of the files.
+        # Small lesions and specks are only told apart on the grid of the files.
         native = samples.native_masks(cases[row])
         predicted = segmenter.segment(cases[row], native)
         references = native.consensus_map(run.consensus)
@@ -149,6 +161,7 @@ def _gather(
                     ],
                     find_lesions(references.mask(number), native.geometry.spacing_mm),
                     marked=native.masks.mask(number),
+                    is_trained_on=cases[row] in parts.train,
                 )
             elif is_absent[row, number]:
                 evidence[name].of_false.append(predicted.confidences[number])
