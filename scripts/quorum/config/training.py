@@ -95,7 +95,7 @@ _PLANNED_NETWORKS = (
     "dinov2_segmenter",
     "dynunet",
 )
-_PLANNED_LOSSES = ("batch_dice", "presence")
+_PLANNED_LOSSES = ("batch_dice", "lesion_balanced", "presence")
 _DEFAULT_LOSSES = {"cross_entropy": 1.0, "dice": 1.0}
 _HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*(@\w[\w.-]*)?")
 _WEIGHT_SUFFIXES = (".safetensors", ".pt", ".pth", ".pth.tar", ".bin", ".ckpt", ".model")

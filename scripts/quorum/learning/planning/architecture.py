@@ -14,6 +14,7 @@ volumes and thumbnails get a small network.
 
 import bisect
 import math
+from statistics import geometric_mean
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -62,6 +63,10 @@ _CHANNELS_2D = (24, 32, 48, 64, 96, 128)
 _CHANNELS_FOR_THIN = (16, 32, 48, 64)
 _CHANNEL_MULTIPLE = 8
 _CROP_SHARE_FOR_THIN = 9 / 16
+# ASSUME: lesions up to this diameter are small, and get crops of this share of the usual volume
+# (tried on pasted metastases).
+_SMALL_LESION_VOX = 6
+_CROP_SHARE_FOR_LESIONS = 2 / 9
 # ASSUME: a network of convolutions predicts images of up to these sizes in one window, as long as
 # its logits take at most 256 MB.
 _MAX_PREDICTED_PIXELS = 768 * 768
@@ -120,6 +125,17 @@ def fits_gpu(draft: Draft, cost: NetworkCost, batch_size: int) -> bool:
     fits_memory = cost.memory_gb(batch_size) <= draft.settings.gpu_memory_gb
     fits_budget = cost.work(batch_size) * _MIN_GPU_STEPS <= draft.total_work
     return fits_memory and (fits_budget or draft.is_full_length)
+
+
+def has_only_small_lesions(draft: Draft) -> bool:
+    """Return whether a segmenter's structures are all lesions, of which cases have several small."""
+    data = draft.data
+    max_diameter_mm = _SMALL_LESION_VOX * geometric_mean(data.spacing_mm)
+    are_small = (
+        each.lesions and each.lesions.small_diameter_mm <= max_diameter_mm
+        for each in data.structures
+    )
+    return draft.settings.task.predicts_masks and data.has_several_lesions and all(are_small)
 
 
 def _require_known_laterality(data: Fingerprint) -> None:
@@ -340,6 +356,14 @@ def _plan_unet(draft: Draft) -> None:
     reason = "as much of an image as the budget affords, with equal sides in mm"
     if is_compact and draft.is_open("training_crop_vox") and not data.are_cubes:
         window_vox = _prediction_window(data, divisors, is_2d=is_2d)
+        if has_only_small_lesions(draft) and not is_2d:
+            small_vox = widest_crop(
+                crop_vox, data.spacing_mm, _CROP_SHARE_FOR_LESIONS * crop_voxels
+            )
+            draft.choose(
+                {"training_crop_vox": nearest_multiples(small_vox, divisors)},
+                "small lesions need little context, and more crops show more of them",
+            )
         draft.choose({"training_crop_vox": crop_vox}, reason)
         draft.choose(
             {"crop_vox": np.maximum(window_vox, crop_vox)},

@@ -4,7 +4,12 @@ import math
 
 from quorum.config.experiment import Plan
 from quorum.config.training import GPU_BUDGET, TrainingConfig
-from quorum.learning.planning.architecture import MIN_BATCH_SIZE, choose_architecture, fits_gpu
+from quorum.learning.planning.architecture import (
+    MIN_BATCH_SIZE,
+    choose_architecture,
+    fits_gpu,
+    has_only_small_lesions,
+)
 from quorum.learning.planning.augmentation import (
     choose_intensity_augmentation,
     choose_spatial_augmentation,
@@ -244,7 +249,14 @@ def _choose_losses(draft: Draft) -> None:
     sees_whole_images = _crops_per_epoch(draft) <= data.num_cases
     # At a GPU's budget, two crops of a volume already fill the memory.
     affords_presence = data.is_2d or draft.budget < GPU_BUDGET
-    if sees_whole_images and data.has_absent_structures and affords_presence:
+    # nnU-Net's recipe keeps its loss, since this one was only tried in short trainings of volumes.
+    is_short_3d = draft.settings.train_crop_vox[0] > 1 and draft.budget < GPU_BUDGET
+    if is_short_3d and not sees_whole_images and has_only_small_lesions(draft):
+        draft.choose(
+            {"losses": {"cross_entropy": 0.0, "dice": 0.0, "lesion_balanced": 1.0}},
+            "by its volume, a small lesion would hardly count beside a large one",
+        )
+    elif sees_whole_images and data.has_absent_structures and affords_presence:
         draft.choose(
             {"losses": {"dice": 1.0, "presence": _PRESENCE_WEIGHT}},
             "some images lack a structure, and Dice per image alone learns little from them",

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
     from quorum.learning.tasks.segmentation.softmax import SoftmaxOutput
 
-_SMOOTHING = 1e-5  # MONAI's default
+SMOOTHING = 1e-5  # MONAI's default
 
 
 @LOSSES.register
@@ -41,5 +41,5 @@ class DiceLoss(Loss):
 
     def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":
         """All arguments are (batch, head)."""
-        dice = (2 * overlap + _SMOOTHING) / (total + _SMOOTHING)
+        dice = (2 * overlap + SMOOTHING) / (total + SMOOTHING)
         return mean_over_heads(1 - dice, num_counted[..., None])
