@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+import torch
 from labelled_folders import describe, save_pairs
 from model_factory import tiny_run_spec
 from sample_steps import make_single_shard, shard_outputs
@@ -15,6 +16,7 @@ from quorum.folders.summary import summarize, to_yaml
 from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.planning.resolution import choose_resolution
+from quorum.learning.tasks.segmentation.loss import total_loss
 from quorum.learning.training.batches import BatchKey
 from quorum.learning.training.store import load_store
 from quorum.learning.training.task import create_task
@@ -106,3 +108,33 @@ def test_each_lesion_has_the_same_chance_of_a_crop(samples, share, expected):
     assert shows_node.mean() == pytest.approx(expected, abs=0.035)
     # A resumed run must get the same crops.
     assert np.array_equal(starts, draw_starts())
+
+
+def test_only_small_lesions_get_small_crops_and_the_balanced_loss(fingerprint):
+    (lesion,) = fingerprint.structures
+    whole_scans = fingerprint.replace(median_vox=(128,) * 3, largest_vox=(128,) * 3)
+
+    def plan(*structures):
+        data = whole_scans.replace(structures=structures)
+        return make_plan(TrainingConfig.parse({"budget": 1}, "a study"), data)[0]
+
+    alone = plan(lesion)
+    beside_organ = plan(lesion, lesion.replace(name="liver", lesions=None))
+    assert alone.losses["lesion_balanced"] == 1
+    assert "lesion_balanced" not in beside_organ.losses
+    assert 3 * np.prod(alone.train_crop_vox) < np.prod(beside_organ.train_crop_vox)
+
+
+def test_missing_a_small_lesion_costs_more_than_missing_as_much_of_a_large_one():
+    target = torch.tensor(tumour_with_nodes())[None, None].float()
+
+    def loss(name, missed):
+        logits = 10 * target - 5
+        logits[0, 0][missed] = -5
+        return float(total_loss({name: 1.0}, logits, target, torch.ones_like(target)))
+
+    in_node, in_tumour = np.s_[5:7, 6, 6:8], np.s_[24:26, 32, 32:34]
+    nothing = np.s_[:0]
+    for name, low, high in (("batch_dice", 0.9, 1.1), ("lesion_balanced", 20, 40)):
+        costs = [loss(name, missed) - loss(name, nothing) for missed in (in_node, in_tumour)]
+        assert low < costs[0] / costs[1] < high

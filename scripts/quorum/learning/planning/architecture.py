@@ -128,7 +128,7 @@ def fits_gpu(draft: Draft, cost: NetworkCost, batch_size: int) -> bool:
 
 
 def has_only_small_lesions(draft: Draft) -> bool:
-    """Return whether a segmenter's structures are all lesions, of which cases have several small."""
+    """Return whether all structures to segment are small lesions, and a case has several."""
     data = draft.data
     max_diameter_mm = _SMALL_LESION_VOX * geometric_mean(data.spacing_mm)
     are_small = (
