@@ -212,12 +212,21 @@ class StudyConfig(Settings):
         """Return an error for each contradiction between the blocks, apart from experiments."""
         return errors_of(
             lambda: self.source.check_samples(self.make_samples),
+            self._require_lesions_for_auto_cubes,
             self._require_existing_folds,
             self._require_folds_for_comparisons,
             self._require_reading_sessions,
             self._keep_external_models_from_a_test_set,
             self._require_cubes_for_external_models,
         )
+
+    def _require_lesions_for_auto_cubes(self) -> None:
+        if self.make_samples.shape_vox == "auto" and self.source.kind != "folder":
+            raise InputError(
+                f"make_samples.shape_vox is auto, but the source is {self.source.kind}",
+                "a size, since only the cubes of your own CTs follow their lesions",
+                "set it, such as to [40, 80, 80]",
+            )
 
     def _require_existing_folds(self) -> None:
         num_folds = self.split_patients.num_folds

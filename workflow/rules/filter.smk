@@ -269,6 +269,9 @@ rule label_malignancy:
         " > {log:q} 2>&1"
 
 
+READS_NO_IMAGES = COLLECTION or (CONFIG.make_samples.shape_vox and SOURCE.kind != "folder")
+
+
 rule list_samples:
     """List the samples of the data set, with all that is needed to make them."""
     input:
@@ -293,7 +296,7 @@ rule list_samples:
     resources:
         # Measured: 300 MB and 2 s for the 897 nodules of LIDC-IDRI.
         # Whole images are read before their size is known; one of 512 x 512 x 600 takes up to 5 GB.
-        mem_mb=RESOURCES.for_listing(2000 if CONFIG.make_samples.shape_vox or COLLECTION else 8000),
+        mem_mb=RESOURCES.for_listing(2000 if READS_NO_IMAGES else 8000),
         runtime=SITE.runtime(60, RESOURCES.listing_minutes),
     params:
         script=script("list_samples"),

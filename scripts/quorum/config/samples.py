@@ -1,6 +1,6 @@
 """Settings of the steps from images to HDF5 shards of samples."""
 
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import Field, PositiveInt
 
@@ -11,6 +11,9 @@ from quorum.core.settings import Settings
 MAX_SHARDS = 128
 """A job keeps all shards open, and macOS allows it 256 files. More data makes the shards larger."""
 
+MAX_CUBE_SIDE_VOX = 128
+"""The limit on each side of a cube whose size follows the lesions."""
+
 _CubeSide = Annotated[int, Field(ge=8)]
 
 
@@ -19,6 +22,23 @@ class ShardsConfig(Settings):
 
     num_shards: int = Field(default=2, ge=1, le=MAX_SHARDS)
     """Number of shards."""
+
+
+class LesionSelection(Settings):
+    """Which lesions of your own CTs get a cube. Readers' lesions are matched by their overlap."""
+
+    min_readers: PositiveInt | None = None
+    """How many readers must have marked a lesion; empty for all readers of its scan.
+
+    As in LIDC-IDRI, its consensus is that of the readers who marked it.
+    """
+    structure: Annotated[str, Field(coerce_numbers_to_str=True)] | None = None
+    """The structure of the lesions; only needed if the masks have several."""
+    checks_alignment: bool = True
+    """Whether to stop if the masks don't follow edges in the images, as shifted ones don't.
+
+    Turn it off for lesions that the CT doesn't show, such as those outlined on a registered PET.
+    """
 
 
 class SamplesConfig(Settings):
@@ -33,23 +53,31 @@ class SamplesConfig(Settings):
 
     Source: the choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
     """
-    shape_vox: tuple[_CubeSide, _CubeSide, _CubeSide] | None = (40, 80, 80)
-    """Size of the cube around each nodule, along z, y and x [voxels]; empty for whole images."""
+    shape_vox: tuple[_CubeSide, _CubeSide, _CubeSide] | Literal["auto"] | None = (40, 80, 80)
+    """Size of the cube around each nodule, along z, y and x [voxels]; empty for whole images.
+
+    For your own CTs, `auto` fits it to the largest lesion, up to 128 voxels a side.
+    """
     staple_padding_vox: PositiveInt = 8
     """Margin around the readers' masks within which STAPLE is estimated [voxels].
 
     Source: measured; a margin under 8 changes the result's size in 1 of 11 nodules.
     """
 
+    @property
+    def fixed_shape_vox(self) -> tuple[int, int, int] | None:
+        """The `shape_vox`, unless it is still to be chosen."""
+        return None if self.shape_vox == "auto" else self.shape_vox
+
     def check_cubes(self) -> None:
-        """Check that these settings describe cubes around nodules.
+        """Check that these settings describe cubes.
 
         Raises:
-            InputError: If they have no fixed size, or their voxels aren't cubic.
+            InputError: If they have no size, or their voxels aren't cubic.
         """
         if self.spacing_mm is None or len(set(self.spacing_mm)) > 1:
             what = f"make_samples.spacing_mm is {self.spacing_mm}"
-            raise InputError(what, "cubic voxels for nodules", "set it to three equal numbers")
+            raise InputError(what, "cubic voxels", "set it to three equal numbers")
         if self.shape_vox is None:
             what = "make_samples.shape_vox is empty"
-            raise InputError(what, "the size of a nodule's cube", "set it, such as to [40, 80, 80]")
+            raise InputError(what, "the size of a cube", "set it, such as to [40, 80, 80]")

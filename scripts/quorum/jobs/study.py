@@ -200,9 +200,9 @@ class Study:
     def simulated_cube_mm(self) -> tuple[float, ...] | None:
         """How much around each nodule must be simulated, (z, y, x) [mm]; None for whole images."""
         samples = self.config.make_samples
-        if self.config.source.keep_dicom or not (samples.shape_vox and samples.spacing_mm):
+        if self.config.source.keep_dicom or not (samples.fixed_shape_vox and samples.spacing_mm):
             return None
-        sides = zip(samples.shape_vox, samples.spacing_mm, strict=True)
+        sides = zip(samples.fixed_shape_vox, samples.spacing_mm, strict=True)
         return tuple(side_vox * spacing_mm for side_vox, spacing_mm in sides)
 
     def with_folders(self, folders: PathVariables, relocate: Callable[[str], str]) -> "Study":
@@ -292,7 +292,7 @@ class Study:
 
     def _check_crops(self, settings: TrainingConfig) -> None:
         """Check that the crops fit into the samples' cubes, unless they are `auto`."""
-        cube_vox = self.config.make_samples.shape_vox
+        cube_vox = self.config.make_samples.fixed_shape_vox
         crops = {"crop_vox": settings.crop_vox, "training_crop_vox": settings.training_crop_vox}
         too_large = {
             key: crop_vox

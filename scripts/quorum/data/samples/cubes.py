@@ -1,5 +1,6 @@
 """Cut the cube around a nodule out of its scan. Only the voxels that it needs are read."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -7,12 +8,18 @@ from numpy.typing import ArrayLike
 
 from quorum.agreement.consensus import staple_probability
 from quorum.config.samples import SamplesConfig
-from quorum.core.arrays import Array, FloatArray, ReaderBits, paste
+from quorum.core.arrays import Array, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import Dropped
-from quorum.data.samples.reader_masks import NativeMasks, resample_readers
-from quorum.data.samples.sample import MAX_READERS
+from quorum.data.samples.reader_masks import (
+    NativeMasks,
+    box_center_vox,
+    resample_readers,
+    stack_readers,
+)
+from quorum.data.samples.sample import MAX_READERS, ListedSample, Sample
 from quorum.images.cropping import crop_with_margin
 from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.label_map import LabelMap
 from quorum.images.scans import Scan, read_cube
 
 
@@ -48,9 +55,9 @@ def cube_grid(config: SamplesConfig) -> CubeGrid:
         InputError: If it has no fixed size, or its voxels aren't cubic.
     """
     config.check_cubes()
-    assert config.shape_vox
+    assert config.fixed_shape_vox
     assert config.spacing_mm
-    return CubeGrid(config.shape_vox, config.spacing_mm[0])
+    return CubeGrid(config.fixed_shape_vox, config.spacing_mm[0])
 
 
 def cut_cube(
@@ -90,6 +97,41 @@ def cut_cube(
         "consensus_native_mm3": native.consensus_mm3(),
     }
     return Cube(image_hu, coverage, readers, geometry, labels)
+
+
+def cut_lesion(
+    listed: ListedSample, scan: Scan, voxels_by_reader: Sequence[IntArray], config: SamplesConfig
+) -> Sample:
+    """Return the cube of a lesion whose masks are on its scan's grid, centred on their box.
+
+    Args:
+        listed: The lesion's ids.
+        scan: Its scan.
+        voxels_by_reader: For each reader, the indices (z, y, x) of the marked voxels: (n, 3).
+        config: The cube's grid.
+
+    Returns:
+        A sample with the values of `LESION_FIELDS`.
+
+    Raises:
+        Dropped: As `cut_cube` does.
+    """
+    native = stack_readers(voxels_by_reader, scan.geometry, cube_grid(config).spacing_mm)
+    center_lps_mm = scan.geometry.index_to_lps(box_center_vox(voxels_by_reader))
+    cube = cut_cube(scan, native, center_lps_mm, config)
+    ball_diameters_mm = np.cbrt(6 * native.volumes_mm3() / np.pi)
+    return Sample(
+        sample_id=listed.sample_id,
+        patient_id=listed.patient_id,
+        image=cube.image_hu[None],
+        masks=LabelMap.from_readers(cube.readers[None]),
+        num_readers=native.num_readers,
+        coverage=cube.coverage,
+        geometry=cube.geometry,
+        data_kind=scan.data_kind,
+        labels=cube.labels | {"diameter_mm": ball_diameters_mm.mean()},
+        repairs=scan.repairs,
+    )
 
 
 def pad_readers(values: FloatArray | list[float]) -> FloatArray:

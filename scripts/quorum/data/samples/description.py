@@ -8,7 +8,7 @@ from typing import Annotated
 
 from pydantic import BeforeValidator, SerializeAsAny
 
-from quorum.config.types import Spacing
+from quorum.config.types import Shape, Spacing
 from quorum.core.errors import reading
 from quorum.core.files import write_text
 from quorum.core.settings import Settings
@@ -26,6 +26,8 @@ class DataSetDescription(Settings):
     """The samples' voxel size along z, y and x [mm]."""
     spacing_reason: str
     """How the voxel size was chosen."""
+    shape_vox: Shape | None = None
+    """The size of the cubes that are cut from a folder, along z, y and x."""
     structures: tuple[str, ...]
     """The names of what readers segmented, if the data set has any."""
     legend: Legend

@@ -14,7 +14,7 @@ from quorum.data.samples.source import SourceConfig
 class DataSetSize(Settings):
     """The sizes that determine the jobs' requests: `size.json` of the rule list_samples.
 
-    Samples and voxels count as 0 for cut-out samples, and for downloads of an unknown size.
+    Samples and voxels count as 0 for public cubes, and for downloads of an unknown size.
     """
 
     num_samples: int = 0
@@ -44,6 +44,8 @@ class DataSetSize(Settings):
         samples_vox = [
             round(math.prod((*size.shape_vox, *size.spacing_mm)) / voxel_mm3) for size in sizes
         ]
+        if description.shape_vox:
+            samples_vox = [math.prod(description.shape_vox)] * len(sizes)
         return DataSetSize(
             num_samples=len(sizes),
             num_classes=len(description.legend.findings) or num_classes,

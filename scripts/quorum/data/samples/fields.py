@@ -87,6 +87,16 @@ CUBE_FIELDS = (
 )
 """The fields of every cube around a nodule, as `quorum.data.samples.cubes` makes it."""
 
+LESION_FIELDS = (
+    *CUBE_FIELDS,
+    SampleField(
+        "diameter_mm",
+        unit="mm",
+        meaning="mean over the readers of the diameter of a ball with the mask's volume",
+    ),
+)
+"""The fields of a cube from `cut_lesion`."""
+
 
 def box_field(name: str, meaning: str = "") -> SampleField:
     """Return a field of any number of boxes: z0 y0 x0 z1 y1 x1, half-open, in voxels.

@@ -8,7 +8,7 @@ import numpy as np
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.data.samples.fields import SampleField, box_field
 from quorum.data.samples.sample import Sample
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.mask import Mask
 from quorum.images.orientation import Orientation
@@ -23,6 +23,8 @@ LOCATIONS_PER_STRUCTURE = 32
 
 # ASSUME: intensities inside the masks matter (nnU-Net clips CT to these percentiles of them).
 _WINDOW_PERCENTILES = (0.5, 99.5)
+# ASSUME: a lesion's edge is judged against the tissue within this distance (choice).
+_SURROUNDINGS_MM = 5
 _MIN_SHARE_INSIDE = 0.5
 
 
@@ -122,6 +124,13 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
             return low, high
     # The image has a single value, or nearly so.
     return low, low + 1.0
+
+
+def lesion_window(cube: Sample) -> tuple[float, float]:
+    """Return the `intensity_window` of a cube's lesion together with the tissue around it."""
+    assert cube.masks
+    box = tight_box(cube.masks.values > 0, margin=round(_SURROUNDINGS_MM / cube.spacing_mm[0]))
+    return intensity_window(replace(cube, image=cube.image[:, *box], masks=None))
 
 
 def structure_window(sample: Sample, structure: int) -> list[float]:

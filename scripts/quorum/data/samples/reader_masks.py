@@ -7,7 +7,7 @@ import numpy as np
 import scipy  # loads its parts on first use
 
 from quorum.agreement.consensus import MAJORITY_LEVEL, level_mask
-from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
+from quorum.core.arrays import BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import Dropped
 from quorum.images.contours import MAX_Z_DEVIATION_MM, Contour, annotation_mask, contour_box
 from quorum.images.cropping import PlacedArray
@@ -80,6 +80,38 @@ def rasterize_readers(
     return NativeMasks(readers, len(contours), geometry)
 
 
+def stack_readers(
+    voxels_by_reader: Sequence[IntArray], scan: Geometry, margin_mm: float
+) -> NativeMasks:
+    """Return a lesion's masks in their common box.
+
+    Args:
+        voxels_by_reader: For each reader, the indices (z, y, x) of its voxels: (n, 3).
+        scan: The grid of these voxels.
+        margin_mm: The least width of the empty border. It may extend beyond the scan.
+    """
+    all_voxels = np.concatenate(voxels_by_reader)
+    border_vox = np.ceil(margin_mm / np.array(scan.spacing_mm)).astype(int) + 1
+    start = all_voxels.min(axis=0) - border_vox
+    stop = all_voxels.max(axis=0) + 1 + border_vox
+
+    readers = np.zeros(stop - start, np.uint8)
+    for reader, voxels in enumerate(voxels_by_reader):
+        z, y, x = (voxels - start).T
+        readers[z, y, x] |= 1 << reader
+
+    axis_z, axis_y, axis_x = map(_axis_between, scan.axes, start, stop)
+    box = Geometry((axis_z, axis_y, axis_x), scan.origin_lps_mm, scan.direction)
+    return NativeMasks(readers, len(voxels_by_reader), box)
+
+
+def box_center_vox(voxels_by_reader: Sequence[IntArray]) -> FloatArray:
+    """Return the centre of the box around all readers' voxels, as a fractional index (z, y, x)."""
+    voxels = np.concatenate(voxels_by_reader)
+    center_vox: FloatArray = (voxels.min(axis=0) + voxels.max(axis=0)) / 2
+    return center_vox
+
+
 def resample_readers(native: NativeMasks, cube: Geometry) -> PlacedArray:
     """Resample masks to a cube's grid, preserving each reader's volume.
 
@@ -104,6 +136,12 @@ def resample_readers(native: NativeMasks, cube: Geometry) -> PlacedArray:
         mask = resample_mask((native_readers >> reader & 1).astype(bool), geometry, grid)
         readers |= mask.astype(np.uint8) << np.uint8(reader)
     return PlacedArray(readers, start)
+
+
+def _axis_between(axis: Axis, start: int, stop: int) -> Axis:
+    """Return the part of an axis with start <= index < stop, extrapolated beyond the axis' ends."""
+    centers_mm = [axis.index_to_mm(index) for index in range(start, stop)]
+    return Axis.uneven(centers_mm, axis.spacing_mm)
 
 
 def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -> Axis:

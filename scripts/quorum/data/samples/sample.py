@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 MAX_READERS = 8
 """Of a data set whose legend names no readers, such as LIDC-IDRI."""
 
+WHOLE_SCAN = "whole scan: "
+"""Among lesions, this begins the reason of a scan that was dropped before any was listed."""
+
 Covariate: TypeAlias = str | float | bool | None
 
 _NODULE_INFIX = "_nodule"

@@ -73,6 +73,12 @@ _MAX_PREDICTED_PIXELS = 768 * 768
 _MAX_PREDICTED_VOXELS = 160**3
 _MAX_PREDICTED_VALUES = 1 << 26
 
+# ASSUME: a crop shows this much around a lesion, and is shifted by half of it in training (choice,
+# close to the recipe for lung nodules).
+_LESION_MARGIN_MM = 6
+_CLICK_SHIFT_VOX = (3, 3, 3)
+_LESION_CROP_STEP_VOX = 8
+
 # ASSUME: nnU-Net's constants (Isensee 2021, doi 10.1038/s41592-020-01008-z).
 _NNUNET_CHANNELS = 32
 _NNUNET_MAX_CHANNELS = {2: 512, 3: 320}
@@ -111,6 +117,8 @@ def choose_architecture(draft: Draft) -> None:
     draft.choose({"training_crop_vox": None}, "it trains on the crop that it predicts on")
     if draft.settings.is_linear_probe:
         return
+    if draft.data.largest_lesion_vox:
+        draft.choose({"max_shift_vox": _CLICK_SHIFT_VOX}, "a click is near its lesion's centre")
     # Half of the spare voxels, rounded up: the crop can then reach both ends of the sample.
     spare_vox = np.subtract(draft.data.largest_vox, draft.settings.train_crop_vox)
     draft.choose(
@@ -332,6 +340,8 @@ def _plan_unet(draft: Draft) -> None:
     wanted_vox: ArrayLike
     if draft.given_crop_vox:
         wanted_vox = draft.given_crop_vox
+    elif data.common_lesion_vox and not is_2d:
+        wanted_vox = _crop_around(data.common_lesion_vox, data)
     else:
         share = _CROP_SHARE_FOR_THIN if _needs_full_resolution(data) else 1
         shape_vox = (1, *data.median_vox[1:]) if is_2d else data.median_vox
@@ -354,7 +364,15 @@ def _plan_unet(draft: Draft) -> None:
     divisors = _divisors(draft, np.rint(wanted_vox))
     crop_vox = _within_cubes(draft, wanted_vox, divisors)
     reason = "as much of an image as the budget affords, with equal sides in mm"
-    if is_compact and draft.is_open("training_crop_vox") and not data.are_cubes:
+    if data.largest_lesion_vox and not is_2d:
+        largest_vox = next_multiples(_crop_around(data.largest_lesion_vox, data), divisors)
+        if is_compact:
+            draft.choose({"training_crop_vox": crop_vox}, "it holds nine of ten training lesions")
+        draft.choose(
+            {"crop_vox": _within_cubes(draft, np.maximum(largest_vox, crop_vox), divisors)},
+            "it holds the largest training lesion, as far as the cube does",
+        )
+    elif is_compact and draft.is_open("training_crop_vox") and not data.are_cubes:
         window_vox = _prediction_window(data, divisors, is_2d=is_2d)
         if has_only_small_lesions(draft) and not is_2d:
             small_vox = widest_crop(
@@ -371,6 +389,12 @@ def _plan_unet(draft: Draft) -> None:
         )
     else:
         draft.choose({"crop_vox": crop_vox}, reason)
+
+
+def _crop_around(lesion_vox: Shape, data: Fingerprint) -> Shape:
+    sides_vox = np.add(lesion_vox, np.divide(2 * _LESION_MARGIN_MM, data.spacing_mm))
+    sides_vox = next_multiples(np.ceil(sides_vox), [_LESION_CROP_STEP_VOX] * 3)
+    return as_shape(np.minimum(sides_vox, data.largest_vox))
 
 
 def _prediction_window(data: Fingerprint, divisors: Shape, *, is_2d: bool) -> Shape:

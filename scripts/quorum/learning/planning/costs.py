@@ -4,7 +4,7 @@ import math
 from typing import NamedTuple
 
 from quorum.config.network import NetworkConfig
-from quorum.config.samples import SamplesConfig
+from quorum.config.samples import MAX_CUBE_SIDE_VOX, SamplesConfig
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Shape
 from quorum.data.samples.source import SourceConfig
@@ -76,7 +76,7 @@ def expected_voxels(source: SourceConfig, grid: SamplesConfig, budget: float | N
     That is 0 for a whole image whose voxel size will be chosen from the images themselves.
     """
     if grid.shape_vox:
-        return math.prod(grid.shape_vox)
+        return math.prod(grid.fixed_shape_vox or [MAX_CUBE_SIDE_VOX] * 3)
     volume_mm3 = math.prod(source.typical_extent_mm)
     if grid.spacing_mm:
         return volume_mm3 / math.prod(grid.spacing_mm)

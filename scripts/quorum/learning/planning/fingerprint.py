@@ -135,6 +135,10 @@ class Fingerprint(Settings):
     """Whether the intensities have no unit, as in MR, and were scaled in each image."""
     are_cubes: bool = False
     """Whether the samples are cut out around nodules, and so aren't whole images."""
+    common_lesion_vox: Shape | None = None
+    """In cubes from a folder: the size that nine of ten lesions don't exceed."""
+    largest_lesion_vox: Shape | None = None
+    """The size that none of them exceeds."""
     mixes_planes: bool = False
     """Whether many images have their slices in another plane than the others."""
     left_right_axes: tuple[Axis, ...] = ("x",)
@@ -191,6 +195,13 @@ def extract_fingerprint(
     labelled_patients = set(samples.patient_id[fully_labelled])
     units = {channel.unit for channel in samples.legend.channels}
     planes = samples.legend.planes or (AXIAL,)
+    common_lesion_vox = largest_lesion_vox = None
+    if not samples.is_whole and samples.legend.lesions:
+        lesions_vox = [
+            Mask.of(samples.label_map(index).values > 0).inside.shape for index in indices
+        ]
+        sizes = np.percentile(lesions_vox, [_LARGE_IMAGE_PERCENTILE, 100], axis=0)
+        common_lesion_vox, largest_lesion_vox = np.ceil(sizes).tolist()
     return Fingerprint(
         num_cases=len(indices),
         num_fully_drawn_patients=len(labelled_patients) if segmented else None,
@@ -203,6 +214,8 @@ def extract_fingerprint(
         num_channels=samples.arrays["image"][0],
         is_scaled_per_image=units == {RELATIVE},
         are_cubes=not samples.is_whole,
+        common_lesion_vox=common_lesion_vox,
+        largest_lesion_vox=largest_lesion_vox,
         mixes_planes=len(planes) > 1,
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
         left_right_pair=_find_left_right_pair(samples, segmented),

@@ -37,7 +37,10 @@ def preview_masks(
         source: The configuration's block `source`.
         threads: Number of threads.
     """
-    unlabelled = source.unlabelled_cases() if isinstance(source, FolderSource) else []
+    # A model of cubes needs a point in each lesion, which unlabelled images lack.
+    unlabelled = []
+    if isinstance(source, FolderSource) and not source.cubes:
+        unlabelled = source.unlabelled_cases()
     LOG.info("%d images have no mask", len(unlabelled))
     if unlabelled:
         outputs = Outputs(dicom="none", probabilities=False, heat_maps=False)

@@ -19,7 +19,7 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import as_private_as
 from quorum.core.tables import Row, write_table
-from quorum.data.datasets.folder import CaseSource
+from quorum.data.datasets.folder import CaseSource, FolderSource
 from quorum.data.samples.description import describe_data_set, write_description
 from quorum.data.samples.expected_size import DataSetSize
 from quorum.data.samples.listing import write_listing
@@ -55,6 +55,7 @@ def list_samples(
 
     After this step, all data sets look alike. Unless it is set, the voxel size is chosen from
     the images' headers and some of their masks; see `quorum.learning.planning.resolution`.
+    Likewise, the size of a folder's cubes is chosen from its lesions.
 
     The patients of your own DICOM files have pseudonyms from here on. Each sample gets a digest
     of its files, so that a corrected mask changes the list, and its shard is made again.
@@ -91,7 +92,7 @@ def list_samples(
     if config.spacing_mm is None:
         # The voxel size is chosen from the images' sizes. These drops include those above.
         sizes, drops = _measure_all(listed, source, threads)
-    elif isinstance(source, CaseSource) and not (source.downloaded_collection or config.shape_vox):
+    elif isinstance(source, CaseSource) and not source.downloaded_collection:
         # Only the jobs' memory follows from these.
         sizes, _ = _measure_all(listed, source, threads)
     usable = [sample for sample in listed if sample.sample_id not in drops]
@@ -112,6 +113,8 @@ def list_samples(
     else:
         resolution = Resolution(config.spacing_mm, "set in the configuration")
     description = describe_data_set(source, *resolution)
+    if isinstance(source, FolderSource) and source.cubes:
+        description = description.replace(shape_vox=source.cube_shape_vox(usable, config))
 
     usable = _with_files_digests(usable, source, threads)
     with as_private_as(PROJECT_KEY_FILE, out_samples, out_names) if name_rows else nullcontext():

@@ -22,6 +22,7 @@ from quorum.data.samples.grid import (
     FOREGROUND_LOCATIONS,
     foreground_locations,
     intensity_window,
+    lesion_window,
     reorient,
     structure_window,
     to_grid,
@@ -91,15 +92,18 @@ def make_samples(
         source = source.replace(root=str(folder))
         listed = _list_downloaded(listed, source)
 
+    shape_vox = data_set.shape_vox or config.fixed_shape_vox
     images = ScanIndex()
     if slices and issues:
         checked_slices = read_table(slices, "series_slices")
         images = ScanIndex(checked_slices, read_table(issues, "issues"), root or "")
-    context = ReadContext(images, config.replace(spacing_mm=data_set.spacing_mm))
+    context = ReadContext(
+        images, config.replace(spacing_mm=data_set.spacing_mm, shape_vox=shape_vox)
+    )
 
     structures = data_set.structures
     fields = data_set.fields
-    are_whole_images = config.shape_vox is None
+    are_whole_images = shape_vox is None
     if are_whole_images:
         structures = structures or (UNNAMED_STRUCTURE,)
         fields = (FOREGROUND_LOCATIONS, *fields)
@@ -108,7 +112,7 @@ def make_samples(
         with ShardWriter(
             temporary,
             spacing_mm=data_set.spacing_mm,
-            shape_vox=config.shape_vox,
+            shape_vox=shape_vox,
             structures=structures,
             legend=data_set.legend,
             fields=fields,
@@ -185,7 +189,7 @@ def _fill_shard(
             locations = foreground_locations(stored.masks)
             stored = replace(stored, labels={FOREGROUND_LOCATIONS.name: locations, **stored.labels})
         masks, grid = writer.add(stored, in_files)
-        tables.samples.append(_sample_row(stored, entry))
+        tables.samples.append(_sample_row(stored, entry, writer))
         tables.agreement.extend(_agreement_rows(native, masks, grid, writer))
     return tables
 
@@ -207,7 +211,9 @@ def _is_photograph(sample: Sample) -> bool:
     return sample.shape_vox[0] == 1 and set(sample.spacing_mm) == {1.0}
 
 
-def _sample_row(sample: Sample, listed: ListedSample) -> Row:
+def _sample_row(sample: Sample, listed: ListedSample, writer: ShardWriter) -> Row:
+    is_lesion_cube = writer.shape_vox and writer.legend.lesions
+    window = lesion_window(sample) if is_lesion_cube else intensity_window(sample)
     return {
         "sample_id": sample.sample_id,
         "patient_id": sample.patient_id,
@@ -217,7 +223,7 @@ def _sample_row(sample: Sample, listed: ListedSample) -> Row:
         "num_readers": sample.num_readers,
         "data_kind": sample.data_kind,
         "size_vox": list(sample.shape_vox),
-        "window": list(intensity_window(sample)),
+        "window": list(window),
         "repairs": sample.repairs,
         "lost_channels": ", ".join(sample.lost_channels) or None,
         **{f"covariate_{name}": value for name, value in listed.covariates.items()},

@@ -9,18 +9,21 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.config.types import expand_path
+from quorum.config.samples import LesionSelection, SamplesConfig
+from quorum.config.types import Shape, expand_path
+from quorum.core.errors import InputError
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.core.walking import unreadable_warning
 from quorum.core.yaml_files import Block
-from quorum.data.samples.fields import SampleField
+from quorum.data.samples.fields import LESION_FIELDS, TEXT, SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.data.samples.source import DATASETS, FolderSize, SourceConfig
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.settings import FolderSettings, read_settings
-from quorum.images.legend import Channel, Legend
+from quorum.images.legend import Channel, Legend, Structure
 
 if TYPE_CHECKING:
+    from quorum.data.datasets.folder.lesions import LesionReader
     from quorum.data.datasets.folder.splits_file import SplitsFile
     from quorum.data.datasets.folder.study import UsedFiles
     from quorum.data.samples.context import ReadContext
@@ -76,11 +79,24 @@ class FolderSource(FolderSettings, CaseSource):
     """
     inherited_channels: tuple[Channel, ...] = ()
     """Filled in by `start_from.study`: its channels, whose scaling those of the same name get."""
+    cubes: LesionSelection | None = None
+    """Which lesions to cut cubes around, as in the study `cubes`; empty for whole images."""
 
     @property
     def refuses_losses(self) -> bool:
         """True unless `allows_losses`."""
         return not self.allows_losses
+
+    def check_samples(self, samples: SamplesConfig) -> None:
+        """Refuse `cubes` without a cube's grid, and a cube's size without `cubes`."""
+        if self.cubes:
+            samples.check_cubes()
+        elif samples.shape_vox:
+            raise InputError(
+                "make_samples.shape_vox is set, but this study trains on whole images",
+                "a size only for cubes around lesions",
+                "add --study cubes to cut such cubes; or set train_model.crop_vox instead",
+            )
 
     def study_defaults(self) -> Block:
         """Return default settings for this folder: config/folder.yaml, and some that suit it.
@@ -116,15 +132,26 @@ class FolderSource(FolderSettings, CaseSource):
 
     def prepare_listing(self, threads: int) -> None:
         """Read all images and masks, `threads` cases at a time."""
-        # This fills the cached property.
+        # This fills the cached properties.
         vars(self)["_description"] = self._describe(threads)
+        vars(self)["_samples"] = self._list(threads)
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
-        """Return one sample per image."""
-        from quorum.data.datasets.folder.samples import list_folder
+        """Return one sample per image or, with `cubes`, per lesion."""
+        return self._samples
 
-        samples = list_folder(self._description)
-        return self._splits_file.assign(samples) if self._splits_file else samples
+    def cube_shape_vox(self, lesions: Sequence[ListedSample], samples: SamplesConfig) -> Shape:
+        """Return the cubes' size (z, y, x): as it is set, or else one that fits the lesions."""
+        from quorum.data.datasets.folder.lesions import choose_cube
+
+        assert samples.spacing_mm
+        return samples.fixed_shape_vox or choose_cube(lesions, samples.spacing_mm[0])
+
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
+        """Return an image with every reader's structures, or the cube around a lesion."""
+        if self.cubes:
+            return self._lesion_reader.read(listed, context.grid)
+        return super().read_sample(listed, context)
 
     def unlabelled_cases(self) -> list[Case]:
         """Return the folder's images that have no mask. Their voxels aren't read."""
@@ -157,7 +184,8 @@ class FolderSource(FolderSettings, CaseSource):
 
     def structure_names(self) -> tuple[str, ...]:
         """Return the names of the segmented structures."""
-        return tuple(structure.name for structure in self._description.structures)
+        # A shard names only the structures of whole images. That of a cube is in its legend.
+        return () if self.cubes else tuple(each.name for each in self._description.structures)
 
     def summary(self) -> str:
         """Return the folder's description as the text of a quorum.yaml."""
@@ -182,6 +210,8 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.folders.cases import Case
         from quorum.folders.issues.shortcuts import find_shortcuts
 
+        if self.cubes:
+            return None
         cases = [sample.recipe_as(Case) for sample in listed]
         duplicates: dict[int, list[str]] = {}
         for sample, case in zip(listed, cases, strict=True):
@@ -191,13 +221,50 @@ class FolderSource(FolderSettings, CaseSource):
 
     def legend(self) -> Legend:
         """Return the folder's channels, structures and readers."""
-        return self._description.legend
+        from quorum.data.datasets.folder.lesions import cube_legend
+
+        legend = self._description.legend
+        return cube_legend(legend, self._cube_structure, self._samples) if self.cubes else legend
 
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return a field for each label of the folder's images, such as a class or an age."""
         from quorum.data.datasets.folder.samples import case_fields
 
-        return case_fields(self._description.cases[0])
+        fields = case_fields(self._description.cases[0])
+        if not self.cubes:
+            return fields
+        names = SampleField("reader_names", TEXT, (), "", "those who marked it, in their order")
+        # Of two fields with the same name, the later one counts.
+        return (*fields, *LESION_FIELDS, names)
+
+    @functools.cached_property
+    def _samples(self) -> list[ListedSample]:
+        return self._list(threads=1)
+
+    def _list(self, threads: int) -> list[ListedSample]:
+        from quorum.data.datasets.folder.lesions import list_lesions
+        from quorum.data.datasets.folder.samples import list_folder
+
+        samples = list_folder(self._description)
+        if self._splits_file:
+            samples = self._splits_file.assign(samples)
+        if not self.cubes:
+            return samples
+        structure = self._cube_structure.name
+        return list_lesions(samples, structure, self.cubes, self.require_root(), threads)
+
+    @property
+    def _cube_structure(self) -> Structure:
+        from quorum.data.datasets.folder.lesions import choose_structure
+
+        assert self.cubes
+        return choose_structure(self._description.legend, self.cubes.structure)
+
+    @functools.cached_property
+    def _lesion_reader(self) -> LesionReader:
+        from quorum.data.datasets.folder.lesions import LesionReader
+
+        return LesionReader(self.require_root())
 
     @functools.cached_property
     def _files(self) -> UsedFiles:
@@ -223,7 +290,10 @@ class FolderSource(FolderSettings, CaseSource):
         return self._describe(threads=1)
 
     def _describe(self, threads: int) -> FolderDescription:
+        from quorum.data.datasets.folder.lesions import describe_cts
         from quorum.folders.description import describe_folder
 
+        if self.cubes:
+            return describe_cts(self.require_root(), self, self.cubes.structure, threads)
         description = describe_folder(self.require_root(), self, threads=threads)
         return description.scaled_like(self.inherited_channels)

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
 from quorum.config.samples import SamplesConfig
-from quorum.data.samples.fields import CUBE_FIELDS, TEXT, SampleField
+from quorum.data.samples.fields import LESION_FIELDS, TEXT, SampleField
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 
@@ -56,9 +56,7 @@ class Nlst501Config(SourceConfig):
 
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return the fields of a cube."""
-        diameter = "mean over the readers of the diameter of a ball with the mask's volume"
         return (
-            *CUBE_FIELDS,
-            SampleField("diameter_mm", "float64", (), "mm", diameter),
+            *LESION_FIELDS,
             SampleField("series_uid", TEXT, (), "", "SeriesInstanceUID of the annotated series"),
         )

@@ -5,21 +5,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-import numpy as np
 import pandas as pd
 
 from quorum.core.errors import Dropped, DropReason, InputError
-from quorum.data.datasets.nlst501.grouping import (
-    Segment,
-    box_center_vox,
-    group_segments,
-    native_masks,
-)
+from quorum.data.datasets.nlst501.grouping import Segment, group_segments
 from quorum.data.samples.context import ReadContext
-from quorum.data.samples.cubes import cube_grid, cut_cube
+from quorum.data.samples.cubes import cut_lesion
 from quorum.data.samples.sample import ListedSample, Sample, nodule_id
 from quorum.images.dicom_masks.reading import read_manual_segments
-from quorum.images.label_map import LabelMap
 from quorum.images.local_files import read_index
 from quorum.images.scans import Scan, ScanIndex
 
@@ -82,29 +75,13 @@ def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sampl
     # A series that check_images hasn't seen is looked up in the folder itself.
     images = context.images if recipe.series_uid in context.images else _scans_below(root)
     scan = images.scan(recipe.series_uid)
-    segments = [
-        segment
+    voxels_by_read = [
+        segment.voxels
         for segment in _read_segments(scan, recipe.seg_paths, root)
         if segment.number == recipe.segment_numbers[segment.read]
     ]
-    native = native_masks(segments, scan.geometry, margin_mm=cube_grid(context.grid).spacing_mm)
-    center_lps_mm = scan.geometry.index_to_lps(box_center_vox(segments))
-    cube = cut_cube(scan, native, center_lps_mm, context.grid)
-
-    ball_diameters_mm = np.cbrt(6 * native.volumes_mm3() / np.pi)
-    labels = {"diameter_mm": ball_diameters_mm.mean(), "series_uid": recipe.series_uid}
-    return Sample(
-        sample_id=listed.sample_id,
-        patient_id=listed.patient_id,
-        image=cube.image_hu[None],
-        masks=LabelMap.from_readers(cube.readers[None]),
-        num_readers=NUM_READS,
-        coverage=cube.coverage,
-        geometry=cube.geometry,
-        data_kind=scan.data_kind,
-        labels=cube.labels | labels,
-        repairs=scan.repairs,
-    )
+    sample = cut_lesion(listed, scan, voxels_by_read, context.grid)
+    return replace(sample, labels={**sample.labels, "series_uid": recipe.series_uid})
 
 
 def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> list[ListedSample]:

@@ -1,0 +1,333 @@
+"""List the lesions in a folder of CTs, and cut a cube around each."""
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.config.samples import MAX_CUBE_SIDE_VOX, LesionSelection, SamplesConfig
+from quorum.config.types import Shape
+from quorum.core.arrays import IntArray
+from quorum.core.errors import Dropped, DropReason, InputError, check_name
+from quorum.core.logs import progress
+from quorum.data.samples.cubes import cut_lesion
+from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample, Sample
+from quorum.folders.cases import Case
+from quorum.folders.description import FolderDescription, describe_folder
+from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
+from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError, read_settings
+from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.images.geometry import Geometry
+from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure
+from quorum.images.lesions import MIN_LESION_MM, MarkedLesion, match_readers
+from quorum.images.mask import Mask
+from quorum.images.padding import OUTSIDE_HU
+from quorum.images.scans import Raster, Scan
+from quorum.images.whole_series import axial_array, axial_geometry
+
+# ASSUME: this much around a lesion holds its crop, also where that is off centre (choice).
+_CUBE_MARGIN_MM = 12
+_MIN_CUBE_SIDE_VOX = 40
+_CUBE_SIDE_STEP_VOX = 8
+
+_WHOLE_IMAGES = "train on whole images instead: leave out --study cubes"
+
+
+@dataclass(frozen=True, kw_only=True)
+class LesionCase(Case):
+    """One lesion of a case. Its legend and masks are those of the whole case."""
+
+    structure: str
+    number: int
+    """Its place among the structure's `match_readers`, from 0."""
+    marked_by: tuple[str, ...]
+    extent_mm: tuple[float, ...]
+    """The size of the box around its readers' masks, along z, y and x of an axial scan."""
+
+
+class _ScanLesions(NamedTuple):
+    readers: list[str]
+    """Those who read the scan, also if they marked nothing."""
+    lesions: list[MarkedLesion]
+    masks: CaseMasks
+
+
+def describe_cts(
+    root: Path, settings: FolderSettings, structure: str | None, threads: int
+) -> FolderDescription:
+    """Describe a folder to cut cubes from. Labels or names that only number lesions are joined.
+
+    Args:
+        root: The folder.
+        settings: What overrides its files, and its quorum.yaml.
+        structure: The lesions' structure, if the user has named it.
+        threads: Number of cases to read at a time.
+
+    Raises:
+        InputError: If its files leave something open, or aren't CT volumes with masks.
+    """
+
+    def describe_joined(rules: Mapping[str, str | None]) -> FolderDescription:
+        joined = settings.overridden_by(FolderSettings(structures=dict(rules)))
+        return describe_folder(root, joined, threads=threads)
+
+    are_declared = read_settings(root, settings).structures or read_declaration(root).structures
+    try:
+        description = describe_folder(root, settings, threads=threads)
+    except OpenQuestionError as question:
+        if are_declared:
+            raise
+        try:
+            description = describe_joined({UNNAMED_STRUCTURE: None})
+        except InputError:
+            raise question from None
+        _require_cts(description)
+        if not are_labels_numbers(description.cases, root):
+            raise
+        return description
+
+    _require_cts(description)
+    structures = description.structures
+    if are_declared or len(structures) == 1 or structure in (each.name for each in structures):
+        return description
+    if rules := numbered_names(structures):
+        return describe_joined(rules)
+    are_unnamed = not any(each.has_own_name for each in structures)
+    if are_unnamed and are_labels_numbers(description.cases, root):
+        return describe_joined({UNNAMED_STRUCTURE: None})
+    return description
+
+
+def choose_structure(legend: Legend, name: str | None) -> Structure:
+    """Return the structure of that name, or else the only one, or the only one of lesions.
+
+    Raises:
+        InputError: If the name is unknown, or is needed.
+    """
+    by_name = {structure.name: structure for structure in legend.structures}
+    if name is not None:
+        check_name(name, by_name, "structure", "correct source.cubes.structure")
+    candidates = [name] if name else legend.lesions or list(by_name)
+    if len(candidates) > 1:
+        fix = f"name it: --config 'source={{cubes: {{structure: {candidates[0]}}}}}'"
+        if not any(structure.has_own_name for structure in legend.structures):
+            fix += f". To use all labels, add `structures: {{lesion: null}}` to {SETTINGS_FILE}"
+        what = f"the masks have several structures: {', '.join(candidates)}"
+        raise InputError(what, "one structure of lesions, to cut cubes around", fix)
+    return replace(by_name[candidates[0]], is_lesion=True)
+
+
+def list_lesions(
+    scans: Sequence[ListedSample],
+    structure: str,
+    selection: LesionSelection,
+    root: Path,
+    threads: int,
+) -> list[ListedSample]:
+    """Return a sample for every lesion that any reader marked, including those that are dropped.
+
+    A scan that is unusable or has no lesion is listed itself, with a reason that starts with
+    `WHOLE_SCAN`.
+
+    Args:
+        scans: The folder's cases, from `list_folder`.
+        structure: The name of the lesions' structure.
+        selection: Which lesions are kept.
+        root: The folder.
+        threads: Number of cases to read at a time.
+
+    Raises:
+        InputError: If a scan has more readers than a cube can hold.
+    """
+
+    def list_scan(scan: ListedSample) -> list[ListedSample]:
+        try:
+            return _list_scan(scan, structure, selection, root)
+        except Dropped as dropped:
+            return [replace(scan, dropped=DropReason(WHOLE_SCAN + dropped.reason, dropped.detail))]
+
+    with ThreadPoolExecutor(threads) as pool:
+        by_scan = list(progress(pool.map(list_scan, scans), "lesions", len(scans)))
+    return [sample for samples in by_scan for sample in samples]
+
+
+def cube_legend(legend: Legend, structure: Structure, listed: Sequence[ListedSample]) -> Legend:
+    """Return the legend of a folder's cubes.
+
+    As in LIDC-IDRI, a cube holds only the readers who marked its lesion. So the legend only names
+    the readers if they are the same in all cubes.
+    """
+    panels = {sample.recipe_as(LesionCase).marked_by for sample in listed if not sample.dropped}
+    readers = panels.pop() if len(panels) == 1 else ()
+    repeats = {name: repeat for name, repeat in legend.repeats.items() if name in readers}
+    return replace(legend, structures=(structure,), readers=readers, repeats=repeats, planes=())
+
+
+def choose_cube(listed: Sequence[ListedSample], spacing_mm: float) -> Shape:
+    """Return the size (z, y, x) of a cube that holds every lesion with a margin [voxels].
+
+    No side exceeds `MAX_CUBE_SIDE_VOX`.
+    """
+    largest_mm = np.max([sample.recipe_as(LesionCase).extent_mm for sample in listed], axis=0)
+    num_steps = np.ceil((largest_mm + 2 * _CUBE_MARGIN_MM) / spacing_mm / _CUBE_SIDE_STEP_VOX)
+    sides_vox = np.clip(num_steps * _CUBE_SIDE_STEP_VOX, _MIN_CUBE_SIDE_VOX, MAX_CUBE_SIDE_VOX)
+    z, y, x = map(int, sides_vox)
+    return z, y, x
+
+
+class LesionReader:
+    """Cuts the cubes of listed lesions. It keeps the last scan, since its lesions come in a row."""
+
+    def __init__(self, root: Path) -> None:
+        self._root = root
+        self._last: tuple[str, Scan, _ScanLesions] | None = None
+
+    def read(self, listed: ListedSample, config: SamplesConfig) -> Sample:
+        """Return the cube around a lesion, with the masks of those who marked it.
+
+        Raises:
+            Dropped: If its files can't be used.
+        """
+        case = listed.recipe_as(LesionCase)
+        if self._last is None or self._last[0] != case.name:
+            self._last = None  # Memory holds one scan.
+            series = open_scans(case, self._root)
+            found = _find_lesions(case, case.structure, self._root, series)
+            self._last = case.name, _read_scan(case, self._root, series), found
+        _, scan, found = self._last
+
+        lesion = found.lesions[case.number]
+        stored = found.masks.geometry
+        marks = [_axial_voxels(lesion.marks[reader], stored) for reader in lesion.readers]
+        sample = cut_lesion(listed, scan, marks, config)
+        labels = {**case.labels, **sample.labels, "reader_names": ", ".join(case.marked_by)}
+        return _with_ignored(replace(sample, labels=labels), found.masks)
+
+
+def _require_cts(description: FolderDescription) -> None:
+    description.require_cases()
+    channels = description.channels
+    expected = "CT volumes with masks, to cut cubes from"
+    if all(survey.shape_vox[0] == 1 for survey in description.surveys.values()):
+        raise InputError("the folder has 2D images", expected, _WHOLE_IMAGES)
+    if len(channels) != 1:
+        raise InputError(f"the images have {len(channels)} channels", expected, _WHOLE_IMAGES)
+    if channels[0].unit != HU:
+        raise InputError(
+            f"the images' values are {channels[0].unit}, and not HU",
+            expected,
+            f"{_WHOLE_IMAGES}. If they are CT, add `channels: {{CT: HU}}` to {SETTINGS_FILE}",
+        )
+    if not description.has_spacing:
+        raise InputError("the images have no voxel size", expected, _WHOLE_IMAGES)
+    if not description.structures:
+        raise InputError("the folder has no masks", expected, _WHOLE_IMAGES)
+
+
+def _list_scan(
+    scan: ListedSample, structure: str, selection: LesionSelection, root: Path
+) -> list[ListedSample]:
+    if scan.dropped:
+        raise Dropped(*scan.dropped)
+    case = scan.recipe_as(Case)
+    readers, lesions, masks = _find_lesions(case, structure, root)
+    if len(readers) > MAX_READERS:
+        raise InputError(
+            f"a scan has {len(readers)} readers",
+            f"at most {MAX_READERS}, as many as a cube holds",
+            f"{_WHOLE_IMAGES}. Or select readers in the masks' pattern, as in {{reader,ann|bob}}",
+        )
+    samples = []
+    for number, lesion in enumerate(lesions):
+        marked = Mask.merge(lesion.union.shape, [lesion.marks[k] for k in lesion.readers])
+        extent_mm = np.multiply(marked.inside.shape, masks.geometry.spacing_mm)
+        recipe = LesionCase(
+            **vars(case),
+            structure=structure,
+            number=number,
+            marked_by=tuple(readers[reader] for reader in lesion.readers),
+            extent_mm=tuple(extent_mm[list(masks.geometry.axial_order())].tolist()),
+        )
+        dropped = _reason_to_drop(lesion, selection.min_readers)
+        sample_id = f"{scan.sample_id}_lesion{number + 1}"
+        samples.append(replace(scan, sample_id=sample_id, recipe=recipe, dropped=dropped))
+    return samples
+
+
+def _find_lesions(
+    case: Case, structure: str, root: Path, series: Sequence[Scan] = ()
+) -> _ScanLesions:
+    """Return a case's matched lesions; raise `Dropped` if it has none that could be cut out."""
+    if not case.masks:
+        raise Dropped("no mask", "it has only a class")
+    masks = read_masks(case, root, series)
+    if 1 in masks.geometry.shape:
+        raise Dropped("2D image", "it has a single slice")
+    if masks.is_sparse:
+        raise Dropped("sparse masks", "scribbles and single slices don't outline a lesion")
+    by_reader = masks.by_structure[structure]
+    names = case.legend.readers
+    readings = case.legend.first_readings(map(names.index, by_reader))
+    readers = [names[reading] for reading in readings]
+    if not readers:
+        raise Dropped("no mask", f"nobody labelled {structure} in it")
+    lesions = match_readers([by_reader[name] for name in readers], masks.geometry.spacing_mm)
+    if not lesions:
+        raise Dropped("no lesion", "its masks are empty")
+    return _ScanLesions(readers, lesions, masks)
+
+
+def _reason_to_drop(lesion: MarkedLesion, min_readers: int | None) -> DropReason | None:
+    if lesion.is_speck:
+        detail = f"every reader's mask is smaller than a ball of {MIN_LESION_MM:g} mm"
+        return DropReason(f"smaller than {MIN_LESION_MM:g} mm", detail)
+    num_marked, num_readers = len(lesion.readers), len(lesion.marks)
+    if num_marked >= (min_readers or num_readers):
+        return None
+    reason = f"fewer than {min_readers} readers" if min_readers else "not marked by every reader"
+    return DropReason(reason, f"{num_marked} of the scan's {num_readers} readers marked it")
+
+
+def _read_scan(case: Case, root: Path, series: Sequence[Scan]) -> Scan:
+    """Return a case's CT in memory, with its axes ordered as in an axial scan."""
+    image = read_channels(case, root, series)
+    hu = np.where(image.coverage, image.values[0], np.int16(OUTSIDE_HU))
+    if hu.dtype != np.int16:
+        hu = np.rint(hu).clip(max=np.iinfo(np.int16).max).astype(np.int16)
+    # A series' UID would identify the patient.
+    rows = pd.DataFrame([{"images_uid": "", "data_kind": case.data_kind}])
+    return Scan(
+        Raster(axial_geometry(image.geometry)),
+        rows,
+        is_top_down=False,
+        root="",
+        repairs=series[0].repairs if series else None,
+        voxels=axial_array(hu, image.geometry),
+    )
+
+
+def _axial_voxels(mask: Mask, stored: Geometry) -> IntArray:
+    """Return the indices (n, 3) of a mask's voxels in the `axial_geometry` of its grid."""
+    corner = [side.start for side in mask.box]
+    voxels: IntArray = (np.argwhere(mask.inside) + corner)[:, stored.axial_order()]
+    return voxels
+
+
+def _with_ignored(sample: Sample, masks: CaseMasks) -> Sample:
+    """Return a cube in which the voxels that its case ignores are ignored, too."""
+    if masks.ignored is None:
+        return sample
+    cube, scan = sample.grid, axial_geometry(masks.geometry)
+    # The cube is parallel to the scan, so each axis has its own nearest voxels.
+    first_mm = np.array(scan.along_axes_mm(cube.index_to_lps((0, 0, 0))))
+    last_mm = np.array(scan.along_axes_mm(cube.index_to_lps(np.subtract(cube.shape, 1))))
+    positions_mm = map(np.linspace, first_mm, last_mm, cube.shape)
+    nearest = [axis.nearest(along) for axis, along in zip(scan.axes, positions_mm, strict=True)]
+    ignored = axial_array(masks.ignored, masks.geometry)[np.ix_(*nearest)]
+    assert sample.masks
+    return replace(sample, ignored=ignored & (sample.masks.values == 0))
