@@ -12,6 +12,7 @@ The last two measure how much the borders of cut-out volumes leak about the mask
 
 import abc
 import functools
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import ClassVar, Self
@@ -26,10 +27,16 @@ from quorum.core.overlap import dice, dice_of_counts
 from quorum.core.settings import Settings
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.shards import SampleSet
+from quorum.images.geometry import tight_box
 from quorum.learning.training.model_files import BaselineNumbers
 
-# ASSUME: candidate thresholds, HU: from lung to soft tissue in steps of 50.
+# ASSUME: candidate thresholds in LIDC-IDRI's cut-outs, HU: from lung to soft tissue in steps of 50.
 THRESHOLDS_HU = tuple(range(-800, 1, 50))
+# ASSUME: otherwise, they span the training lesions and their surroundings, in the widest of these
+# steps that gives at least 10 (choice).
+_THRESHOLD_STEPS_HU = (1, 2, 5, 10, 20, 50)
+_MIN_THRESHOLDS = 10
+_SURROUNDINGS_VOX = 3
 # ASSUME: candidate radii for a component, as percentiles of the training radii.
 RADIUS_PERCENTILES = (50, 75, 90, 97)
 # ASSUME: candidate axes of an ellipsoid, as fractions of the extent predicted from the box's sides.
@@ -142,14 +149,16 @@ class Baseline(Settings):
 
 
 class Threshold(Baseline):
-    """The component above a threshold at the click, within a ball around it.
+    """The component beyond a threshold at the click, within a ball around it.
 
-    If the click itself is below the threshold, it is the nearest component within 3 mm. If there
-    is none, the mask is empty.
+    If the click itself isn't beyond the threshold, it is the nearest component within 3 mm. If
+    there is none, the mask is empty.
     """
 
     threshold_hu: float
-    """The lowest value inside the mask [HU]."""
+    """The lowest value inside the mask or, for dark lesions, the highest [HU]."""
+    sign: float = 1
+    """1 if most lesions are brighter than their surroundings, and -1 if they are darker."""
     radius_mm: float
     """Radius of the ball [mm]."""
 
@@ -157,16 +166,18 @@ class Threshold(Baseline):
     def fit(cls, cases: Sequence[TrainingCase]) -> Self:
         """Try every threshold and radius. Of equally good ones, the largest win."""
         radii_mm = np.percentile([case.diameter_mm / 2 for case in cases], RADIUS_PERCENTILES)
+        inside_hu, around_hu = np.transpose([_typical_hu(case) for case in cases])
+        is_dark = np.count_nonzero(inside_hu < around_hu) > np.count_nonzero(inside_hu > around_hu)
         # In descending order, because `max` returns the first of equals.
         rules = [
-            cls(threshold_hu=threshold_hu, radius_mm=radius_mm)
-            for threshold_hu in reversed(THRESHOLDS_HU)
+            cls(threshold_hu=threshold_hu, sign=-1 if is_dark else 1, radius_mm=radius_mm)
+            for threshold_hu in reversed(_thresholds_between(inside_hu, around_hu))
             for radius_mm in np.unique(radii_mm)[::-1]
         ]
         return max(rules, key=lambda rule: rule.mean_dice(cases))
 
     def segment(self, case: Case) -> BoolArray:
-        """Return the component at the click of the bright voxels within the radius: (z, y, x)."""
+        """Return the component at the click of the near voxels beyond the threshold: (z, y, x)."""
         window, component = self._segment_window(case)
         mask = np.zeros(case.image.shape, bool)
         mask[window] = component
@@ -187,11 +198,12 @@ class Threshold(Baseline):
         stop = np.minimum(clicked_voxel + reach_vox + 1, case.image.shape)
         window = tuple(map(slice, start, stop))
 
-        is_bright = (case.image[window] >= self.threshold_hu) & case.coverage[window]
+        compare = np.greater_equal if self.sign > 0 else np.less_equal
+        is_beyond = compare(case.image[window], self.threshold_hu) & case.coverage[window]
         voxels_per_mm = np.full(3, 1 / case.spacing_mm)
-        squared_mm2 = _squared_distances(is_bright.shape, case.click - start, voxels_per_mm)
-        is_near_and_bright = is_bright & (squared_mm2 <= self.radius_mm**2)
-        return window, _component_at(is_near_and_bright, clicked_voxel - start, squared_mm2)
+        squared_mm2 = _squared_distances(is_beyond.shape, case.click - start, voxels_per_mm)
+        is_candidate = is_beyond & (squared_mm2 <= self.radius_mm**2)
+        return window, _component_at(is_candidate, clicked_voxel - start, squared_mm2)
 
 
 class Ball(Baseline):
@@ -326,6 +338,23 @@ def ellipsoid_dice(
     total_sizes = count_in_masks(slice(None)) + case.reference.sum()
     overlaps = count_in_masks(case.reference[case.coverage])
     return dice_of_counts(overlaps, total_sizes, if_empty=np.nan)
+
+
+def _typical_hu(case: TrainingCase) -> tuple[float, float]:
+    """Return the median inside a reference and that around it; nan for one without a voxel."""
+    box = tight_box(case.reference, margin=_SURROUNDINGS_VOX)
+    is_inside = case.reference[box]
+    sides = (case.image[box][is_inside], case.image[box][~is_inside & case.coverage[box]])
+    inside_hu, around_hu = (float(np.median(side)) if side.size else np.nan for side in sides)
+    return inside_hu, around_hu
+
+
+def _thresholds_between(inside_hu: FloatArray, around_hu: FloatArray) -> range:
+    """Return round thresholds that span most cases' `_typical_hu`, in ascending order."""
+    low_hu, high_hu = np.nanpercentile([*inside_hu, *around_hu], [5, 95])
+    widest_step_hu = (high_hu - low_hu) / _MIN_THRESHOLDS
+    step_hu = max((step for step in _THRESHOLD_STEPS_HU if step <= widest_step_hu), default=1)
+    return range(math.floor(low_hu / step_hu) * step_hu, math.floor(high_hu) + 1, step_hu)
 
 
 def _component_at(mask: BoolArray, voxel: IntArray, squared_mm2: FloatArray) -> BoolArray:

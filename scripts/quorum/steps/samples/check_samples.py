@@ -1,6 +1,7 @@
 """The step of the rule check_samples."""
 
 import contextlib
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -14,12 +15,14 @@ from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, read_tables, write_table
+from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples import checks
-from quorum.data.samples.alignment import judge_alignment
+from quorum.data.samples.alignment import judge_alignment, judge_own_alignment
 from quorum.data.samples.checks import Check, MaskSizes
 from quorum.data.samples.description import DataSetDescription, read_description
 from quorum.data.samples.listing import samples_in
 from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, fold_name, never_trained_parts
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.folders.voxels.duplicates import PerceptualHash
@@ -28,6 +31,7 @@ from quorum.learning.planning.fingerprint import extract_fingerprint
 
 # From a large set, some evenly spaced nodules are enough, and take less memory.
 _MAX_ALIGNED_NODULES = 256
+_MAX_ALIGNED_VOXELS = 1 << 26
 
 
 @step
@@ -111,7 +115,7 @@ def check_samples(
     are_nodules = bool(shard_checks.volume_rows)
     if are_nodules:
         results += checks.check_volumes(volumes)
-        results += _check_alignment(all_samples)
+        results += _check_alignment(all_samples, described.source)
 
     structure_table = read_tables(structure_agreement, "structure_agreement")
     write_table([check._asdict() for check in results], out_checks, "checks")
@@ -196,14 +200,29 @@ def _check_split(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
     return results
 
 
-def _check_alignment(cubes: SampleSet) -> list[Check]:
-    """Return the checks that masks lie on their nodules, made on evenly spaced samples."""
-    indices = np.unique(np.linspace(0, len(cubes) - 1, _MAX_ALIGNED_NODULES).astype(int))
-    return judge_alignment(
-        [cubes.image(index)[0] for index in indices],
-        [cubes.consensus(index, "majority")[0] for index in indices],
-        [cubes.coverage(index) for index in indices],
-    )
+def _check_alignment(cubes: SampleSet, source: SourceConfig) -> list[Check]:
+    """Return the checks that masks lie on their lesions, made on evenly spaced samples."""
+    num_cubes = min(_MAX_ALIGNED_NODULES, _MAX_ALIGNED_VOXELS // math.prod(cubes.shape_vox))
+    indices = np.unique(np.linspace(0, len(cubes) - 1, num_cubes).astype(int))
+    images = [cubes.image(index)[0] for index in indices]
+    masks = [cubes.consensus(index, "majority")[0] for index in indices]
+    coverages = [cubes.coverage(index) for index in indices]
+    if not (isinstance(source, FolderSource) and source.cubes):
+        return judge_alignment(images, masks, coverages)
+
+    native_voxel_vox = np.median(cubes.columns["native_spacing_mm"], axis=0) / cubes.spacing_mm
+    results = judge_own_alignment(images, masks, coverages, native_voxel_vox)
+    return [_with_advice(check, is_required=source.cubes.checks_alignment) for check in results]
+
+
+def _with_advice(check: Check, *, is_required: bool) -> Check:
+    """Return a check of alignment that, if it failed, says how to go on, or is only a warning."""
+    if check.is_passed:
+        return check
+    if not is_required:
+        return check._replace(is_passed=True, detail=f"warning: {check.detail}")
+    advice = "if the masks are right, set source.cubes.checks_alignment to false"
+    return check._replace(detail=f"{check.detail}; {advice}")
 
 
 def _grid_rows(

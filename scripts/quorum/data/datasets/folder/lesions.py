@@ -74,7 +74,9 @@ def describe_cts(
 
     def describe_joined(rules: Mapping[str, str | None]) -> FolderDescription:
         joined = settings.overridden_by(FolderSettings(structures=dict(rules)))
-        return describe_folder(root, joined, threads=threads)
+        description = describe_folder(root, joined, threads=threads)
+        origin = "a guess that the masks number the lesions; to correct it, list `structures`"
+        return replace(description, origins={**description.origins, "structures": origin})
 
     are_declared = read_settings(root, settings).structures or read_declaration(root).structures
     try:
