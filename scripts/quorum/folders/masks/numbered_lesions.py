@@ -12,7 +12,6 @@ import numpy as np
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped
 from quorum.folders.cases import Case
-from quorum.folders.masks.label_names import words_of
 from quorum.folders.voxels.grids import labels_on_grid
 from quorum.folders.voxels.label_files import read_labels
 from quorum.folders.voxels.reading import open_scans, read_grid
@@ -39,7 +38,7 @@ def numbered_names(structures: Sequence[Structure]) -> dict[str, str]:
 
     It is empty unless several lesions have names, and these differ only in a number at their end.
     """
-    names = [each.name for each in structures if is_lesion_by_name(words_of(each.name))]
+    names = [each.name for each in structures if is_lesion_by_name(each.name)]
     stems = {(match[1] if (match := _NUMBERED_NAME.fullmatch(name)) else name) for name in names}
     if len(names) < 2 or len({stem.lower() for stem in stems}) > 1:
         return {}
