@@ -270,6 +270,14 @@ label-counts:
     num_nodules:
     num_patients:
 
+lesion-measures:
+  caption: Scores by lesion
+  columns:
+    experiment: model
+    structure:
+    measure:
+    value low high: [value (95 % CI), 2]
+
 left-out:
   caption: Each input left out in turn
   columns:

@@ -146,6 +146,8 @@ rule score_segmentations:
         distributions="<results>/score_segmentations/{experiment}/{run}.distributions.csv",
         calibration="<results>/score_segmentations/{experiment}/{run}.calibration.csv",
         votes="<results>/score_segmentations/{experiment}/{run}.votes.parquet",
+        lesions="<results>/score_segmentations/{experiment}/{run}.lesions.csv",
+        lesion_counts="<results>/score_segmentations/{experiment}/{run}.lesion_counts.csv",
     log:
         "<logs>/score_segmentations/{experiment}/{run}.log",
     benchmark:
@@ -175,6 +177,8 @@ rule score_segmentations:
         " --out-distributions {output.distributions:q}"
         " --out-calibration {output.calibration:q}"
         " --out-votes {output.votes:q}"
+        " --out-lesions {output.lesions:q}"
+        " --out-lesion-counts {output.lesion_counts:q}"
         " {params.decision}"
         " {params.flags}"
         " > {log:q} 2>&1"

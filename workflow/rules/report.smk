@@ -75,6 +75,12 @@ if SEGMENTATIONS:
         *rules.judge_fifth_reader.output,
     ]
 
+if SEGMENTATIONS and CONFIG.make_samples.shape_vox is None:
+    REPORT_TABLES += [
+        *RUNS.scored_runs("<results>/score_segmentations/{run}.lesions.csv"),
+        *RUNS.scored_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
+    ]
+
 if SEGMENTATIONS and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
 

@@ -45,7 +45,7 @@ absolute_volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: 
 volume_error_share: {dtype: number, unit: null, nullable: true, meaning: Volume error divided by the reference's volume; missing if that is empty}
 # Of `quorum compare`.
 pair_measures: [common_measures, surface_dice, added_path_length_mm]
-lesion_counts: [num_lesions_found, num_lesions_missed, num_lesions_extra]
+lesion_outcomes: [num_lesions_found, num_lesions_missed, num_lesions_extra]
 intervals: ["*_low", "*_high"]
 "*_low": {dtype: number, nullable: true, meaning: "lower end of that column's 95 % bootstrap interval over patients; missing below 10 patients"}
 "*_high": {dtype: number, nullable: true, meaning: "its upper end"}
@@ -60,6 +60,6 @@ num_cases_without_distance: {dtype: integer, meaning: "cases in which one of two
 conformity_index: {dtype: number, nullable: true, meaning: "the pairs' summed intersections over their summed unions"}
 volume_bias: {dtype: number, nullable: true, meaning: "volume over the mean of the case's readers, minus 1"}
 num_empty_masks: {dtype: integer, meaning: "masks without a voxel; they have no distances"}
-num_lesions_found: {dtype: number, nullable: true, meaning: "lesions of another reader of which it covers a tenth; mean over those readers"}
-num_lesions_missed: {dtype: number, nullable: true, meaning: "the rest of that reader's lesions"}
-num_lesions_extra: {dtype: number, nullable: true, meaning: "its own lesions that such a reader misses"}
+num_lesions_found: {dtype: number, nullable: true, meaning: "lesions that it finds, of those that at least half of the readers marked; a reader's own mask isn't part of the reference"}
+num_lesions_missed: {dtype: number, nullable: true, meaning: "the rest of those lesions"}
+num_lesions_extra: {dtype: number, nullable: true, meaning: "its false positives: its lesions where no other reader marked one"}

@@ -10,7 +10,7 @@ from quorum.agreement.page.writing import write_page
 from quorum.agreement.ratings import read_ratings
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.subgroups import read_case_columns
-from quorum.agreement.tables import CASE_TABLES, Comparison, as_tables, summarize
+from quorum.agreement.tables import CASE_TABLES, Comparison, FolderLesions, as_tables, summarize
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, recording_libraries
@@ -74,7 +74,10 @@ def compare(
             tables = source.measure(config, out / _CONSENSUS if out else None)
         else:
             tables = as_tables(dict.fromkeys(CASE_TABLES, ()))
-        comparison = summarize(tables, list(model_folders), rating_table, case_columns, config)
+        lesions = source.lesions if source else FolderLesions()
+        comparison = summarize(
+            tables, list(model_folders), rating_table, case_columns, config, lesions
+        )
         if out:
             comparison.write(out)
             write_page(comparison, source, config, out)

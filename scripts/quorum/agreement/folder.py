@@ -16,7 +16,7 @@ from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.settings import MeasuringConfig, ReaderNames
 from quorum.agreement.structure import StructureMasks
-from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, as_tables
+from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.files import sha256_text, write_text
@@ -45,6 +45,7 @@ class ComparedFolder:
         models: The names of those among the cases' readers that are models.
         letters: What each reader is called instead; empty if they keep their names.
         has_spacing: False if lengths are in pixels.
+        lesions: The structures that the folder's description takes for lesions.
         facts: Lines that say how the folder was read.
     """
 
@@ -53,6 +54,7 @@ class ComparedFolder:
     models: tuple[str, ...]
     letters: dict[str, str]
     has_spacing: bool
+    lesions: FolderLesions
     facts: tuple[str, ...]
 
     @staticmethod
@@ -99,6 +101,9 @@ class ComparedFolder:
             models=tuple(models),
             letters=letters,
             has_spacing=description.has_spacing,
+            lesions=FolderLesions(
+                description.legend.lesions, description.settings.lesions is not None
+            ),
             facts=tuple(map(str, facts)),
         )
 

@@ -1,12 +1,13 @@
 """Measure one structure of one case: the rows that it adds to the tables of a comparison."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import combinations
 
 import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
+from quorum.agreement.lesion_scores.scoring import LesionScorer
 from quorum.agreement.measures import COMMON_MEASURES, MaskPair, added_path_length_mm, surface_dice
 from quorum.agreement.settings import MeasuringConfig
 from quorum.agreement.structure import StructureMasks
@@ -37,7 +38,7 @@ def measure_structure(structure: StructureMasks, config: MeasuringConfig) -> dic
         "pairs": _pair_rows(structure, config),
         "repeats": _repeat_rows(structure, config),
         "votes": [votes.as_row()],
-        "masks": _mask_rows(votes),
+        "masks": _mask_rows(votes, _count_lesions(structure, config.min_lesion_mm)),
         "lesions": lesions.rows(),
         "sides": _side_rows(structure, lesions),
         "cases": [_case_row(structure, config)],
@@ -118,8 +119,26 @@ def _repeat_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row
     ]
 
 
-def _mask_rows(votes: Votes) -> list[Row]:
-    """Return a row per reader and model. Lesions are counted against each other reader in turn."""
+def _count_lesions(structure: StructureMasks, min_lesion_mm: float) -> dict[str, Row]:
+    """Return each model's counts against all readers, and each reader's against the others."""
+    masks = {name: Mask.of(first.mask) for name, (first, *_) in structure.readings.items()}
+    readers = {name: masks[name] for name in structure.readers}
+    box = list(zip(structure.start, structure.start + structure.votes.shape, strict=True))
+    scorer = LesionScorer(readers, structure.geometry.part(box), structure.coverage, min_lesion_mm)
+    rows: dict[str, Row] = {}
+    for name, mask in masks.items():
+        if readers.keys() - {name}:
+            _, counts = scorer.score(mask, left_out=name)
+            rows[name] = {
+                "num_lesions_found": counts.num_found,
+                "num_lesions_missed": counts.num_lesions - counts.num_found,
+                "num_lesions_extra": counts.num_false_positives,
+            }
+    return rows
+
+
+def _mask_rows(votes: Votes, lesion_counts: Mapping[str, Row]) -> list[Row]:
+    """Return a row per reader and model."""
     num_readers = len(votes.readers)
     mean_size = votes.sizes[:num_readers].mean()
     has_majority = num_readers > 1 and votes.sizes.any()
@@ -129,11 +148,8 @@ def _mask_rows(votes: Votes) -> list[Row]:
         is_model = index >= num_readers
         size = votes.sizes[index]
         row: Row = {"reader": name, "is_model": is_model, "volume_mm3": size * votes.voxel_mm3}
-        if others := [other for other in range(num_readers) if other != index]:
-            num_missed = votes.num_missed[index, others].mean()
-            row["num_lesions_found"] = votes.num_lesions[others].mean() - num_missed
-            row["num_lesions_missed"] = num_missed
-            row["num_lesions_extra"] = votes.num_missed[others, index].mean()
+        if name in lesion_counts:
+            row |= lesion_counts[name]
             row["volume_bias"] = size / mean_size - 1 if mean_size else np.nan
         # What only a model segmented doesn't change the readers' results.
         if dice is not None and (mean_size or (is_model and size)):

@@ -56,11 +56,12 @@ class ComparisonConfig(MeasuringConfig):
 
     Source: the customary limit for a ratio of geometric means, from studies of bioequivalence.
     """
-    lesions: tuple[str, ...] = ("auto",)
+    lesions: tuple[str, ...] = ()
     """The structures that are lesions: names, `all`, `none`, or `auto` to tell by the masks.
 
     They are tested for missed and false-positive lesions, and all others for their boundary.
-    Choose `none` for organs, and if the model was told where to look.
+    Choose `none` for organs, and if the model was told where to look. By default, the line
+    `lesions` of the folder's quorum.yaml counts, or else `auto`.
     """
     scale: tuple[str, ...] = ()
     """The scales of the ratings, each as `COLUMN=SCALE`; by default they follow from the values.

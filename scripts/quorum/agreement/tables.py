@@ -6,6 +6,7 @@ Means are taken within a case first, so that every case counts once, however man
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 import pandas as pd
 
@@ -46,6 +47,14 @@ _SUMMARY_TABLES = (
 _DECIMALS = 6
 _CASE = ["case", "patient_id"]
 _LESION_COUNTS = ["num_lesions_found", "num_lesions_missed", "num_lesions_extra"]
+
+
+class FolderLesions(NamedTuple):
+    """The structures that a folder's description takes for lesions."""
+
+    names: tuple[str, ...] = ()
+    is_declared: bool = False
+    """Whether the user listed them. A guess doesn't choose the fifth-reader test's questions."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -105,11 +114,13 @@ def summarize(
     ratings: pd.DataFrame | None,
     case_columns: pd.DataFrame | None,
     config: ComparisonConfig,
+    lesions: FolderLesions,
 ) -> Comparison:
     """Add the summaries to the `CASE_TABLES`, and the agreement on the table of `read_ratings`.
 
     Each of the `models` is tested on each structure, even if it has no mask of it. Subgroups come
-    from the folder's columns, and from those of `read_case_columns`.
+    from the folder's columns, and from those of `read_case_columns`. The folder's `lesions` count
+    unless the settings name others.
 
     Raises:
         InputError: If all cases were skipped, 2D and 3D are mixed, a rating is unusable, or
@@ -137,13 +148,17 @@ def summarize(
     structures = list(tables["cases"]["structure"].unique())
     for name in config.lesions:
         check_name(name, ["auto", "all", "none", *structures], "structure", "correct --lesions")
+    declared = (*lesions.names, "none") if lesions.is_declared else ("auto",)
+    config = config.replace(lesions=config.lesions or declared)
+    named = {*config.lesions, *(lesions.names if "auto" in config.lesions else ())}
 
     rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
     by_structure = [_StructureTables(name, tables) for name in structures]
     votes = [case for structure in by_structure for case in structure.votes]
     objections = {model: false_positive_structures(votes, model) for model in models}
     for structure in by_structure:
-        rows["structures"].append(structure.summary())
+        is_lesion = "all" in named or structure.key["structure"] in named
+        rows["structures"].append(structure.summary() | {"is_lesion": is_lesion})
         rows["readers"] += map(structure.reader_summary, structure.names())
         rows["subgroups"] += structure.subgroup_summaries(subgroups)
         for table, row in structure.fifth_reader_test(objections, config, subgroups):

@@ -99,6 +99,7 @@ def _print_results(comparison: Comparison) -> None:
             if statement.lacks_patients and section.power:
                 say(f"  {section.sample_size_advice()} The page plots this chance.")
         say("", f"{prefix}{section.headline()}", *section.model_scores())
+        say(*section.lesion_counts())
     ratings = ratings_table(comparison).rows
     for rating, scale in rating_scales(comparison).items():
         say("", f"{rating} ({scale})")

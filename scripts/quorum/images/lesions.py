@@ -73,7 +73,11 @@ class MarkedLesion:
 
     def is_marked_in(self, mask: Mask) -> bool:
         """Return whether a reader's or a model's mask has this lesion, as any reader drew it."""
-        return self.union.num_shared(mask) >= MIN_COVERED_SHARE * self.smallest_vox
+        return self.is_found_by(self.union.num_shared(mask))
+
+    def is_found_by(self, num_voxels: int) -> bool:
+        """Return whether a mask that has this many of its voxels has found it."""
+        return num_voxels >= MIN_COVERED_SHARE * self.smallest_vox
 
     @property
     def readers(self) -> list[int]:
@@ -185,6 +189,35 @@ def long_axis_mm(mask: BoolArray, pixel_spacing_mm: Spacing) -> float:
 def is_covered(lesion: Mask, by: Mask) -> bool:
     """Return whether another mask has enough of a lesion to have found it."""
     return lesion.num_shared(by) >= MIN_COVERED_SHARE * lesion.num_voxels
+
+
+def count_found_voxels(predicted: Mask, lesions: IntArray, spacing_mm: Spacing) -> dict[int, int]:
+    """Return how many voxels of each lesion a predicted one has found, by the lesion's number.
+
+    A mask gets no credit for a lesion that it merely engulfs. Each of its voxels is assigned to the
+    nearest lesion that it overlaps, and a tenth of those voxels must lie in that lesion. So it can
+    find two lesions by merging them, but not by covering the whole organ.
+
+    Args:
+        predicted: One connected component.
+        lesions: The reference as an instance map (z, y, x), from `number_masks`.
+        spacing_mm: The voxels' size.
+
+    Returns:
+        Nothing if less than a tenth of it lies in lesions.
+    """
+    overlap = lesions[predicted.box] * predicted.inside
+    numbers, num_shared = np.unique(overlap[overlap > 0], return_counts=True)
+    if not len(numbers) or num_shared.sum() < MIN_COVERED_SHARE * predicted.num_voxels:
+        return {}
+    if len(numbers) > 1:
+        nearest = scipy.ndimage.distance_transform_edt(
+            overlap == 0, spacing_mm, return_distances=False, return_indices=True
+        )
+        num_assigned = np.bincount(overlap[*nearest[:, predicted.inside]])[numbers]
+        is_found = num_shared >= MIN_COVERED_SHARE * num_assigned
+        numbers, num_shared = numbers[is_found], num_shared[is_found]
+    return dict(zip(numbers.tolist(), num_shared.tolist(), strict=True))
 
 
 def match_readers(

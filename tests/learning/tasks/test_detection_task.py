@@ -10,8 +10,8 @@ from model_factory import tiny_task
 from scored_runs import detections_of_read_scans
 from task_runs import make_scans, trainer_on
 
+from quorum.core.froc import FALSE_POSITIVE_RATES
 from quorum.core.tables import check_table
-from quorum.learning.tasks.detection.froc import FALSE_POSITIVE_RATES
 from quorum.learning.tasks.detection.measures import COORDINATES_MM, as_luna16, summarize
 
 CENTRE_MAP = {"name": "centre_map", "channels": [8, 8]}

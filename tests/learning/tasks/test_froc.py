@@ -3,13 +3,8 @@
 import numpy as np
 import pandas as pd
 
-from quorum.learning.tasks.detection.froc import (
-    FALSE_POSITIVE_RATES,
-    Luna16Tables,
-    froc,
-    match_candidates,
-    sensitivities,
-)
+from quorum.core.froc import FALSE_POSITIVE_RATES, froc, sensitivities
+from quorum.learning.tasks.detection.froc import Luna16Tables, match_candidates
 
 
 def on_a_line(rows, value_column):

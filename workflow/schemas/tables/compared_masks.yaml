@@ -8,7 +8,7 @@ columns:
   - {name: volume_mm3, dtype: number, unit: mm³, meaning: "volume of the mask; in 2D, its area"}
   - volume_bias
   - dice_others
-  - lesion_counts
+  - lesion_outcomes
   - is_model
   - {name: unit, dtype: string, meaning: "mm, or pixel for images without a spacing: then all lengths and volumes are in pixels"}
   - patient_id

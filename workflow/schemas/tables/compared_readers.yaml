@@ -14,6 +14,6 @@ columns:
   - {name: volume_mm3, dtype: number, unit: mm³, meaning: "volume of the mask; in 2D, its area"}
   - volume_bias
   - num_empty_masks
-  - lesion_counts
+  - lesion_outcomes
   - {name: unit, dtype: string, meaning: "mm, or pixel for images without a spacing: then all lengths and volumes are in pixels"}
   - intervals

@@ -3,6 +3,7 @@ made_by: write_comparison
 meaning: one row per structure, with means over the cases that have at least two readers
 columns:
   - structure
+  - {name: is_lesion, dtype: boolean, meaning: "whether it is taken for a lesion, so that the counts of lesions are printed"}
   - {name: num_readers, dtype: integer, meaning: "readers who annotated it"}
   - num_cases
   - num_patients

@@ -7,6 +7,7 @@ import pandas as pd
 
 from quorum.agreement.fifth_reader import wording
 from quorum.agreement.fifth_reader.endpoints import combine
+from quorum.agreement.lesion_scores.display import describe_counts
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
@@ -101,6 +102,24 @@ class StructureSection:
             f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
             for row in python_rows(readers[readers["is_model"]])
         ]
+
+    def lesion_counts(self) -> list[str]:
+        """Return a line with each reader's and model's counts, if the structure is a lesion."""
+        if not self.summary["is_lesion"]:
+            return []
+        lines = []
+        readers = self._rows(self._comparison.readers).dropna(subset="num_lesions_found")
+        masks = self._rows(self._comparison.masks).dropna(subset="num_lesions_found")
+        for row in python_rows(readers):
+            counts = describe_counts(
+                row["num_lesions_found"],
+                row["num_lesions_found"] + row["num_lesions_missed"],
+                row["num_lesions_extra"],
+                num_images=masks["reader"].eq(row["reader"]).sum(),
+            )
+            reference = "the readers" if row["is_model"] else "the others"
+            lines.append(f"  {row['reader']} against {reference}: {counts}")
+        return lines
 
     def sample_size_advice(self) -> str:
         """Return how many patients a study needs, in a sentence; empty if that isn't known."""
@@ -235,9 +254,9 @@ class StructureSection:
                 "Cases without HD95": format_number(row["num_cases_without_distance"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
-                "Lesions found": format_number(row["num_lesions_found"], 1),
-                "Missed": format_number(row["num_lesions_missed"], 1),
-                "False positives": format_number(row["num_lesions_extra"], 1),
+                "Lesions found": format_number(row["num_lesions_found"], 0),
+                "Missed": format_number(row["num_lesions_missed"], 0),
+                "False positives": format_number(row["num_lesions_extra"], 0),
             }
             for row in python_rows(self._rows(self._comparison.readers))
         ]

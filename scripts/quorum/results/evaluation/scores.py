@@ -6,12 +6,20 @@ from collections.abc import Iterable, Mapping, Sequence
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.agreement.consensus import consensus_mask, majorities_of_others
+from quorum.agreement.consensus import (
+    consensus_mask,
+    majorities_of_others,
+    reader_indices,
+    single_reader,
+)
 from quorum.agreement.measures import MEASURES, GridMask, MaskPair, diagonal_mm
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
 from quorum.core.tables import Row
+from quorum.data.samples.native_masks import NativeMasks
 from quorum.images.geometry import tight_box
+from quorum.images.legend import Legend
+from quorum.images.mask import Mask
 
 # Values of the columns `subject` and `reference`, besides reader1, others1 and so on.
 MODEL = "model"
@@ -64,6 +72,21 @@ def reference_masks(
     if latent is not None:
         masks[LATENT] = latent > 0
     return masks
+
+
+def reference_readers(
+    native: NativeMasks, structure: int, legend: Legend, consensus: Consensus
+) -> dict[str, Mask]:
+    """Return by name the readers' first masks of a structure, or only the one that is the consensus."""
+    indices = legend.first_readings(reader_indices(native.drawn_by[structure]))
+    if number := single_reader(consensus):
+        indices = [number - 1]
+    box = native.masks.box(structure, margin=0)
+    bits = native.masks.readers(structure, box)
+    return {
+        legend.reader_name(index): Mask(native.masks.shape, box, (bits >> index & 1) > 0)
+        for index in indices
+    }
 
 
 def reader_comparisons(references: Iterable[str]) -> list[tuple[str, str]]:

@@ -10,6 +10,7 @@ from typing import Annotated, NamedTuple, TypeAlias
 
 import pandas as pd
 
+from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.arrays import FloatArray
 from quorum.core.command_line import json_flag
@@ -236,6 +237,13 @@ class ReportInputs:
         """The number of each experiment's colour in pictures; `shown_experiment` has the first."""
         names = sorted(self.experiments, key=lambda name: name != self.shown_experiment)
         return {name: position % _NUM_CONTOUR_COLORS for position, name in enumerate(names)}
+
+    def lesion_scores(self, experiment: str) -> dict[str, LesionScores]:
+        """Return an experiment's `LesionScores.by_structure`; nothing if it segments no lesions."""
+        if "lesion_counts" not in self.tables:
+            return {}
+        scores = LesionScores(self.tables["lesion_scores"], self.tables["lesion_counts"])
+        return scores.where("experiment", experiment).by_structure()
 
     def shown_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""

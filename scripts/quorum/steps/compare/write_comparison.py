@@ -41,7 +41,9 @@ def write_comparison(
     source = ComparedFolder.read(cases)
     reader_ratings = read_ratings(ratings) if ratings else None
     case_columns = read_case_columns(subgroups) if subgroups else None
-    comparison = summarize(tables, source.models, reader_ratings, case_columns, config)
+    comparison = summarize(
+        tables, source.models, reader_ratings, case_columns, config, source.lesions
+    )
     with atomic_folder(out_folder) as folder:
         for shard in shards:
             if (shard / "consensus").is_dir():

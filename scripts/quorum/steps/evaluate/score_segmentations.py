@@ -10,6 +10,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
+from quorum.agreement.lesion_scores.scoring import ImageScores, LesionScorer
 from quorum.config.types import Consensus
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
@@ -21,6 +22,7 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
 from quorum.images.settings import MIN_LESION_MM
+from quorum.images.mask import Mask
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,
@@ -31,7 +33,12 @@ from quorum.results.evaluation.average_mask import AverageMask
 from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks, model_against
 from quorum.results.evaluation.distributions import VOXEL_BINS, bin_rows, score_distribution
 from quorum.results.evaluation.fifth_reader import count_votes
-from quorum.results.evaluation.scores import RESAMPLED_SCORES, reference_masks, score_structure
+from quorum.results.evaluation.scores import (
+    RESAMPLED_SCORES,
+    reference_masks,
+    reference_readers,
+    score_structure,
+)
 from quorum.results.prediction.prediction_files import Predictions
 
 # One to train on, one to validate on, and one to be scored on.
@@ -52,6 +59,8 @@ def score_segmentations(
     out_distributions: Path,
     out_calibration: Path,
     out_votes: Path,
+    out_lesions: Path | None = None,
+    out_lesion_counts: Path | None = None,
     consensus: Consensus,
     without_verdict: bool = False,
 ) -> None:
@@ -67,7 +76,8 @@ def score_segmentations(
     It is compared with the consensus, each reader, the majority of the readers with each one left
     out, and the simulated true surface; for clicks farther from a nodule's centre, only with the
     consensus. Readers are compared with the majority of the others, the consensus, and each other.
-    On whole images, the average training mask is scored too, as a baseline.
+    On whole images, the average training mask is scored too, as a baseline. Structures that are
+    lesions are also scored lesion by lesion (quorum.agreement.lesion_scores).
 
     Source: surface distances are defined as in MONAI (quorum.agreement.measures).
 
@@ -83,6 +93,8 @@ def score_segmentations(
         out_distributions: Table `distributions` to write.
         out_calibration: Table `calibration` to write.
         out_votes: Table `votes` to write, as Parquet.
+        out_lesions: Table `lesion_scores` to write.
+        out_lesion_counts: Table `lesion_counts` to write.
         consensus: How the readers' masks are combined.
         without_verdict: Whether to use up the test set even if it can give no verdict.
 
@@ -127,6 +139,8 @@ def score_segmentations(
     scores: list[Row] = []
     distributions: list[Row] = []
     votes: list[Row] = []
+    lesions: list[Row] = []
+    lesion_counts: list[Row] = []
     # Per bin of probability: the voxels, their summed probability and summed share of readers.
     bins = np.zeros((VOXEL_BINS.num_bins, 3))
     for index in progress(indices, "samples"):
@@ -134,6 +148,8 @@ def score_segmentations(
             scores += result.scores
             distributions.append(result.distribution)
             votes += result.votes
+            lesions += result.by_lesion.lesions
+            lesion_counts += result.by_lesion.counts
             if not result.distribution["is_truncated"]:
                 bins += result.bins
 
@@ -144,6 +160,12 @@ def score_segmentations(
     write_table([row | run_columns for row in distributions], out_distributions, "distributions")
     write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
     write_table([row | run_columns for row in votes], out_votes, "votes")
+    if out_lesions:
+        write_table([row | run_columns for row in lesions], out_lesions, "lesion_scores")
+    if out_lesion_counts:
+        write_table(
+            [row | run_columns for row in lesion_counts], out_lesion_counts, "lesion_counts"
+        )
     skipped = ["sparse masks"] * (len(predicted) - len(indices))
     log_counts(
         "samples", came_in=len(predicted), dropped=skipped, went_out=table["sample_id"].nunique()
@@ -161,6 +183,8 @@ class _StructureResult(NamedTuple):
     """Its sums for the table `calibration`: (bins, 3), from `score_distribution`."""
     votes: list[Row]
     """Its row; none if no sample has two readers."""
+    by_lesion: ImageScores
+    """No rows unless it is a lesion."""
 
 
 @dataclass(frozen=True)
@@ -248,7 +272,25 @@ class _Scorer:
                 )
                 votes = [row | sample_columns]
             scores = [row | sample_columns for row in scores]
-            yield _StructureResult(scores, distribution | sample_columns, bins, votes)
+            by_lesion = ImageScores([], [])
+            if predicted and structure in samples.legend.lesions:
+                by_lesion = self._score_lesions(index, number, native, predicted.mask(number))
+            yield _StructureResult(scores, distribution | sample_columns, bins, votes, by_lesion)
+
+    def _score_lesions(
+        self, index: int, number: int, native: NativeMasks, mask: Mask
+    ) -> ImageScores:
+        samples = self.samples
+        structure = samples.structures[number]
+        readers = reference_readers(native, number, samples.legend, self.consensus)
+        scorer = LesionScorer(readers, native.geometry, native.coverage, self.min_lesion_mm)
+        sample_id = str(samples.sample_id[index])
+        objects = [
+            each for each in self.run.objects(sample_id) or () if each.structure == structure
+        ]
+        patient_id = str(samples.patient_id[index])
+        key: Row = {"sample_id": sample_id, "patient_id": patient_id, "structure": structure}
+        return scorer.score_model(mask, objects, key)
 
     @functools.cached_property
     def _has_several_readers(self) -> bool:

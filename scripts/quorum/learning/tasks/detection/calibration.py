@@ -47,7 +47,7 @@ def fit_calibration(matches: Matches) -> DetectionCalibration:
     if is_hit.all() or not is_hit.any():
         return DetectionCalibration()
     logits = logit(matches.detections[["probability"]].to_numpy()).clip(-MAX_LOGIT, MAX_LOGIT)
-    hit_weight = _NODULES_PER_SCAN * matches.is_whole.sum() / matches.num_nodules.sum()
+    hit_weight = _NODULES_PER_SCAN * matches.is_whole.sum() / matches.num_lesions.sum()
     regression = LogisticRegression().fit(logits, is_hit, np.where(is_hit, hit_weight, 1))
     slope = regression.coef_.item()
     intercept = regression.intercept_.item()

@@ -1,4 +1,4 @@
-"""Score detections by LUNA16's rules: hits, false positives, and the FROC curve.
+"""Score detections by LUNA16's rules: the hits and false positives of `core.froc`.
 
 The tables have LUNA16's columns: `seriesuid`, `COORDINATES` (LPS) [mm], and `probability` for
 candidates or `diameter_mm` for nodules.
@@ -6,7 +6,6 @@ candidates or `diameter_mm` for nodules.
 Source: Setio 2017, doi 10.1016/j.media.2017.06.015, and the challenge's evaluation script.
 """
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -14,13 +13,9 @@ import numpy as np
 import pandas as pd
 
 from quorum.chest.peaks import MAX_CANDIDATES
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, number_patients
-from quorum.core.intervals import bounded_estimate
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.froc import Detections
 from quorum.data.datasets.luna16.tables import COORDINATES, UNKNOWN_DIAMETER_MM
-
-FALSE_POSITIVE_RATES = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0)
-"""False positives per scan at which the sensitivity is reported. Its mean over them is the CPM."""
 
 
 class Luna16Tables(NamedTuple):
@@ -56,15 +51,9 @@ class MatchCounts:
 
 
 @dataclass(frozen=True)
-class Matches:
+class Matches(Detections):
     """The candidates of all scans, matched with their nodules."""
 
-    detections: pd.DataFrame
-    """One row per detected nodule and per false positive: scan (its index), probability, is_hit."""
-    num_nodules: IntArray
-    """The number of each scan's nodules, detected or not: (scans,)."""
-    is_whole: BoolArray
-    """Whether false positives are counted in each scan: (scans,)."""
     counts: MatchCounts
 
 
@@ -118,79 +107,6 @@ def hit_matrix(positions_mm: FloatArray, findings: pd.DataFrame) -> BoolArray:
     offsets_mm = positions_mm[:, None] - findings[COORDINATES].to_numpy(float)
     is_hit: BoolArray = (offsets_mm**2).sum(axis=2) < radius_mm**2
     return is_hit
-
-
-def froc(
-    matches: Matches, *, resamples: int, seed: int, patients: Sequence[str] | None = None
-) -> pd.DataFrame:
-    """Return the table `froc`: the sensitivity at each rate, with a 95 % bootstrap interval.
-
-    Args:
-        matches: From `match_candidates`.
-        resamples: Number of bootstrap resamples; 0 for no interval.
-        seed: Seed of the bootstrap.
-        patients: Each scan's patient. Without it, the interval is LUNA16's: the percentiles over
-            resampled scans, which are too narrow for a few of them.
-    """
-    num_scans = len(matches.num_nodules)
-    patient_ids = np.arange(num_scans) if patients is None else np.asarray(patients)
-    _, patient_of_scan = number_patients(patient_ids)
-    num_patients = int(patient_of_scan.max()) + 1
-
-    sensitivity = sensitivities(matches, np.ones((1, num_scans), int))[0]
-    table = pd.DataFrame(
-        {"false_positives_per_scan": FALSE_POSITIVE_RATES, "sensitivity": sensitivity}
-    )
-    if not resamples or num_patients < MIN_PATIENTS:
-        return table.assign(low=np.nan, high=np.nan)
-
-    generator = np.random.default_rng(seed)
-    patient_weights = generator.multinomial(
-        num_patients, np.full(num_patients, 1 / num_patients), resamples
-    )
-    # A scan counts as often as its patient. The weights are (resamples, patients).
-    resampled = np.sort(sensitivities(matches, patient_weights[:, patient_of_scan]), axis=0)
-    if patients is not None:
-        groups = [patient_ids.repeat(matches.num_nodules)]
-        by_rate = np.vstack([sensitivity, resampled]).T
-        estimates = pd.DataFrame([bounded_estimate(values, groups) for values in by_rate])
-        return table.join(estimates[["low", "high"]])
-    # Each rate's sensitivities are sorted, so a percentile is a row; none is interpolated.
-    low, high = (resampled[int(percentile / 100 * resamples)] for percentile in INTERVAL)
-    return table.assign(low=low, high=high)
-
-
-def sensitivities(matches: Matches, scan_weights: IntArray) -> FloatArray:
-    """Return the sensitivity at each of `FALSE_POSITIVE_RATES`: (resamples, rates).
-
-    The curve is interpolated linearly; at a vertical step, the upper value counts. A resample
-    without a nodule, or without a whole scan, has nan.
-
-    Args:
-        matches: From `match_candidates`.
-        scan_weights: How often each scan counts in each resample: (resamples, scans).
-    """
-    detections = matches.detections.sort_values("probability", ascending=False)
-    probabilities = detections["probability"].to_numpy(float)
-    is_hit = detections["is_hit"].to_numpy(bool)
-    scans = detections["scan"].to_numpy(int)
-    # Equally probable detections make a single point of the curve, at the last of them. The very
-    # last detection, if there is any, always makes a point.
-    is_last_of_tie = np.append(probabilities[1:] != probabilities[:-1], len(detections) > 0)
-    points = np.flatnonzero(is_last_of_tie)
-
-    curves = np.full((len(scan_weights), len(FALSE_POSITIVE_RATES)), np.nan)
-    for resample, weights in enumerate(scan_weights):
-        num_nodules = int(weights @ matches.num_nodules)
-        num_scans = int(weights @ matches.is_whole)
-        if not num_nodules or not num_scans:
-            continue
-        sensitivity = np.cumsum(weights[scans] * is_hit)[points] / num_nodules
-        rate = np.cumsum(weights[scans] * ~is_hit)[points] / num_scans
-        curves[resample] = np.interp(
-            FALSE_POSITIVE_RATES, np.append(0.0, rate), np.append(0.0, sensitivity)
-        )
-    return curves
 
 
 def _split_by_scan(table: pd.DataFrame, series_uids: list[str]) -> list[pd.DataFrame]:

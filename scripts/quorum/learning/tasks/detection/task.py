@@ -20,6 +20,7 @@ from quorum.chest.peaks import find_peaks
 from quorum.chest.rating_scales import TEXTURES
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError
+from quorum.core.froc import froc
 from quorum.data.datasets import IS_CUBE, MIN_READERS, ONLY_TRAINED
 from quorum.data.samples.shards import SampleSet
 from quorum.images.geometry import Geometry, tight_box
@@ -27,7 +28,7 @@ from quorum.learning.networks import HasDetectionLoss
 from quorum.learning.tasks.detection import DetectionConfig, measures
 from quorum.learning.tasks.detection.calibration import DetectionCalibration, fit_calibration
 from quorum.learning.tasks.detection.candidates import blob_map, heat_map
-from quorum.learning.tasks.detection.froc import froc, match_candidates
+from quorum.learning.tasks.detection.froc import match_candidates
 from quorum.learning.tasks.detection.targets import boxes_in_crops, heat_maps
 from quorum.learning.tasks.detection.variations import LabelledCrop, vary_acquisition, vary_density
 from quorum.learning.training.augmentation import denormalize, normalize

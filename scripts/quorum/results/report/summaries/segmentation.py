@@ -1,10 +1,12 @@
 """Masks: the Dice of a model beside that of a reader, both against the other readers."""
 
+import math
 from dataclasses import replace
 
 import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
+from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.bootstrap import Estimate
 from quorum.data.splits.split import TEST_PART
@@ -58,8 +60,20 @@ class SegmentationSummary(Summary):
         return replace(
             result,
             baseline=baseline or self._best_rule(result),
-            other_measures=self._presence_measures(all_subsets, result.experiment),
+            other_measures=self._lesion_measures(result.experiment)
+            | self._presence_measures(all_subsets, result.experiment),
         )
+
+    def _lesion_measures(self, experiment: str) -> dict[str, Estimate]:
+        """Return the sensitivity by lesion and the false positives per image."""
+        measures: dict[str, Estimate] = {}
+        for structure, scores in self.inputs.lesion_scores(experiment).items():
+            is_named = len(self.inputs.structure_labels) > 1
+            prefix = f"{self.inputs.structure_label(structure)}: " if is_named else ""
+            for name, estimate in scores.measures().items():
+                if name in MAIN_LESION_MEASURES and math.isfinite(estimate.value):
+                    measures[prefix + LESION_MEASURES[name]] = estimate
+        return measures
 
     def _presence_measures(self, results: pd.DataFrame, experiment: str) -> dict[str, Estimate]:
         """Return the measures of the structures that some cases lack; of many, only their means."""

@@ -1,0 +1,108 @@
+"""What a study's report and the page of `quorum evaluate` show of the scores by lesion."""
+
+import math
+
+import pandas as pd
+
+from quorum.agreement.lesion_scores.summary import FALSE_POSITIVES, SENSITIVITY, LesionScores
+from quorum.pages import charts
+from quorum.pages.figures import Figure
+from quorum.pages.formatting import format_count, format_number
+
+_NOT_COUNTED = {
+    "num_of_minority": "lesions that only a minority of the readers marked",
+    "num_specks": "specks in the reference",
+    "num_predicted_specks": "predicted specks",
+    "num_ignored": "predictions on ignored voxels, or on marks that don't count",
+}
+# Larger errors of the count share a bar.
+_MAX_COUNT_ERROR = 5
+
+
+def describe_counts(num_found: float, num_lesions: float, num_false: float, num_images: int) -> str:
+    """Return a phrase such as `9 of 12 lesions found, with 1 false positive in 5 images`."""
+    lesions = format_count(num_lesions, "lesion")
+    false_positives = format_count(num_false, "false positive")
+    images = format_count(num_images, "image")
+    return f"{num_found:,.0f} of {lesions} found, with {false_positives} in {images}"
+
+
+def describe_scores(scores: LesionScores) -> list[str]:
+    """Return a sentence with the counts, and one on what counts neither way, if anything does."""
+    images = scores.images
+    totals = images.filter(like="num_").sum() / scores.num_seeds
+    seeds = f", on average over {scores.num_seeds} seeds" if scores.num_seeds > 1 else ""
+    counts = totals[["num_found", "num_lesions", "num_false_positives"]]
+    sentences = [f"{describe_counts(*counts, num_images=images['sample_id'].nunique())}{seeds}."]
+    parts = [f"{what}: {totals[key]:,.0f}" for key, what in _NOT_COUNTED.items() if totals[key]]
+    if parts:
+        sentences.append(f"Neither misses nor false positives are {'; '.join(parts)}.")
+    return sentences
+
+
+def draw_charts(scores: LesionScores, name: str, unit: str) -> list[Figure]:
+    """Return the FROC curve, the sensitivity by size, and the error of the count.
+
+    Args:
+        scores: Those of one model.
+        name: What the figures' names start with.
+        unit: That of lengths, such as `mm`.
+    """
+    count_errors = _draw_count_errors(scores, f"{name}-count")
+    if not scores.images["num_lesions"].any():
+        return [count_errors]
+    sizes = [
+        charts.Interval(
+            f"{_size_range(*ends)} {unit} (n = {share.num_samples:,})", share.scaled(100)
+        )
+        for ends, share in scores.by_size().items()
+    ]
+    title = "Sensitivity by the lesions’ diameter"
+    by_size = charts.intervals(f"{name}-sizes", title, sizes, x_label="lesions found, %")
+    return [_draw_froc(scores, f"{name}-froc"), by_size, count_errors]
+
+
+def _draw_froc(scores: LesionScores, name: str) -> Figure:
+    lines = []
+    if (curve := scores.curve()) is not None:
+        columns = (curve[key] for key in ("false_positives_per_scan", "sensitivity", "low", "high"))
+        lines.append(charts.Line("the model, at any confidence", *columns, has_dots=False))
+    measures = scores.measures()
+    rate, sensitivity = measures[FALSE_POSITIVES].value, measures[SENSITIVITY].value
+    lines.append(charts.Line("the model’s masks", [rate], [sensitivity]))
+    for reader, sensitivity, rate in scores.beside_readers().itertuples(index=False):
+        label = (
+            "the model against all but one" if pd.isna(reader) else f"{reader} against the others"
+        )
+        lines.append(charts.Line(label, [rate], [sensitivity]))
+    return charts.lines(
+        name,
+        "FROC curve",
+        lines,
+        x_label="false positives per image",
+        y_label="lesions found, %",
+        y_range=(0, 102),
+        is_percent=True,
+    )
+
+
+def _draw_count_errors(scores: LesionScores, name: str) -> Figure:
+    images = scores.images
+    errors = images["num_predicted"] - images["num_lesions"]
+    counts = errors.clip(-_MAX_COUNT_ERROR, _MAX_COUNT_ERROR).value_counts() / scores.num_seeds
+    bars = []
+    for error in range(min(*counts.index, -1), max(*counts.index, 1) + 1):
+        amount = f"{abs(error)} or more" if abs(error) == _MAX_COUNT_ERROR else str(abs(error))
+        label = f"{amount} too {'few' if error < 0 else 'many'}" if error else "the right number"
+        count = counts.get(error, 0)
+        text = (
+            format_count(count, "image") if count % 1 == 0 else f"{format_number(count, 1)} images"
+        )
+        bars.append(charts.Bar(label, count, text))
+    return charts.bars(name, "Error of the count of lesions", bars)
+
+
+def _size_range(low: float, high: float) -> str:
+    if math.isinf(high):
+        return f"from {low:g}"
+    return f"{low:g} to {high:g}" if low else f"below {high:g}"

@@ -1,0 +1,207 @@
+"""Score one structure of one image: which lesions are found, and which predictions are false."""
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, Protocol
+
+import numpy as np
+
+from quorum.core.arrays import BoolArray
+from quorum.core.tables import Row
+from quorum.images.geometry import Geometry
+from quorum.images.lesions import (
+    MIN_COVERED_SHARE,
+    MIN_LESION_MM,
+    MarkedLesion,
+    count_found_voxels,
+    equivalent_diameter_mm,
+    find_lesions,
+    match_readers,
+    number_masks,
+)
+from quorum.images.mask import Mask
+
+FOUND = "found"
+MISSED = "missed"
+FALSE_POSITIVE = "false_positive"
+DROPPED = "dropped"
+"""The outcome of what would be a false positive, had it not been dropped for its confidence."""
+
+CENTER_COLUMNS = ("x_mm", "y_mm", "z_mm")
+
+
+class PredictedLesion(Protocol):
+    """What is scored of a model's `PredictedObject`."""
+
+    @property
+    def mask(self) -> Mask:
+        """Its voxels."""
+
+    @property
+    def confidence(self) -> float:
+        """From 0 to 1."""
+
+    @property
+    def is_dropped(self) -> bool:
+        """Whether post-processing has removed it from the mask."""
+
+
+class LesionCounts(NamedTuple):
+    """The columns of the table `lesion_counts` that score one mask."""
+
+    num_lesions: int
+    num_found: int
+    num_false_positives: int
+    num_predicted: int
+    num_ignored: int
+    num_of_minority: int
+    num_specks: int
+    num_predicted_specks: int
+
+
+class ImageScores(NamedTuple):
+    """Rows of the tables `lesion_scores` and `lesion_counts`."""
+
+    lesions: list[Row]
+    counts: list[Row]
+
+
+@dataclass(frozen=True, eq=False)
+class LesionScorer:
+    """The readers' masks of one structure in one image, against which masks are scored.
+
+    Attributes:
+        readers: By name, the mask of each reader who labelled the structure; at least one.
+        geometry: The grid of all masks.
+        coverage: The voxels (z, y, x) that count, if some are ignored or have no data.
+        min_lesion_mm: The diameter below which a component is a speck.
+    """
+
+    readers: Mapping[str, Mask]
+    geometry: Geometry
+    coverage: BoolArray | None = None
+    min_lesion_mm: float = MIN_LESION_MM
+
+    def score_model(
+        self, mask: Mask, predicted: Sequence[PredictedLesion], key: Row
+    ) -> ImageScores:
+        """Score a model against all readers, and beside each reader against the other ones.
+
+        Args:
+            mask: The model's mask after post-processing.
+            predicted: Its lesions with their confidences, and the dropped ones, if it has them.
+            key: The columns that name the image and the structure in every row.
+        """
+        lesions, counts = self.score(mask, predicted)
+        all_counts = [counts._asdict() | {"is_model": True, "left_out": None}]
+        for reader in self.readers if len(self.readers) > 1 else ():
+            for is_model, subject in ((True, mask), (False, self.readers[reader])):
+                _, counts = self.score(subject, left_out=reader)
+                all_counts.append(counts._asdict() | {"is_model": is_model, "left_out": reader})
+        return ImageScores([key | row for row in lesions], [key | row for row in all_counts])
+
+    def score(
+        self, mask: Mask, predicted: Sequence[PredictedLesion] = (), left_out: str | None = None
+    ) -> tuple[list[Row], LesionCounts]:
+        """Return a row per lesion and false positive of one mask, and their counts.
+
+        The reference is that of all readers but `left_out`. See `score_model` for the arguments.
+        """
+        spacing_mm = self.geometry.spacing_mm
+        readers = [self._covered(each) for name, each in self.readers.items() if name != left_out]
+        marked = match_readers(readers, spacing_mm, self.min_lesion_mm)
+        numbers = number_masks([lesion.union for lesion in marked], mask.shape)
+        kept, specks = find_lesions(mask, spacing_mm, self.min_lesion_mm)
+        is_required = list(map(self._is_required, marked))
+
+        finds: list[list[tuple[PredictedLesion, int]]] = [[] for _ in marked]
+        false_rows = []
+        num_predicted = 0
+        num_ignored = 0
+        for candidate in _candidates(kept, predicted):
+            covered = self._covered(candidate.mask)
+            found_vox = count_found_voxels(covered, numbers, spacing_mm)
+            for number, num_voxels in found_vox.items():
+                finds[number - 1].append((candidate, num_voxels))
+            covered_share = covered.num_voxels / candidate.mask.num_voxels
+            is_false = not found_vox and 1 - covered_share < MIN_COVERED_SHARE
+            if is_false:
+                outcome = DROPPED if candidate.is_dropped else FALSE_POSITIVE
+                false_rows.append(self._row(outcome, candidate.confidence, [candidate.mask]))
+            is_counted = is_false or any(is_required[number - 1] for number in found_vox)
+            num_predicted += is_counted and not candidate.is_dropped
+            num_ignored += not is_counted and not candidate.is_dropped
+
+        rows = [
+            self._row(*_outcome(lesion, its_finds), [lesion.marks[k] for k in lesion.readers])
+            for lesion, its_finds, counts in zip(marked, finds, is_required, strict=True)
+            if counts
+        ]
+        outcomes = Counter(row["outcome"] for row in rows + false_rows)
+        num_specks = sum(lesion.is_speck for lesion in marked)
+        return rows + false_rows, LesionCounts(
+            num_lesions=len(rows),
+            num_found=outcomes[FOUND],
+            num_false_positives=outcomes[FALSE_POSITIVE],
+            num_predicted=num_predicted,
+            num_ignored=num_ignored,
+            num_of_minority=len(marked) - len(rows) - num_specks,
+            num_specks=num_specks,
+            num_predicted_specks=len(specks),
+        )
+
+    def _is_required(self, lesion: MarkedLesion) -> bool:
+        # ASSUME: a lesion is to be found if at least half of all readers marked it, as in the
+        # majority's mask. Leaving a reader out doesn't lower that number, so that a lesion of a
+        # minority is nobody's miss (choice; LUNA16 also counts such findings neither way).
+        return not lesion.is_speck and 2 * len(lesion.readers) >= len(self.readers)
+
+    def _covered(self, mask: Mask) -> Mask:
+        if self.coverage is None:
+            return mask
+        return mask.intersection(Mask(mask.shape, mask.box, self.coverage[mask.box]))
+
+    def _row(self, outcome: str, confidence: float, drawings: Sequence[Mask]) -> Row:
+        diameters_mm = [equivalent_diameter_mm(mask, self.geometry.spacing_mm) for mask in drawings]
+        center_vox = Mask.merge(self.geometry.shape, drawings).center_vox
+        center_mm = self.geometry.index_to_lps(center_vox).round(2).tolist()
+        return {
+            "outcome": outcome,
+            "confidence": None if math.isnan(confidence) else confidence,
+            "diameter_mm": round(float(np.median(diameters_mm)), 2),
+            **dict(zip(CENTER_COLUMNS, center_mm, strict=True)),
+        }
+
+
+class _KeptLesion(NamedTuple):
+    mask: Mask
+    confidence: float
+    is_dropped: bool = False
+
+
+def _candidates(
+    kept: Sequence[Mask], predicted: Sequence[PredictedLesion]
+) -> Iterator[PredictedLesion]:
+    """Yield the lesions of a mask with their confidences or nan, and then the dropped ones.
+
+    A mask that joins several of a model's structures can have several of its lesions in one.
+    """
+    for mask in kept:
+        parts = (each for each in predicted if not each.is_dropped and each.mask.num_shared(mask))
+        yield _KeptLesion(mask, max((each.confidence for each in parts), default=math.nan))
+    yield from (each for each in predicted if each.is_dropped)
+
+
+def _outcome(
+    lesion: MarkedLesion, finds: Sequence[tuple[PredictedLesion, int]]
+) -> tuple[str, float]:
+    """Return whether a lesion is found, and the highest threshold of confidence at which it is."""
+    total_vox = 0
+    in_order = sorted(finds, key=lambda find: (find[0].is_dropped, -find[0].confidence))
+    for candidate, num_voxels in in_order:
+        total_vox += num_voxels
+        if lesion.is_found_by(total_vox):
+            return MISSED if candidate.is_dropped else FOUND, candidate.confidence
+    return MISSED, math.nan

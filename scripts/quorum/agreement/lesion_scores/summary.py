@@ -1,0 +1,161 @@
+"""The measures of many images' lesions, with intervals from resampled patients."""
+
+import math
+from dataclasses import dataclass, replace
+
+import numpy as np
+import pandas as pd
+import scipy  # loads its parts on first use
+
+from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, FOUND, MISSED
+from quorum.core.bootstrap import INTERVAL, Bootstrap, CohortEstimate
+from quorum.core.froc import FALSE_POSITIVE_RATES, Detections, froc
+from quorum.core.intervals import bounded_estimate
+
+SENSITIVITY = "lesion_sensitivity"
+FALSE_POSITIVES = "false_positives_per_image"
+LESION_MEASURES = {
+    SENSITIVITY: "sensitivity by lesion",
+    FALSE_POSITIVES: "false positives per image",
+    "count_error": "error of the count",
+    "absolute_count_error": "absolute error of the count",
+}
+"""What tables call each measure."""
+MAIN_LESION_MEASURES = (SENSITIVITY, FALSE_POSITIVES)
+
+_BOOTSTRAP = Bootstrap(is_studentised=True)
+# A sample is scored once per seed. Each of these scores is an image.
+_IMAGE = ["patient_id", "sample_id", "seed"]
+_SIZE_EDGES = (0, 5, 10, 20, 40, 80, 160, math.inf)
+_MAX_NAMED_STRUCTURES = 3
+_NUM_CURVE_POINTS = 41
+
+
+@dataclass(frozen=True, eq=False)
+class LesionScores:
+    """One model's rows of the tables `lesion_scores` and `lesion_counts`.
+
+    The runs of several seeds are pooled, so that each measure is their mean.
+    """
+
+    lesions: pd.DataFrame
+    counts: pd.DataFrame
+
+    def where(self, column: str, value: object) -> "LesionScores":
+        """Return the rows with a value in a column, such as those of one structure."""
+        lesions, counts = (rows[rows[column] == value] for rows in (self.lesions, self.counts))
+        return LesionScores(lesions, counts)
+
+    def by_structure(self) -> dict[str, "LesionScores"]:
+        """Return each structure's scores by its name. Many are pooled, to keep a page short."""
+        names = self.counts["structure"].unique()
+        if len(names) > _MAX_NAMED_STRUCTURES:
+            return {f"all {len(names)} kinds of lesion": self}
+        return {name: self.where("structure", name) for name in names}
+
+    @property
+    def images(self) -> pd.DataFrame:
+        """The model's counts against all readers, with a row per image."""
+        return _sum_by_image(self.counts[self.counts["left_out"].isna()])
+
+    @property
+    def num_seeds(self) -> int:
+        """How often each image is scored."""
+        return int(self.counts["seed"].nunique())
+
+    def measures(self) -> dict[str, CohortEstimate]:
+        """Return the `LESION_MEASURES`. The error of the count is the model's minus the true one."""
+        images = self.images
+        errors = images["num_predicted"] - images["num_lesions"]
+        return {
+            SENSITIVITY: _sensitivity(images),
+            FALSE_POSITIVES: _false_positive_rate(images),
+            "count_error": _BOOTSTRAP.mean(errors, images["patient_id"]),
+            "absolute_count_error": _BOOTSTRAP.mean(errors.abs(), images["patient_id"]),
+        }
+
+    def by_size(self) -> dict[tuple[float, float], CohortEstimate]:
+        """Return the sensitivity in each range of diameters [mm] that has lesions.
+
+        Its `num_samples` is the number of these lesions.
+        """
+        lesions = self.lesions[self.lesions["outcome"].isin([FOUND, MISSED])]
+        lesions = lesions.assign(num_lesions=1, num_found=lesions["outcome"].eq(FOUND).astype(int))
+        ranges = pd.cut(lesions["diameter_mm"].astype(float), _SIZE_EDGES, right=False)
+        return {
+            (size.left, size.right): replace(
+                _sensitivity(_sum_by_image(rows)), num_samples=len(rows) // self.num_seeds
+            )
+            for size, rows in lesions.groupby(ranges, observed=True)
+        }
+
+    def beside_readers(self) -> pd.DataFrame:
+        """Return each reader's two main measures against the others; no rows with one reader.
+
+        The column `reader` is missing in the last row: the model's, against the same references.
+        """
+        rows = self.counts[self.counts["left_out"].notna()]
+        reader = rows["left_out"].mask(rows["is_model"].astype(bool)).rename("reader")
+        points = []
+        for name, counts in rows.groupby(reader, dropna=False):
+            num_images = len(counts.drop_duplicates([*_IMAGE, "left_out"]))
+            if num_lesions := counts["num_lesions"].sum():
+                rate = counts["num_false_positives"].sum() / num_images
+                points.append((name, counts["num_found"].sum() / num_lesions, rate))
+        return pd.DataFrame(points, columns=["reader", SENSITIVITY, FALSE_POSITIVES])
+
+    def curve(self) -> pd.DataFrame | None:
+        """Return the table `froc`, with the dropped lesions; None without lesions or confidences."""
+        images = self.images.rename_axis("scan").reset_index()
+        lacks_confidence = self.lesions["confidence"].isna()
+        is_predicted = self.lesions["outcome"].isin([FOUND, FALSE_POSITIVE])
+        if (lacks_confidence & is_predicted).any() or not images["num_lesions"].any():
+            return None
+        rows = self.lesions[~lacks_confidence].merge(images, on=_IMAGE, validate="many_to_one")
+        rows = rows.assign(
+            probability=rows["confidence"], is_hit=rows["outcome"].isin([FOUND, MISSED])
+        )
+        # The curve ends with its last detection, but a flood of dropped ones mustn't squeeze it.
+        own_rate = images["num_false_positives"].mean()
+        last_rate = min((~rows["is_hit"]).sum() / len(images), FALSE_POSITIVE_RATES[-1])
+        top_rate = 1.1 * max(1, own_rate, last_rate, *self.beside_readers()[FALSE_POSITIVES])
+        return froc(
+            Detections(rows, images["num_lesions"].to_numpy(int), np.ones(len(images), bool)),
+            resamples=_BOOTSTRAP.resamples,
+            seed=_BOOTSTRAP.seed,
+            patients=images["patient_id"].tolist(),
+            rates=np.linspace(0, top_rate, _NUM_CURVE_POINTS).tolist(),
+        )
+
+
+def _sum_by_image(counts: pd.DataFrame) -> pd.DataFrame:
+    columns = [name for name in counts.columns if name.startswith("num_")]
+    return counts.groupby(_IMAGE, sort=False)[columns].sum().astype(int).reset_index()
+
+
+def _sensitivity(images: pd.DataFrame) -> CohortEstimate:
+    """Return the share of all lesions that are found. It rests on the images that have any."""
+    found, lesions = images[["num_found", "num_lesions"]].to_numpy(float).T
+    patients = images["patient_id"].to_numpy(str)
+    with np.errstate(invalid="ignore"):
+        shares = _BOOTSTRAP.resample(
+            lambda weights: weights @ found / (weights @ lesions), patients
+        )
+    share = bounded_estimate(shares, [patients.repeat(lesions.astype(int))])
+    num_samples, num_patients = images.loc[lesions > 0, ["sample_id", "patient_id"]].nunique()
+    return CohortEstimate(share.value, share.low, share.high, num_samples, num_patients)
+
+
+def _false_positive_rate(images: pd.DataFrame) -> CohortEstimate:
+    """Return the mean per image. Its interval is at least as wide as that of a Poisson count.
+
+    No resample can show an error that the sample lacks: none in ten images would get 0 to 0.
+    """
+    rate = _BOOTSTRAP.mean(images["num_false_positives"], images["patient_id"])
+    num_images = images["sample_id"].nunique()
+    count = rate.value * num_images
+    # The exact limits of Garwood 1936, doi 10.1093/biomet/28.3-4.437.
+    limits = scipy.special.gammaincinv([count, count + 1], np.divide(INTERVAL, 100))
+    low, high = np.nan_to_num(limits) / num_images
+    low, high = float(np.minimum(rate.low, low)), float(np.maximum(rate.high, high))
+    return replace(rate, low=low, high=high, num_samples=num_images)
