@@ -75,6 +75,23 @@ def test_lesions_say_who_missed_them_and_empty_masks_follow_the_rule(tmp_path):
     assert result.readers["num_lesions_missed"].tolist() == [0, 2]
 
 
+@pytest.mark.parametrize(
+    ("line", "flags", "is_printed"),
+    [("[roi]", [], True), ("[roi]", ["--lesions", "none"], False), ("[]", [], False)],
+)
+def test_the_counts_of_lesions_are_printed(tmp_path, capsys, line, flags, is_printed):
+    two_lesions = bar(10)
+    two_lesions[3, 12, 28:33] = 1
+    folder = write(tmp_path / "in", {"ann/p1": two_lesions, "bob/p1": bar(10)})
+    (folder / "quorum.yaml").write_text(f"lesions: {line}")
+    model = write(tmp_path / "model", {"p1": np.ones_like(two_lesions)})
+    flags += ["--model", f"everything={model}", "--out-folder", str(tmp_path / "out")]
+    main(["compare", str(folder), *flags, "--num-pictures", "0"])
+    printed = capsys.readouterr().out
+    assert ("bob against the others: 1 of 2 lesions found, with 0 false" in printed) == is_printed
+    assert ("readers: 0 of 2 lesions found, with 1 false positive" in printed) == is_printed
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("ties", "length"), [("inside", 16), ("outside", 15)])
 def test_the_consensus_of_twelve_readers_keeps_their_grid_format_and_labels(tmp_path, ties, length):

@@ -92,7 +92,9 @@ def test_all_scores_are_marked_as_the_phantoms(tiny_run):
     paths = sorted((tiny_run / "results" / "score_segmentations").rglob("*.csv"))
     assert {path.parent.name for path in paths} == {"ball", "unet"}
     for path in paths:
-        assert set(pd.read_csv(path)["data_kind"]) == {"phantom"}
+        # A nodule's cube isn't scored by lesion, so those tables are empty.
+        expected = set() if ".lesion" in path.name else {"phantom"}
+        assert set(pd.read_csv(path)["data_kind"]) == expected
 
 
 def test_no_nodule_is_lost(tiny_run):

@@ -1,6 +1,7 @@
 """What a study's report and the page of `quorum evaluate` show of the scores by lesion."""
 
 import math
+from dataclasses import replace
 
 import pandas as pd
 
@@ -9,11 +10,20 @@ from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_count, format_number
 
+RULES = (
+    "A lesion is found if the prediction covers a tenth of it, and isn’t over ten times the size "
+    "of what it covers. A predicted lesion is a false positive if less than a tenth of it is "
+    "marked by any reader. The FROC curve varies the confidence that a lesion needs. A diameter is "
+    "that of a ball of the lesion’s volume, or in 2D of a disc. The error of the count is the "
+    "model’s number of lesions in an image minus the reference’s."
+)
+"""How the scores are made, for the reader of a page."""
+
 _NOT_COUNTED = {
     "num_of_minority": "lesions that only a minority of the readers marked",
     "num_specks": "specks in the reference",
     "num_predicted_specks": "predicted specks",
-    "num_ignored": "predictions on ignored voxels, or on marks that don't count",
+    "num_ignored": "predictions on ignored voxels, or on marks that don’t count",
 }
 # Larger errors of the count share a bar.
 _MAX_COUNT_ERROR = 5
@@ -27,39 +37,48 @@ def describe_counts(num_found: float, num_lesions: float, num_false: float, num_
     return f"{num_found:,.0f} of {lesions} found, with {false_positives} in {images}"
 
 
-def describe_scores(scores: LesionScores) -> list[str]:
-    """Return a sentence with the counts, and one on what counts neither way, if anything does."""
+def describe_scores(scores: LesionScores, structure: str) -> str:
+    """Return the counts in words, after the structure's name if one is given."""
     images = scores.images
     totals = images.filter(like="num_").sum() / scores.num_seeds
-    seeds = f", on average over {scores.num_seeds} seeds" if scores.num_seeds > 1 else ""
     counts = totals[["num_found", "num_lesions", "num_false_positives"]]
-    sentences = [f"{describe_counts(*counts, num_images=images['sample_id'].nunique())}{seeds}."]
-    parts = [f"{what}: {totals[key]:,.0f}" for key, what in _NOT_COUNTED.items() if totals[key]]
-    if parts:
-        sentences.append(f"Neither misses nor false positives are {'; '.join(parts)}.")
-    return sentences
+    text = describe_counts(*counts, num_images=images["sample_id"].nunique())
+    if scores.num_seeds > 1:
+        text += f", on average over {scores.num_seeds} seeds"
+    if parts := [
+        f"{what}: {totals[key]:,.0f}" for key, what in _NOT_COUNTED.items() if totals[key]
+    ]:
+        text += f". Neither misses nor false positives are {'; '.join(parts)}"
+    return f"{structure}: {text}." if structure else f"{text}."
 
 
-def draw_charts(scores: LesionScores, name: str, unit: str) -> list[Figure]:
+def draw_charts(scores: LesionScores, name: str, structure: str, unit: str) -> list[Figure]:
     """Return the FROC curve, the sensitivity by size, and the error of the count.
 
     Args:
         scores: Those of one model.
         name: What the figures' names start with.
+        structure: What their titles end with; may be empty.
         unit: That of lengths, such as `mm`.
     """
-    count_errors = _draw_count_errors(scores, f"{name}-count")
-    if not scores.images["num_lesions"].any():
-        return [count_errors]
-    sizes = [
+    figures = []
+    if scores.images["num_lesions"].any():
+        figures += [_draw_froc(scores, f"{name}-froc"), _draw_sizes(scores, f"{name}-sizes", unit)]
+    figures.append(_draw_count_errors(scores, f"{name}-count"))
+    suffix = f": {structure}" if structure else ""
+    return [replace(figure, title=figure.title + suffix) for figure in figures]
+
+
+def _draw_sizes(scores: LesionScores, name: str, unit: str) -> Figure:
+    rows = [
         charts.Interval(
             f"{_size_range(*ends)} {unit} (n = {share.num_samples:,})", share.scaled(100)
         )
         for ends, share in scores.by_size().items()
     ]
-    title = "Sensitivity by the lesions’ diameter"
-    by_size = charts.intervals(f"{name}-sizes", title, sizes, x_label="lesions found, %")
-    return [_draw_froc(scores, f"{name}-froc"), by_size, count_errors]
+    return charts.intervals(
+        name, "Sensitivity by diameter", rows, x_label="lesions found, %", includes_zero=True
+    )
 
 
 def _draw_froc(scores: LesionScores, name: str) -> Figure:
@@ -77,7 +96,7 @@ def _draw_froc(scores: LesionScores, name: str) -> Figure:
         lines.append(charts.Line(label, [rate], [sensitivity]))
     return charts.lines(
         name,
-        "FROC curve",
+        "FROC curve" if curve is not None else "No FROC curve: the lesions have no confidences",
         lines,
         x_label="false positives per image",
         y_label="lesions found, %",

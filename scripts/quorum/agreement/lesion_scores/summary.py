@@ -64,14 +64,14 @@ class LesionScores:
         return int(self.counts["seed"].nunique())
 
     def measures(self) -> dict[str, CohortEstimate]:
-        """Return the `LESION_MEASURES`. The error of the count is the model's minus the true one."""
+        """Return the `LESION_MEASURES`. A count's error is the model's minus the true one."""
         images = self.images
         errors = images["num_predicted"] - images["num_lesions"]
         return {
             SENSITIVITY: _sensitivity(images),
             FALSE_POSITIVES: _false_positive_rate(images),
-            "count_error": _BOOTSTRAP.mean(errors, images["patient_id"]),
-            "absolute_count_error": _BOOTSTRAP.mean(errors.abs(), images["patient_id"]),
+            "count_error": _mean(errors, images),
+            "absolute_count_error": _mean(errors.abs(), images),
         }
 
     def by_size(self) -> dict[tuple[float, float], CohortEstimate]:
@@ -105,7 +105,7 @@ class LesionScores:
         return pd.DataFrame(points, columns=["reader", SENSITIVITY, FALSE_POSITIVES])
 
     def curve(self) -> pd.DataFrame | None:
-        """Return the table `froc`, with the dropped lesions; None without lesions or confidences."""
+        """Return the table `froc`, with the dropped ones; None without confidences or lesions."""
         images = self.images.rename_axis("scan").reset_index()
         lacks_confidence = self.lesions["confidence"].isna()
         is_predicted = self.lesions["outcome"].isin([FOUND, FALSE_POSITIVE])
@@ -133,6 +133,11 @@ def _sum_by_image(counts: pd.DataFrame) -> pd.DataFrame:
     return counts.groupby(_IMAGE, sort=False)[columns].sum().astype(int).reset_index()
 
 
+def _mean(values: pd.Series, images: pd.DataFrame) -> CohortEstimate:
+    mean = _BOOTSTRAP.mean(values, images["patient_id"])
+    return replace(mean, num_samples=images["sample_id"].nunique())
+
+
 def _sensitivity(images: pd.DataFrame) -> CohortEstimate:
     """Return the share of all lesions that are found. It rests on the images that have any."""
     found, lesions = images[["num_found", "num_lesions"]].to_numpy(float).T
@@ -151,11 +156,10 @@ def _false_positive_rate(images: pd.DataFrame) -> CohortEstimate:
 
     No resample can show an error that the sample lacks: none in ten images would get 0 to 0.
     """
-    rate = _BOOTSTRAP.mean(images["num_false_positives"], images["patient_id"])
-    num_images = images["sample_id"].nunique()
-    count = rate.value * num_images
+    rate = _mean(images["num_false_positives"], images)
+    count = rate.value * rate.num_samples
     # The exact limits of Garwood 1936, doi 10.1093/biomet/28.3-4.437.
     limits = scipy.special.gammaincinv([count, count + 1], np.divide(INTERVAL, 100))
-    low, high = np.nan_to_num(limits) / num_images
+    low, high = np.nan_to_num(limits) / rate.num_samples
     low, high = float(np.minimum(rate.low, low)), float(np.maximum(rate.high, high))
-    return replace(rate, low=low, high=high, num_samples=num_images)
+    return replace(rate, low=low, high=high)

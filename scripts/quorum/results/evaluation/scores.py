@@ -77,16 +77,11 @@ def reference_masks(
 def reference_readers(
     native: NativeMasks, structure: int, legend: Legend, consensus: Consensus
 ) -> dict[str, Mask]:
-    """Return by name the readers' first masks of a structure, or only the one that is the consensus."""
+    """Return the readers' first masks of a structure by name; one, if that is the consensus."""
     indices = legend.first_readings(reader_indices(native.drawn_by[structure]))
     if number := single_reader(consensus):
         indices = [number - 1]
-    box = native.masks.box(structure, margin=0)
-    bits = native.masks.readers(structure, box)
-    return {
-        legend.reader_name(index): Mask(native.masks.shape, box, (bits >> index & 1) > 0)
-        for index in indices
-    }
+    return {legend.reader_name(index): native.masks.mask(structure, index) for index in indices}
 
 
 def reader_comparisons(references: Iterable[str]) -> list[tuple[str, str]]:

@@ -1,0 +1,107 @@
+"""Pictures of missed lesions and of false positives."""
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+import numpy as np
+from markupsafe import Markup
+
+from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, MISSED
+from quorum.core.arrays import Array
+from quorum.folders.cases import Case
+from quorum.folders.preview.planes import Outline, draw_planes
+from quorum.images.display import choose_display
+from quorum.images.geometry import Geometry
+from quorum.images.legend import HU, Channel, Legend, Structure
+from quorum.images.mask import Mask
+from quorum.images.orientation import upright_orientation
+from quorum.pages.formatting import Record
+
+# A close-up is this many diameters wide, but at least this many of the finest voxels.
+_SIDE_DIAMETERS = 3
+_MIN_SIDE_VOX = 48
+
+
+@dataclass(frozen=True, eq=False)
+class ScoredImage:
+    """An image with the two masks of one structure, all on one grid.
+
+    Attributes:
+        title: What its pictures' tooltips start with.
+        read: Returns the image in a box (z, y, x): (channel, z, y, x).
+        channels: What these are.
+        geometry: The grid.
+        reference: The readers' mask.
+        prediction: The model's.
+    """
+
+    title: str
+    read: Callable[[tuple[slice, ...]], Array]
+    channels: tuple[Channel, ...]
+    geometry: Geometry
+    reference: Mask
+    prediction: Mask
+
+    def draw_whole(self) -> list[Markup]:
+        """Return the planes that show most of the masks."""
+        box = tuple(slice(0, length) for length in self.geometry.shape)
+        return draw_planes(self._case, self.read(box), self.geometry, self._outlines(box))
+
+    def draw_close_up(self, lesion: Record) -> Markup:
+        """Return the slice through a row of the table `lesion_scores`, with its surroundings."""
+        geometry = self.geometry
+        shape = np.array(geometry.shape)
+        center_vox = geometry.lps_to_index([lesion[column] for column in CENTER_COLUMNS])
+        center = np.clip(np.rint(center_vox).astype(int), 0, shape - 1)
+        spacing_mm = np.array(geometry.spacing_mm)
+        min_side_mm = _MIN_SIDE_VOX * spacing_mm[shape > 1].min()
+        side_mm = max(_SIDE_DIAMETERS * lesion["diameter_mm"], min_side_mm)
+        reach = np.ceil(side_mm / 2 / spacing_mm).astype(int)
+        normal = geometry.shape.index(1) if 1 in shape else upright_orientation(geometry).order[0]
+        reach[normal] = 0
+        starts, stops = np.maximum(center - reach, 0), np.minimum(center + reach + 1, shape)
+        ranges = list(zip(starts.tolist(), stops.tolist(), strict=True))
+        box = tuple(slice(*ends) for ends in ranges)
+
+        image = self.read(box)
+        outlines = self._outlines(box)
+        # The display is chosen by the first slice along z, so this slice has to be that one.
+        display = choose_display(
+            np.moveaxis(image, 1 + normal, 1),
+            [Mask.of(np.moveaxis(outline.mask.to_array(), normal, 0)) for outline in outlines],
+            is_hu=any(channel.unit == HU for channel in self.channels[:1]),
+            channel_names=[channel.name for channel in self.channels],
+            is_slice=1 not in shape,
+        )
+        return draw_planes(self._case, image, geometry.part(ranges), outlines, display)[0]
+
+    @property
+    def _case(self) -> Case:
+        # In this order, they are yellow and blue.
+        legend = Legend(self.channels, (Structure("prediction"), Structure("reference")))
+        return Case(self.title, self.title, legend=legend)
+
+    def _outlines(self, box: tuple[slice, ...]) -> list[Outline]:
+        masks = {"prediction": self.prediction, "reference": self.reference}
+        return [
+            Outline(name, name, Mask.of(mask.within(box)), name == "reference", has_halo=True)
+            for name, mask in masks.items()
+        ]
+
+
+def worst_errors(lesions: Iterable[Record], limit: int) -> list[Record]:
+    """Return up to `limit` of the largest misses, and as many of the surest false positives."""
+    by_size = sorted(lesions, key=lambda row: -row["diameter_mm"])
+    misses = [row for row in by_size if row["outcome"] == MISSED]
+    false_positives = [row for row in by_size if row["outcome"] == FALSE_POSITIVE]
+    false_positives.sort(key=lambda row: -(row["confidence"] or 0))
+    return misses[:limit] + false_positives[:limit]
+
+
+def describe_error(lesion: Record, unit: str) -> str:
+    """Return the caption of one of the `worst_errors`, given the unit of lengths."""
+    is_missed = lesion["outcome"] == MISSED
+    caption = f"{'missed' if is_missed else 'false positive'}, {lesion['diameter_mm']:.1f} {unit}"
+    if lesion["confidence"] is None:
+        return caption
+    return f"{caption}, {'dropped at ' if is_missed else ''}confidence {lesion['confidence']:.2f}"

@@ -1,0 +1,107 @@
+"""Scores by lesion: the FROC curve, sizes and counts, and pictures of the errors."""
+
+import functools
+
+from markupsafe import Markup
+
+from quorum.agreement.lesion_scores.close_ups import ScoredImage, describe_error, worst_errors
+from quorum.agreement.lesion_scores.display import RULES, describe_scores, draw_charts
+from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, MISSED
+from quorum.agreement.lesion_scores.summary import LESION_MEASURES
+from quorum.core.arrays import Array
+from quorum.images.resampling import grid_weights, interpolate
+from quorum.pages.formatting import Record, python_rows, python_value
+from quorum.results.report import SECTIONS
+from quorum.results.report.section import Content, Section
+
+_NUM_PICTURES = 8
+
+
+@SECTIONS.register
+class Lesions(Section):
+    """The measures of all experiments, and the charts and errors of the main one."""
+
+    title = "Lesions found and missed"
+    pages = {"models": 12}
+    required_tables = ("lesion_scores", "lesion_counts")
+    is_folded = False
+
+    def build(self) -> Content | None:
+        """Return nothing if no structure is a lesion."""
+        inputs = self.inputs
+        experiment = inputs.main_experiment(self.tables["lesion_counts"]["experiment"])
+        by_structure = inputs.lesion_scores(experiment)
+        if not by_structure:
+            return None
+        figures = []
+        sentences = []
+        for number, (structure, scores) in enumerate(by_structure.items(), start=1):
+            label = inputs.structure_label(structure) if len(inputs.structure_labels) > 1 else ""
+            figures += draw_charts(scores, f"lesions{number}", label, self.terms.length_unit)
+            sentences.append(describe_scores(scores, label))
+        values = {
+            "model": inputs.display_name(experiment),
+            "sentences": sentences,
+            "rules": RULES,
+            "close_ups": self._close_ups(experiment),
+            "max_close_ups": _NUM_PICTURES,
+        }
+        table = self.table("lesion-measures", self._measure_rows())
+        return Content(tables=[table], figures=figures, values=values)
+
+    def _measure_rows(self) -> list[Record]:
+        return [
+            {
+                "experiment": experiment,
+                "structure": self.inputs.structure_label(structure),
+                "measure": LESION_MEASURES[name],
+                **{key: python_value(value) for key, value in estimate.as_row().items()},
+            }
+            for experiment in self.inputs.experiments
+            for structure, scores in self.inputs.lesion_scores(experiment).items()
+            for name, estimate in scores.measures().items()
+        ]
+
+    def _close_ups(self, experiment: str) -> list[tuple[Markup, str, str]]:
+        """Return the picture, the sample and the caption of the first seed's worst errors."""
+        rows = self.tables["lesion_scores"]
+        rows = rows[rows["experiment"] == experiment]
+        shown = [
+            row
+            for row in python_rows(rows[rows["outcome"].isin([MISSED, FALSE_POSITIVE])])
+            if (run := self.inputs.shown_run(experiment, row["sample_id"]))
+            and run.seed == row["seed"]
+        ]
+        read = functools.lru_cache(maxsize=1)(self._read_image)
+        close_ups = []
+        for row in worst_errors(shown, _NUM_PICTURES):
+            picture = read(experiment, row["sample_id"], row["structure"]).draw_close_up(row)
+            caption = describe_error(row, self.terms.length_unit)
+            if len(self.inputs.structure_labels) > 1:
+                caption = f"{self.inputs.structure_label(row['structure'])}: {caption}"
+            close_ups.append((picture, row["sample_id"], caption))
+        return close_ups
+
+    def _read_image(self, experiment: str, sample_id: str, structure: str) -> ScoredImage:
+        """Return a sample on the grid of its masks' files, where no small lesion has vanished."""
+        samples = self.inputs.require_samples()
+        index = samples.index_of[sample_id]
+        number = samples.structures.index(structure)
+        native = samples.native_masks(index)
+        run = self.inputs.shown_run(experiment, sample_id)
+        assert run is not None
+        weights = grid_weights(samples.geometry(index), samples.prediction_grid(index))
+
+        def read(box: tuple[slice, ...]) -> Array:
+            image = samples.image(index)
+            values = interpolate(image, [w[side] for w, side in zip(weights, box, strict=True)])
+            return values.clip(image.min(), image.max()).astype(image.dtype)
+
+        return ScoredImage(
+            self.inputs.picture_title(sample_id),
+            read,
+            samples.legend.channels,
+            native.geometry,
+            reference=native.consensus_map(self.inputs.study.consensus).mask(number),
+            prediction=run.label_map(sample_id).mask(number),
+        )
