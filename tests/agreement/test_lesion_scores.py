@@ -4,13 +4,13 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorum.agreement.lesion_scores.close_ups import ScoredImage, worst_errors
 from quorum.agreement.lesion_scores.display import describe_scores, draw_charts
 from quorum.agreement.lesion_scores.scoring import LesionScorer
 from quorum.agreement.lesion_scores.summary import FALSE_POSITIVES, SENSITIVITY, LesionScores
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel
 from quorum.images.mask import Mask
+from quorum.inference.lesion_errors import ScoredImage, worst_errors
 from quorum.inference.objects import PredictedObject
 
 GRID = Geometry.regular((24, 24, 100), (1, 1, 1))
@@ -144,6 +144,6 @@ def test_a_close_up_shows_its_own_error():
     values = reference.to_array()[None].astype(np.float32)
     channels = (Channel("t1", "relative"),)
     image = ScoredImage("p1", lambda box: values[:, *box], channels, GRID, reference, mask)
-    miss, false_positive = map(image.draw_close_up, worst_errors(rows, limit=1))
+    miss, false_positive = (image.close_up(row, "mm").picture for row in worst_errors(rows))
     assert ("reference" in miss, "prediction" in miss) == (True, False)
     assert ("reference" in false_positive, "prediction" in false_positive) == (False, True)

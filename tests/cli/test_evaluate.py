@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 from dicom_factory import write_series
-from labelled_folders import ORGAN, ct, made, save, save_labelled, save_pairs
+from labelled_folders import LESION, ORGAN, box, ct, made, save, save_labelled, save_pairs
 from model_factory import tiny_run_spec
 from PIL import Image
 from sample_steps import make_single_shard
@@ -309,7 +309,7 @@ def kidney_ct(seed):
     return ct(seed) + np.int16(500) * RIGHT
 
 
-def save_segmenter(path, names, consensus="majority"):
+def save_segmenter(path, names, consensus="majority", **postprocessing):
     structures = tuple(Structure(name, (label,), label) for label, name in enumerate(names, 1))
     run = tiny_run_spec(crop_vox=(8, 32, 32), target="majority")
     run = run.replace(
@@ -318,7 +318,8 @@ def save_segmenter(path, names, consensus="majority"):
         legend=Legend((Channel("CT", "HU"),), structures, has_spacing=True),
         experiment=run.experiment.replace(consensus=consensus),
     )
-    return save_model(path, run, WholeImageCalibration(thresholds=[0.5] * len(names)))
+    calibration = WholeImageCalibration(thresholds=[0.5] * len(names), **postprocessing)
+    return save_model(path, run, calibration)
 
 
 @pytest.fixture
@@ -351,6 +352,28 @@ def test_sides_are_matched_by_name_whatever_their_labels(tmp_path, kidney_model)
     colours = {name: tone for tone, name in re.findall(r'--tone: (#\w+)"><title>(\w+)', page)}
     assert colours["reference"] != colours["prediction"]
     assert '<path class="halo"' in page
+    assert "by lesion" not in page
+
+
+@pytest.mark.parametrize("min_confidences", [{}, {"tumour": 0.1}])
+def test_a_model_that_knows_no_lesions_is_scored_by_the_folders(tmp_path, capsys, min_confidences):
+    """The model marks the bright organ and a bright spot, but not the dark lesion."""
+    spot = box(*np.s_[1:4, 24:28, 2:6])
+    masks = [(ORGAN | LESION).astype(np.uint8)] * 2
+    save_pairs(tmp_path / "other", masks, lambda seed: ct(seed) + np.int16(500) * spot)
+    (tmp_path / "other/quorum.yaml").write_text("structures: {tumour: 1}")
+    model = save_segmenter(tmp_path / "model.pt", ["tumour"], min_confidences=min_confidences)
+    score(tmp_path / "other", model)
+    printed = capsys.readouterr().out
+    assert re.search(
+        r"sensitivity by lesion +2 +0.50\n +false positives per image +2 +1.00", printed
+    )
+    assert "2 of 4 lesions found, with 2 false positives in 2 images" in printed
+    rows = read_table(tmp_path / "out/lesion_scores.csv", "evaluated_lesions")
+    assert rows["outcome"].tolist() == ["found", "missed", "false_positive"] * 2
+    page = (tmp_path / "out/index.html").read_text()
+    assert page.count("<b>missed</b>") == page.count("<b>false positive</b>") == 2
+    assert ("No FROC curve" in page) == bool(min_confidences)
 
 
 def test_no_side_is_offered_for_a_name_that_isnt_understood(tmp_path, kidney_model):

@@ -198,7 +198,9 @@ class SegmentedImage:
             if row["is_dropped"]
         ]
         quality = self._expected_quality(sizes_vox)
-        return Prediction("segmented_images", rows, quality, remarks, contours, shown)
+        return Prediction(
+            "segmented_images", rows, quality, remarks, contours, shown, objects=self.objects
+        )
 
     def draw_close_ups(self) -> list[CloseUp]:
         """Return pictures of the largest kept lesions, and of the most confident dropped ones."""
@@ -220,7 +222,7 @@ class SegmentedImage:
         return [
             CloseUp(
                 picture,
-                each.number,
+                str(each.number),
                 self._size_unit.describe(each.mask.num_voxels),
                 describe_confidence(each.confidence),
                 each.is_dropped,

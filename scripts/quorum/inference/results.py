@@ -7,6 +7,7 @@ from markupsafe import Markup
 
 from quorum.core.tables import Row
 from quorum.images.mask import Mask
+from quorum.inference.objects import PredictedObject
 
 FILE_BY_TABLE = {
     "segmented_images": "structures.csv",
@@ -16,6 +17,8 @@ FILE_BY_TABLE = {
     "predicted_ratings": "ratings.csv",
     "evaluated_classes": "class_scores.csv",
     "evaluated_structures": "structure_scores.csv",
+    "evaluated_lesions": "lesion_scores.csv",
+    "evaluated_lesion_counts": "lesion_counts.csv",
 }
 
 MAX_KEPT_CLOSE_UPS = 20
@@ -26,7 +29,8 @@ class CloseUp(NamedTuple):
     """A lesion on the page: its picture as HTML, and its size and confidence in words."""
 
     picture: str
-    number: int
+    label: str
+    """Its number, or the kind of error that it is."""
     size: str
     confidence: str
     is_dropped: bool
@@ -57,6 +61,8 @@ class Prediction(NamedTuple):
     structures: Sequence[StructureRow] = ()
     probabilities: Sequence[float] = ()
     """For a classifier: each row's probability before it was rounded."""
+    objects: Sequence[PredictedObject] = ()
+    """For a segmenter: its lesions, including the dropped ones."""
 
 
 class CasePredictions(NamedTuple):

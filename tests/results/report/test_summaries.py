@@ -116,6 +116,18 @@ def masks(gain: float, gain_low: float) -> dict[str, pd.DataFrame]:
     return {"summary": table("measure value", rows, **constants)}
 
 
+def test_the_last_lines_count_lesions_beside_the_dice():
+    rows = [(f"p{number}", f"s{number}", 3 * (number % 2)) for number in range(10)]
+    counts = table("patient_id sample_id num_false_positives", rows, structure="roi", seed=0)
+    counts = counts.assign(left_out=None, num_lesions=6, num_found=1, num_predicted=1)
+    tables = masks(0.2, 0.1) | {"lesion_counts": counts, "lesion_scores": counts[:0]}
+    (answer,) = MainResults(ReportInputs(tables=tables)).answers()
+    dice, sensitivity, false_positives = answer.console_lines(tag="")[2:5]
+    assert "0.400" in dice
+    assert sensitivity.split()[:4] == ["sensitivity", "by", "lesion", "0.167"]
+    assert false_positives.split()[:5] == ["false", "positives", "per", "image", "1.500"]
+
+
 def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
     rows = [("all", accuracy, 100), ("benign", 0.5, 56), ("malignant", 0.5, 44)]
     summary = table("class value num_true", rows, fold=None, num_samples=100, low=low)

@@ -29,12 +29,11 @@ _NOT_COUNTED = {
 _MAX_COUNT_ERROR = 5
 
 
-def describe_counts(num_found: float, num_lesions: float, num_false: float, num_images: int) -> str:
-    """Return a phrase such as `9 of 12 lesions found, with 1 false positive in 5 images`."""
+def describe_counts(num_found: float, num_lesions: float, num_false: float) -> str:
+    """Return a phrase such as `9 of 12 lesions found, with 1 false positive`."""
     lesions = format_count(num_lesions, "lesion")
     false_positives = format_count(num_false, "false positive")
-    images = format_count(num_images, "image")
-    return f"{num_found:,.0f} of {lesions} found, with {false_positives} in {images}"
+    return f"{num_found:,.0f} of {lesions} found, with {false_positives}"
 
 
 def describe_scores(scores: LesionScores, structure: str) -> str:
@@ -42,7 +41,7 @@ def describe_scores(scores: LesionScores, structure: str) -> str:
     images = scores.images
     totals = images.filter(like="num_").sum() / scores.num_seeds
     counts = totals[["num_found", "num_lesions", "num_false_positives"]]
-    text = describe_counts(*counts, num_images=images["sample_id"].nunique())
+    text = f"{describe_counts(*counts)} in {format_count(images['sample_id'].nunique(), 'image')}"
     if scores.num_seeds > 1:
         text += f", on average over {scores.num_seeds} seeds"
     if parts := [

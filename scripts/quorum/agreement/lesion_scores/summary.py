@@ -1,6 +1,7 @@
 """The measures of many images' lesions, with intervals from resampled patients."""
 
 import math
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -41,9 +42,9 @@ class LesionScores:
     lesions: pd.DataFrame
     counts: pd.DataFrame
 
-    def where(self, column: str, value: object) -> "LesionScores":
-        """Return the rows with a value in a column, such as those of one structure."""
-        lesions, counts = (rows[rows[column] == value] for rows in (self.lesions, self.counts))
+    def where(self, column: str, values: Collection[object]) -> "LesionScores":
+        """Return the rows with some values in a column, such as those of one structure."""
+        lesions, counts = (rows[rows[column].isin(values)] for rows in (self.lesions, self.counts))
         return LesionScores(lesions, counts)
 
     def by_structure(self) -> dict[str, "LesionScores"]:
@@ -51,7 +52,7 @@ class LesionScores:
         names = self.counts["structure"].unique()
         if len(names) > _MAX_NAMED_STRUCTURES:
             return {f"all {len(names)} kinds of lesion": self}
-        return {name: self.where("structure", name) for name in names}
+        return {name: self.where("structure", [name]) for name in names}
 
     @property
     def images(self) -> pd.DataFrame:

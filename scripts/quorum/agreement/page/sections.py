@@ -115,10 +115,10 @@ class StructureSection:
                 row["num_lesions_found"],
                 row["num_lesions_found"] + row["num_lesions_missed"],
                 row["num_lesions_extra"],
-                num_images=masks["reader"].eq(row["reader"]).sum(),
             )
+            cases = format_count(masks["reader"].eq(row["reader"]).sum(), "case")
             reference = "the readers" if row["is_model"] else "the others"
-            lines.append(f"  {row['reader']} against {reference}: {counts}")
+            lines.append(f"  {row['reader']} against {reference}: {counts} in {cases}")
         return lines
 
     def sample_size_advice(self) -> str:

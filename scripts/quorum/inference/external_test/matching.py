@@ -99,6 +99,21 @@ def match_structures(
     return _name_matches(matches, known)
 
 
+def match_lesions(
+    folder: FolderDescription, model: SegmenterDescription, structures: Mapping[str, StructureMatch]
+) -> tuple[str, ...]:
+    """Return those of the matched structures that are lesions, for the folder or for the model.
+
+    The folder's setting `lesions` decides alone. A guess may have had too few cases to go by.
+    """
+    of_model = model.legend.lesions if folder.settings.lesions is None else ()
+    return tuple(
+        name
+        for name, match in structures.items()
+        if {*match.references} <= {*folder.legend.lesions} or {*match.outputs} <= {*of_model}
+    )
+
+
 def _match_user_rules(
     rules: Mapping[str, StructureRule], names: Sequence[str], outputs: Sequence[Structure]
 ) -> Matches:

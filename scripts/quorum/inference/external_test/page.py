@@ -7,7 +7,19 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pandas as pd
+from markupsafe import Markup
 
+from quorum.agreement.lesion_scores.display import (
+    RULES,
+    describe_counts,
+    describe_scores,
+    draw_charts,
+)
+from quorum.agreement.lesion_scores.summary import (
+    LESION_MEASURES,
+    MAIN_LESION_MEASURES,
+    LesionScores,
+)
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.errors import DropReason
@@ -18,15 +30,19 @@ from quorum.folders.description import FolderDescription
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
+    LESION_COUNTS,
+    LESION_SCORES,
     STRUCTURE_SCORES,
+    length_unit,
     worst_structure,
 )
-from quorum.inference.external_test.summary import SUMMARY, summarize
+from quorum.inference.external_test.summary import SUMMARY, lesion_scores, summarize
 from quorum.inference.external_test.thresholds import (
     THRESHOLDS,
     format_thresholds,
     measure_thresholds,
 )
+from quorum.inference.lesion_errors import error_gallery, worst_errors
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.predictor import Predictor
@@ -43,7 +59,15 @@ _FLATTERS = (
     "Confirm it on other patients."
 )
 # The console gives only these, and the page all.
-_MAIN_MEASURES = ("prevalence", "auroc", "sensitivity", "specificity", "dice", *PRESENCE_MEASURES)
+_MAIN_MEASURES = (
+    "prevalence",
+    "auroc",
+    "sensitivity",
+    "specificity",
+    "dice",
+    *MAIN_LESION_MEASURES,
+    *PRESENCE_MEASURES,
+)
 _OVERALL_MEASURES = ("accuracy", "balanced_accuracy", "weighted_kappa", "hd95_mm")
 
 
@@ -76,13 +100,15 @@ class ExternalTestPage(ReviewPage):
         self._category_of = {case.name: case.category for case in folder.cases}
 
     def order(self, case: CaseResult) -> tuple[bool, float, str]:
-        """Put wrong classes first, then sort by the Dice or the true class's probability."""
+        """Put wrong classes first, then sort by the Dice, lesions or class probability."""
         classes: list[Record] = case.rows.get(CLASS_SCORES, [])
         structures: list[Record] = case.rows.get(STRUCTURE_SCORES, [])
         errors = [abs(row["probability"] - row["is_true"]) for row in classes]
         overlaps = [row["dice"] for row in structures]
         if known := [dice for dice in overlaps if not math.isnan(dice)]:
             errors.append(1 - statistics.fmean(known))
+        counts: list[Record] = case.rows.get(LESION_COUNTS, [])
+        errors += [_share_of_errors(row) for row in counts if row["left_out"] is None]
         is_correct = all(row["is_called"] == row["is_true"] for row in classes)
         return is_correct, -max(errors, default=0), case.name
 
@@ -98,6 +124,10 @@ class ExternalTestPage(ReviewPage):
         table = measure_thresholds(self.cases, classifier) if classifier else None
         return None if table is None or table.empty else table
 
+    @functools.cached_property
+    def _lesions(self) -> dict[str, LesionScores]:
+        return lesion_scores(self.cases).by_structure()
+
     def console_lines(self) -> list[str]:
         """Return a sentence and a table of the main measures for each model."""
         lines = []
@@ -110,6 +140,7 @@ class ExternalTestPage(ReviewPage):
             sentence = f"The {title} was tested on {patients}"
             lacks_interval = bool(main["low"].isna().any())
             lines += ["", *result_lines(sentence, self._table(main), lacks_interval=lacks_interval)]
+        lines += [describe_scores(scores, name) for name, scores in self._lesions.items()]
         if self.thresholds is not None:
             lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines
@@ -133,6 +164,15 @@ class ExternalTestPage(ReviewPage):
                 (title, self._table(rows).to_dict("split")) for title, rows in self._by_model()
             ],
             thresholds=thresholds,
+            lesions=[
+                (
+                    describe_scores(scores, name),
+                    draw_charts(scores, f"lesions{number}", name, self._unit),
+                )
+                for number, (name, scores) in enumerate(self._lesions.items())
+            ],
+            lesion_rules=RULES,
+            gallery=self._gallery(),
             flatters=_FLATTERS,
             why_no_interval=why_no_interval(),
             shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
@@ -142,6 +182,27 @@ class ExternalTestPage(ReviewPage):
             files=[_SUMMARY_FILE, *files],
         )
         write_text(folder / "index.html", page)
+
+    @property
+    def _unit(self) -> str:
+        return length_unit(self._folder)
+
+    def _gallery(self) -> Markup:
+        """Return the worst lesions of the cases that have pictures."""
+        errors = [
+            row | {"close_up": close_up}
+            for case in self.cases[: self._max_pictured]
+            for row, close_up in zip(
+                worst_errors(case.rows.get(LESION_SCORES, ())), case.close_ups, strict=False
+            )
+        ]
+        close_ups = [
+            (f"{row['image']}, {row['structure']}", row["close_up"]) for row in worst_errors(errors)
+        ]
+        has_all = len(self.cases) <= self._max_pictured
+        return error_gallery(
+            close_ups, "" if has_all else f", from the {self._max_pictured} worst cases"
+        )
 
     def _threshold_lines(self, thresholds: pd.DataFrame) -> list[str]:
         if thresholds["class"].nunique() > 1:
@@ -184,8 +245,8 @@ class ExternalTestPage(ReviewPage):
 
     def _measure_name(self, name: str) -> str:
         if name in MEASURES:
-            return MEASURES[name].heading("mm" if self._folder.has_spacing else "pixels")
-        return PRESENCE_MEASURES.get(name) or measure_name(name)
+            return MEASURES[name].heading(self._unit)
+        return (PRESENCE_MEASURES | LESION_MEASURES).get(name) or measure_name(name)
 
     def _caption(self, case: CaseResult) -> list[str]:
         lines = []
@@ -202,9 +263,23 @@ class ExternalTestPage(ReviewPage):
             worst = worst_structure(structures)
             dice = "correctly absent" if math.isnan(worst["dice"]) else f"Dice {worst['dice']:.2f}"
             lines.append(f"{worst['structure']}: {dice}")
+            counts: list[Record] = case.rows.get(LESION_COUNTS, [])
+            lines += [
+                f"{row['structure']}: "
+                + describe_counts(row["num_found"], row["num_lesions"], row["num_false_positives"])
+                for row in counts
+                if row["left_out"] is None
+            ]
             lines += [
                 describe_dropped(shown.name, shown.removed, shown.confidence)
                 for shown, row in zip(case.structures, case.rows["segmented_images"], strict=True)
                 if row["is_dropped"]
             ]
         return lines
+
+
+def _share_of_errors(counts: Record) -> float:
+    """Return the share of misses and false positives in a row of `LESION_COUNTS`."""
+    total: int = counts["num_lesions"] + counts["num_false_positives"]
+    num_found: int = counts["num_found"]
+    return 1 - num_found / total if total else 0

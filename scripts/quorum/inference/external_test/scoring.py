@@ -2,32 +2,34 @@
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import dataclass
+from functools import cache, lru_cache, partial
 from pathlib import Path
 
 import numpy as np
-from markupsafe import Markup
 
 from quorum.agreement.consensus import consensus_mask, single_reader
+from quorum.agreement.lesion_scores.scoring import ImageScores, LesionScorer
 from quorum.agreement.measures import STORED_MEASURES, MaskPair, diagonal_mm
 from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import BoolArray, paste, reader_dtype
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
-from quorum.folders.preview.planes import Outline, draw_planes
-from quorum.folders.voxels.reading import CaseMasks, read_channels, read_masks
-from quorum.images.legend import Legend, Structure
+from quorum.folders.description import FolderDescription
+from quorum.folders.voxels.reading import CaseImage, CaseMasks, read_channels, read_masks
 from quorum.images.mask import Mask
 from quorum.inference.batch import PredictCase, ReadCase
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.external_test.matching import StructureMatch
+from quorum.inference.lesion_errors import ScoredImage, worst_errors
 from quorum.inference.results import CasePredictions, Prediction
 from quorum.pages.formatting import Record
 
 CLASS_SCORES = "evaluated_classes"
 STRUCTURE_SCORES = "evaluated_structures"
+LESION_SCORES = "evaluated_lesions"
+LESION_COUNTS = "evaluated_lesion_counts"
 
 
 _MODEL = "model"
@@ -35,7 +37,7 @@ _MODEL = "model"
 
 @dataclass(frozen=True)
 class Scorer:
-    """Adds the tables `CLASS_SCORES` and `STRUCTURE_SCORES` to a predictor's results.
+    """Adds the tables of scores by class, by structure and by lesion to a predictor's results.
 
     Attributes:
         read_image: How `quorum predict` reads and predicts a case.
@@ -43,6 +45,8 @@ class Scorer:
         classes: From `match_classes`.
         structures: From `match_structures`.
         consensus: How the readers' masks are combined; see `consensus_mask`.
+        lesions: Those of the `structures` that are also scored lesion by lesion.
+        unit: That of lengths.
     """
 
     read_image: ReadCase
@@ -50,6 +54,8 @@ class Scorer:
     classes: Mapping[str, str]
     structures: Mapping[str, StructureMatch]
     consensus: str | float
+    lesions: tuple[str, ...]
+    unit: str
 
     def read_case(self, case: Case, root: Path) -> PredictCase:
         """Read an image with its reference, and return what predicts and scores it.
@@ -95,24 +101,62 @@ class Scorer:
         parts = [masks.by_structure.get(part, {}) for part in self.structures[name].references]
         return [reader for reader in readers if all(reader in part for part in parts)]
 
-    def _structure(
-        self, case: Case, masks: CaseMasks, predicted: Mapping[str, Callable[[], Mask]], name: str
-    ) -> StructureMasks:
+    def _masks(
+        self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
+    ) -> tuple[dict[str, Mask], Mask]:
         """Return the readers' masks of a structure and the model's, each a union of its parts."""
         match = self.structures[name]
         shape = masks.geometry.shape
-        outputs = [predicted[output]() for output in match.outputs]
+        outputs = [predicted.contours[output]() for output in match.outputs]
         if outputs[0].shape != shape:
             raise Dropped("other grid", "its masks are on another series than the model's first")
         parts = [masks.by_structure[part] for part in match.references]
-        return StructureMasks(
-            readers={
-                reader: Mask.merge(shape, (part[reader] for part in parts))
-                for reader in self._readers(case, masks, name)
-            },
-            models={_MODEL: Mask.merge(shape, outputs)},
-            geometry=masks.geometry,
-            coverage=None if masks.ignored is None else ~masks.ignored,
+        readers = {
+            reader: Mask.merge(shape, (part[reader] for part in parts))
+            for reader in self._readers(case, masks, name)
+        }
+        return readers, Mask.merge(shape, outputs)
+
+    def _structure(
+        self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
+    ) -> StructureMasks:
+        readers, mask = self._masks(case, masks, predicted, name)
+        return StructureMasks(readers, {_MODEL: mask}, masks.geometry, coverage=_coverage(masks))
+
+    def _score_lesions(
+        self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
+    ) -> ImageScores:
+        readings, mask = self._masks(case, masks, predicted, name)
+        legend = case.legend
+        first_readings = legend.first_readings(map(legend.readers.index, readings))
+        readers = {reader: readings[reader] for reader in map(legend.reader_name, first_readings)}
+        outputs = self.structures[name].outputs
+        objects = [each for each in predicted.objects if each.structure in outputs]
+        scorer = LesionScorer(readers, masks.geometry, _coverage(masks))
+        return scorer.score_model(mask, objects, {"structure": name})
+
+    def _with_pictures(
+        self,
+        results: CasePredictions,
+        case: Case,
+        root: Path,
+        structure: Callable[[str], StructureMasks],
+        rows: Mapping[str, Sequence[Record]],
+    ) -> CasePredictions:
+        """Return results whose pictures show the worst structure, and the worst lesions."""
+        read_image = cache(partial(read_channels, case, root))
+
+        @lru_cache(maxsize=1)
+        def shown(name: str) -> ScoredImage:
+            return _scored_image(case, read_image(), structure(name), self.consensus)
+
+        worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
+        errors = worst_errors(rows.get(LESION_SCORES, ()))
+        return results._replace(
+            draw=lambda: shown(worst).draw_whole(),
+            draw_close_ups=lambda: [
+                shown(row["structure"]).close_up(row, self.unit) for row in errors
+            ],
         )
 
     def _score(
@@ -128,16 +172,19 @@ class Scorer:
         if true_classes:
             rows[CLASS_SCORES] = _class_rows(by_table["classified_images"], true_classes)
         if masks:
-            structure = partial(self._structure, case, masks, by_table["segmented_images"].contours)
+            predicted = by_table["segmented_images"]
+            structure = partial(self._structure, case, masks, predicted)
             rows[STRUCTURE_SCORES] = [
                 {"structure": name, **_measure(structure(name), self.consensus)}
                 for name in self.structures
                 if self._readers(case, masks, name)
             ]
-            worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
-            results = results._replace(
-                draw=lambda: _draw(case, root, structure(worst), self.consensus)
-            )
+            for name in self.lesions:
+                if self._readers(case, masks, name):
+                    lesions, counts = self._score_lesions(case, masks, predicted, name)
+                    rows.setdefault(LESION_SCORES, []).extend(lesions)
+                    rows.setdefault(LESION_COUNTS, []).extend(counts)
+            results = self._with_pictures(results, case, root, structure, rows)
 
         site = case.labels.get("site") or None
         key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
@@ -148,9 +195,18 @@ class Scorer:
         return results._replace(predictions=[*results.predictions, *scores])
 
 
+def length_unit(folder: FolderDescription) -> str:
+    """Return what a folder's lengths are measured in."""
+    return "mm" if folder.has_spacing else "pixels"
+
+
 def worst_structure(rows: Sequence[Record]) -> Record:
     """Return the row of `STRUCTURE_SCORES` with the lowest Dice."""
     return min(rows, key=lambda row: (math.isnan(row["dice"]), row["dice"]))
+
+
+def _coverage(masks: CaseMasks) -> BoolArray | None:
+    return None if masks.ignored is None else ~masks.ignored
 
 
 def _class_rows(predicted: Prediction, true_classes: Mapping[str, bool]) -> list[Row]:
@@ -189,19 +245,19 @@ def _measure(structure: StructureMasks, consensus: str | float) -> Row:
     }
 
 
-def _draw(
-    case: Case, root: Path, structure: StructureMasks, consensus: str | float
-) -> list[Markup]:
-    """Return an image's planes with the model's mask of one structure, and its reference."""
-    # In this order, they are yellow and blue.
-    masks = {
-        "prediction": structure.models[_MODEL].mask,
-        "reference": _reference(structure, consensus),
-    }
-    outlines = []
-    for name, inside in masks.items():
-        mask = Mask.of(paste(inside, structure.start, structure.geometry.shape))
-        outlines.append(Outline(name, name, mask, is_reference=name == "reference", has_halo=True))
-    image = read_channels(case, root)
-    legend = Legend(case.legend.channels, tuple(map(Structure, masks)))
-    return draw_planes(replace(case, legend=legend), image.values, image.geometry, outlines)
+def _scored_image(
+    case: Case, image: CaseImage, structure: StructureMasks, consensus: str | float
+) -> ScoredImage:
+    """Return an image with the model's mask of one structure, and its reference."""
+    reference, prediction = (
+        Mask.of(paste(inside, structure.start, structure.geometry.shape))
+        for inside in (_reference(structure, consensus), structure.models[_MODEL].mask)
+    )
+    return ScoredImage(
+        case.name,
+        lambda box: image.values[:, *box],
+        case.legend.channels,
+        image.geometry,
+        reference,
+        prediction,
+    )

@@ -5,6 +5,7 @@ from functools import partial
 
 import pandas as pd
 
+from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, presence_outcomes
 from quorum.agreement.tables import BOOTSTRAP, mean_over_cases
@@ -14,7 +15,12 @@ from quorum.inference import diagnostic_measures
 from quorum.inference.card import ModelCard
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
-from quorum.inference.external_test.scoring import CLASS_SCORES, STRUCTURE_SCORES
+from quorum.inference.external_test.scoring import (
+    CLASS_SCORES,
+    LESION_COUNTS,
+    LESION_SCORES,
+    STRUCTURE_SCORES,
+)
 from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 
@@ -24,10 +30,11 @@ SUMMARY = "external_summary"
 def summarize(results: Sequence[CaseResult], predictor: Predictor) -> pd.DataFrame:
     """Return the table `SUMMARY`, from the results of a `Scorer`."""
     in_order = sorted(results, key=lambda result: result.name)
+    lesions = lesion_scores(in_order)
     rows = []
     for model, card in zip(predictor.models, predictor.cards, strict=True):
         table = STRUCTURE_SCORES
-        measure: Callable[[pd.DataFrame], list[Row]] = _measure_structures
+        measure: Callable[[pd.DataFrame], list[Row]] = partial(_measure_structures, lesions=lesions)
         if isinstance(model, ClassifierDescription):
             table = CLASS_SCORES
             measure = partial(_measure_classes, is_exclusive=model.is_exclusive)
@@ -43,6 +50,16 @@ def summarize(results: Sequence[CaseResult], predictor: Predictor) -> pd.DataFra
                 model_rows += [row | {"site": site} for row in measure(site_scores)]
         rows += [row | {"experiment": model.name} for row in model_rows]
     return make_table(rows, SUMMARY).round(4)
+
+
+def lesion_scores(results: Sequence[CaseResult]) -> LesionScores:
+    """Return the rows on lesions in the results of a `Scorer`, by their images' names."""
+    in_order = sorted(results, key=lambda result: result.name)
+    tables = []
+    for name in (LESION_SCORES, LESION_COUNTS):
+        table = make_table([row for each in in_order for row in each.rows.get(name, ())], name)
+        tables.append(table.assign(sample_id=table["image"], seed=0))
+    return LesionScores(*tables)
 
 
 def _measure_classes(scores: pd.DataFrame, *, is_exclusive: bool) -> list[Row]:
@@ -67,7 +84,7 @@ def _separate_absent_structures(scores: pd.DataFrame) -> pd.DataFrame:
     return scores.assign(**measures, **outcomes)
 
 
-def _measure_structures(scores: pd.DataFrame) -> list[Row]:
+def _measure_structures(scores: pd.DataFrame, *, lesions: LesionScores) -> list[Row]:
     scores = scores.rename(columns={"image": "case"})
     subsets = dict(list(scores.groupby("structure", sort=False)))
     if len(subsets) > 1:
@@ -78,6 +95,9 @@ def _measure_structures(scores: pd.DataFrame) -> list[Row]:
         for measure in PRESENCE_MEASURES:
             if name != ALL_CLASSES and rows[measure].notna().any():
                 means[measure] = proportion(rows[measure], rows["patient_id"])
+        its_lesions = lesions.where("structure", [name]).where("sample_id", rows["case"])
+        if len(its_lesions.counts):
+            means |= its_lesions.measures()
         summary += [{"of": name, "measure": key, **mean.as_row()} for key, mean in means.items()]
     return summary
 

@@ -5,10 +5,11 @@ from pathlib import Path
 
 import pandas as pd
 
+from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.provenance import installed_versions
-from quorum.core.tables import read_table
+from quorum.core.tables import read_table, read_tables
 from quorum.core.yaml_files import load_yaml
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
@@ -77,8 +78,26 @@ def _held_out_scores(run: RunSpec, files: Sequence[Path]) -> list[HeldOutScore]:
         rows = read_table(path, "summary").replace({"subset": {"whole": _ALL}})
         rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]
         measures = [*(measure.name for measure in STORED_MEASURES), *PRESENCE_MEASURES]
-        return _scores(rows[rows["measure"].isin(measures)], "subset")
+        stems = [results / "score_segmentations" / experiment / file.parent.name for file in files]
+        return _scores(rows[rows["measure"].isin(measures)], "subset") + _lesion_scores(run, stems)
     return []
+
+
+def _lesion_scores(run: RunSpec, stems: Sequence[Path]) -> list[HeldOutScore]:
+    """Return the scores by lesion in the runs' tables, given their paths without the suffixes."""
+    stems = [stem for stem in stems if stem.with_suffix(".lesion_counts.csv").is_file()]
+    if not (stems and run.legend.lesions):
+        return []
+    scores = LesionScores(
+        read_tables([stem.with_suffix(".lesions.csv") for stem in stems], "lesion_scores"),
+        read_tables([stem.with_suffix(".lesion_counts.csv") for stem in stems], "lesion_counts"),
+    )
+    rows = [
+        {"of": name if len(run.structures) > 1 else _ALL, "measure": measure, **estimate.as_row()}
+        for name in scores.counts["structure"].unique()
+        for measure, estimate in scores.where("structure", [name]).measures().items()
+    ]
+    return _scores(pd.DataFrame(rows), "of") if rows else []
 
 
 def _scores(rows: pd.DataFrame, subject_column: str) -> list[HeldOutScore]:

@@ -15,9 +15,9 @@ from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.card import ModelCard
 from quorum.inference.classes import Threshold
-from quorum.inference.external_test.matching import match_classes, match_structures
+from quorum.inference.external_test.matching import match_classes, match_lesions, match_structures
 from quorum.inference.external_test.merged_classes import with_merged_classes
-from quorum.inference.external_test.scoring import Scorer
+from quorum.inference.external_test.scoring import Scorer, length_unit
 from quorum.inference.listing import fit_to_model
 from quorum.inference.onnx_file import load_onnx_predictor
 from quorum.inference.predictor import Outputs, Predictor
@@ -92,13 +92,20 @@ def prepare_test(
     _require_clinical_data(predictor, folder)
     classifier = predictor.classifier.model if predictor.classifier else None
     segmenter = predictor.segmenter.model if predictor.segmenter else None
+    structures = match_structures(folder, segmenter) if segmenter else {}
+    lesions = match_lesions(folder, segmenter, structures) if segmenter else ()
+    predictor = _with_confidences(
+        predictor, {key for name in lesions for key in structures[name].outputs}
+    )
     loaded = for_whole_images(predictor, models.files, _OUTPUTS)
     scorer = Scorer(
         read_image=loaded.read,
         classifier=classifier,
         classes=match_classes(folder, classifier) if classifier else {},
-        structures=match_structures(folder, segmenter) if segmenter else {},
+        structures=structures,
         consensus=predictor.cards[0].consensus or "majority",
+        lesions=lesions,
+        unit=length_unit(folder),
     )
     cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
@@ -107,7 +114,7 @@ def prepare_test(
     notes += _describe_decisions(predictor, folder)
     batch = loaded.batch(cases, folder.root)
     matches = sha256_text(
-        ascii((scorer.classes, scorer.structures, folder.settings.merged_classes))
+        ascii((scorer.classes, scorer.structures, lesions, folder.settings.merged_classes))
     )
     batch = replace(batch, read=scorer.read_case, recipe={**batch.recipe, "other labels": matches})
     return ExternalTest(predictor, batch, warnings, notes)
@@ -127,6 +134,27 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
     pairs = zip(predictor.models, predictor.cards, strict=True)
     cards = tuple(card for model, card in pairs if model.name in names)
     return Predictor(segmenter, classifier, cards)
+
+
+def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:
+    """Return a predictor with the same masks that lists the lesions of some outputs, if it can.
+
+    A model of version 1.3 takes them for organs. One with a threshold for a whole structure has to
+    stay so: its lesions are scored too, but they have no confidences for a FROC curve.
+    """
+    if predictor.segmenter is None:
+        return predictor
+    model = predictor.segmenter.model
+    added = sorted(
+        name for name in outputs - {*model.legend.lesions} if not model.min_confidences.get(name)
+    )
+    structures = tuple(
+        replace(each, is_lesion=each.is_lesion or each.name in added)
+        for each in model.legend.structures
+    )
+    legend = replace(model.legend, structures=structures)
+    model = model.replace(legend=legend, keeps_specks=(*model.keeps_specks, *added))
+    return replace(predictor, segmenter=predictor.segmenter._replace(model=model))
 
 
 def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> None:

@@ -243,7 +243,7 @@ class ReportInputs:
         if "lesion_counts" not in self.tables:
             return {}
         scores = LesionScores(self.tables["lesion_scores"], self.tables["lesion_counts"])
-        return scores.where("experiment", experiment).by_structure()
+        return scores.where("experiment", [experiment]).by_structure()
 
     def shown_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""

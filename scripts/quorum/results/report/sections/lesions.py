@@ -2,19 +2,16 @@
 
 import functools
 
-from markupsafe import Markup
-
-from quorum.agreement.lesion_scores.close_ups import ScoredImage, describe_error, worst_errors
 from quorum.agreement.lesion_scores.display import RULES, describe_scores, draw_charts
 from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, MISSED
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES
 from quorum.core.arrays import Array
 from quorum.images.resampling import grid_weights, interpolate
+from quorum.inference.lesion_errors import ScoredImage, error_gallery, worst_errors
+from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record, python_rows, python_value
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
-
-_NUM_PICTURES = 8
 
 
 @SECTIONS.register
@@ -43,8 +40,7 @@ class Lesions(Section):
             "model": inputs.display_name(experiment),
             "sentences": sentences,
             "rules": RULES,
-            "close_ups": self._close_ups(experiment),
-            "max_close_ups": _NUM_PICTURES,
+            "gallery": error_gallery(self._close_ups(experiment)),
         }
         table = self.table("lesion-measures", self._measure_rows())
         return Content(tables=[table], figures=figures, values=values)
@@ -62,8 +58,8 @@ class Lesions(Section):
             for name, estimate in scores.measures().items()
         ]
 
-    def _close_ups(self, experiment: str) -> list[tuple[Markup, str, str]]:
-        """Return the picture, the sample and the caption of the first seed's worst errors."""
+    def _close_ups(self, experiment: str) -> list[tuple[str, CloseUp]]:
+        """Return the first seed's worst errors, each with the name of its sample."""
         rows = self.tables["lesion_scores"]
         rows = rows[rows["experiment"] == experiment]
         shown = [
@@ -74,12 +70,12 @@ class Lesions(Section):
         ]
         read = functools.lru_cache(maxsize=1)(self._read_image)
         close_ups = []
-        for row in worst_errors(shown, _NUM_PICTURES):
-            picture = read(experiment, row["sample_id"], row["structure"]).draw_close_up(row)
-            caption = describe_error(row, self.terms.length_unit)
+        for row in worst_errors(shown):
+            name = row["sample_id"]
+            image = read(experiment, name, row["structure"])
             if len(self.inputs.structure_labels) > 1:
-                caption = f"{self.inputs.structure_label(row['structure'])}: {caption}"
-            close_ups.append((picture, row["sample_id"], caption))
+                name += f", {self.inputs.structure_label(row['structure'])}"
+            close_ups.append((name, image.close_up(row, self.terms.length_unit)))
         return close_ups
 
     def _read_image(self, experiment: str, sample_id: str, structure: str) -> ScoredImage:

@@ -1,6 +1,6 @@
-"""Pictures of missed lesions and of false positives."""
+"""Pictures of missed lesions and of false positives, for a study and for `quorum evaluate`."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -15,7 +15,13 @@ from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
+from quorum.inference.postprocessing import describe_confidence
+from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record
+from quorum.pages.templating import render_fragment
+
+MAX_ERRORS = 8
+"""A page shows this many misses, and as many false positives."""
 
 # A close-up is this many diameters wide, but at least this many of the finest voxels.
 _SIDE_DIAMETERS = 3
@@ -47,8 +53,19 @@ class ScoredImage:
         box = tuple(slice(0, length) for length in self.geometry.shape)
         return draw_planes(self._case, self.read(box), self.geometry, self._outlines(box))
 
-    def draw_close_up(self, lesion: Record) -> Markup:
-        """Return the slice through a row of the table `lesion_scores`, with its surroundings."""
+    def close_up(self, error: Record, unit: str) -> CloseUp:
+        """Return one of the `worst_errors` with its surroundings, given the unit of lengths."""
+        is_missed = error["outcome"] == MISSED
+        confidence = error["confidence"]
+        return CloseUp(
+            self._draw_around(error),
+            label="missed" if is_missed else "false positive",
+            size=f"{error['diameter_mm']:.1f} {unit}",
+            confidence="" if confidence is None else describe_confidence(confidence),
+            is_dropped=is_missed and confidence is not None,
+        )
+
+    def _draw_around(self, lesion: Record) -> Markup:
         geometry = self.geometry
         shape = np.array(geometry.shape)
         center_vox = geometry.lps_to_index([lesion[column] for column in CENTER_COLUMNS])
@@ -89,19 +106,22 @@ class ScoredImage:
         ]
 
 
-def worst_errors(lesions: Iterable[Record], limit: int) -> list[Record]:
-    """Return up to `limit` of the largest misses, and as many of the surest false positives."""
+def worst_errors(lesions: Iterable[Record]) -> list[Record]:
+    """Return the largest misses and the surest false positives, up to `MAX_ERRORS` of each.
+
+    The rows are those of the table `lesion_scores`.
+    """
     by_size = sorted(lesions, key=lambda row: -row["diameter_mm"])
     misses = [row for row in by_size if row["outcome"] == MISSED]
     false_positives = [row for row in by_size if row["outcome"] == FALSE_POSITIVE]
     false_positives.sort(key=lambda row: -(row["confidence"] or 0))
-    return misses[:limit] + false_positives[:limit]
+    return misses[:MAX_ERRORS] + false_positives[:MAX_ERRORS]
 
 
-def describe_error(lesion: Record, unit: str) -> str:
-    """Return the caption of one of the `worst_errors`, given the unit of lengths."""
-    is_missed = lesion["outcome"] == MISSED
-    caption = f"{'missed' if is_missed else 'false positive'}, {lesion['diameter_mm']:.1f} {unit}"
-    if lesion["confidence"] is None:
-        return caption
-    return f"{caption}, {'dropped at ' if is_missed else ''}confidence {lesion['confidence']:.2f}"
+def error_gallery(close_ups: Sequence[tuple[str, CloseUp]], scope: str = "") -> Markup:
+    """Return close-ups as HTML, each with its image's name. `scope` says where they were sought."""
+    if not close_ups:
+        return Markup()
+    return render_fragment(
+        "lesion_errors.html.j2", close_ups=close_ups, limit=MAX_ERRORS, scope=scope
+    )
