@@ -360,7 +360,7 @@ def test_a_model_that_knows_no_lesions_is_scored_by_the_folders(tmp_path, capsys
     """The model marks the bright organ and a bright spot, but not the dark lesion."""
     spot = box(*np.s_[1:4, 24:28, 2:6])
     masks = [(ORGAN | LESION).astype(np.uint8)] * 2
-    save_pairs(tmp_path / "other", masks, lambda seed: ct(seed) + np.int16(500) * spot)
+    save_pairs(tmp_path / "other", masks, lambda seed: ct(seed) + np.int16(1200) * spot)
     (tmp_path / "other/quorum.yaml").write_text("structures: {tumour: 1}")
     model = save_segmenter(tmp_path / "model.pt", ["tumour"], min_confidences=min_confidences)
     score(tmp_path / "other", model)

@@ -86,6 +86,10 @@ STRUCTURES = {
     "pair": (False, lambda rng: balls(*[(near(rng, (20, 24, x)), 6) for x in (10, 38)])),
     "vessel": (False, vessel),
     "anywhere": (True, lambda rng: balls((rng.uniform(5, 35, 3), 4))),
+    "often confluent": (
+        True,
+        lambda rng: vessel(rng) if rng.random() < 0.6 else balls((rng.uniform(5, 35, 3), 4)),
+    ),
     "of any size": (True, lambda rng: balls((MIDDLE, rng.choice([3, 6, 12])))),
     "with a node beside it": (True, lambda rng: balls((MIDDLE, 9), (near(rng, (20, 24, 40)), 2))),
 }

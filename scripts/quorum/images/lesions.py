@@ -303,7 +303,8 @@ def is_lesion_by_masks(cases: Sequence[LesionEvidence]) -> bool:
     cases = [case for case in cases if len(case.positions)]
     if sum(len(case.positions) for case in cases) < _MIN_COMPONENTS_TO_TELL:
         return False
-    if np.median([case.elongation for case in cases]) > MAX_LESION_ELONGATION:
+    # Vessels are elongated in nearly every case, and lesions only where they are confluent.
+    if np.percentile([case.elongation for case in cases], 25) > MAX_LESION_ELONGATION:
         return False
     spreads = np.concatenate([case.positions for case in cases]).std(axis=0)
     num_axes = 2 if all(case.is_2d for case in cases) else 3

@@ -13,7 +13,6 @@ from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
 from quorum.images.lesions import (
     MIN_COVERED_SHARE,
-    MIN_LESION_MM,
     MarkedLesion,
     count_found_voxels,
     equivalent_diameter_mm,
@@ -22,6 +21,7 @@ from quorum.images.lesions import (
     number_masks,
 )
 from quorum.images.mask import Mask
+from quorum.images.settings import MIN_LESION_MM
 
 FOUND = "found"
 MISSED = "missed"

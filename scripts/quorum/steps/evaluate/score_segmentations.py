@@ -21,8 +21,8 @@ from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
-from quorum.images.settings import MIN_LESION_MM
 from quorum.images.mask import Mask
+from quorum.images.settings import MIN_LESION_MM
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,
