@@ -372,7 +372,7 @@ def test_a_model_that_knows_no_lesions_is_scored_by_the_folders(tmp_path, capsys
     rows = read_table(tmp_path / "out/lesion_scores.csv", "evaluated_lesions")
     assert rows["outcome"].tolist() == ["found", "missed", "false_positive"] * 2
     page = (tmp_path / "out/index.html").read_text()
-    assert page.count("<b>missed</b>") == page.count("<b>false positive</b>") == 2
+    assert page.count("<b>missed</b>") == page.count("<b>false positive</b>") == 1
     assert ("No FROC curve" in page) == bool(min_confidences)
 
 

@@ -25,7 +25,7 @@ MAX_ERRORS = 8
 
 # A close-up is this many diameters wide, but at least this many of the finest voxels.
 _SIDE_DIAMETERS = 3
-_MIN_SIDE_VOX = 48
+_MIN_SIDE_VOX = 32
 
 
 @dataclass(frozen=True, eq=False)
