@@ -9,7 +9,6 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
-from quorum.folders.description import describe_folder
 from quorum.folders.settings import settings_from_flags
 from quorum.folders.summary import summarize
 from quorum.inference.batch import count_reasons
@@ -17,7 +16,7 @@ from quorum.inference.classes import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
 from quorum.inference.scale import Scale
-from quorum.results.new_images.external_test import load_models, prepare_test
+from quorum.results.new_images.external_test import describe_for, load_models, prepare_test
 
 
 @command
@@ -40,6 +39,9 @@ def evaluate(
     The folder is read as in training, and predicted as by `quorum predict`. The measures are the
     study's, over all cases and by site. A classifier also gets its sensitivity and specificity at
     several thresholds. If the command is interrupted, run it again: it resumes.
+
+    A model of cubes segments, but doesn't detect. It is given the centre of each lesion in the
+    folder's masks, and scored lesion by lesion.
 
     Args:
         folder: Images with classes or masks, in any layout that training takes.
@@ -64,12 +66,9 @@ def evaluate(
     check_output_folder(out_folder, kind=ExternalTestPage.kind, source=folder)
     threads = resolve_threads(threads)
     user_threshold = parse_thresholds(threshold)
-    loaded = load_models(models, threads)
-    predictor = loaded.predictor.with_options(keep_all=keep_all, scale=scale)
-    loaded = loaded._replace(predictor=predictor)
+    loaded = load_models(models, threads, keep_all=keep_all, scale=scale)
     settings = settings_from_flags(description, images, masks)
-    described = describe_folder(folder, settings, threads=threads)
-    described.require_cases()
+    described = describe_for(loaded, folder, settings, threads)
     say(*summarize(described))
     test = prepare_test(loaded, described, threads, user_threshold)
     say(*(f"note: {note}" for note in test.notes))

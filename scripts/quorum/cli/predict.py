@@ -13,19 +13,20 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
+from quorum.images.points import Point
 from quorum.inference.batch import count_reasons
 from quorum.inference.classes import parse_thresholds
 from quorum.inference.clinical import with_clinical_data
 from quorum.inference.description import describe_scales
 from quorum.inference.listing import list_images, root_of
 from quorum.inference.masks import DicomFormat
-from quorum.inference.page import ReviewPage
+from quorum.inference.page import NO_DETECTION, ReviewPage, ShownEnsemble
+from quorum.inference.points import with_points
 from quorum.inference.predictor import Outputs
-from quorum.inference.results import CaseResult
+from quorum.inference.results import POINTS_TABLE, CaseResult
 from quorum.inference.scale import Scale
 from quorum.pages.formatting import Record
 from quorum.results.new_images.many_images import load_for_many_images
-from quorum.screening.points import Point
 
 _MAX_NAMED = 3
 _MAX_COUNTED = 8
@@ -45,6 +46,7 @@ def predict(
     probabilities: bool = False,
     heat_maps: bool = False,
     dicom: DicomFormat = "seg",
+    points: Path | None = None,
     point_lps_mm: Annotated[Sequence[Point], tyro.conf.UseAppendAction] = (),
     max_cases: int = 48,
     threads: int = 0,
@@ -57,7 +59,7 @@ def predict(
     the same folder.
 
     Models for nodules take chest CTs. If none of yours finds or segments nodules, a pretrained one
-    does.
+    does. A model of your own cubes segments, but doesn't detect: it needs points.
 
     Args:
         images: A file or a folder: NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG or DICOM. Channels in
@@ -83,7 +85,9 @@ def predict(
         probabilities: Also write each structure's probability, for segmenters of whole images.
         heat_maps: Also write a classifier's heat maps.
         dicom: How the masks of DICOM series are written besides NIfTI.
-        point_lps_mm: A click on a nodule in a single scan: x y z. It can be repeated.
+        points: A CSV with the columns image, x_lps_mm, y_lps_mm and z_lps_mm: a point in each
+            lesion that a model of cubes or nodules is to segment.
+        point_lps_mm: Instead of that table, a point in a single scan: x y z. It can be repeated.
         max_cases: Maximum number of images to show on the page.
         threads: Number of threads; 0 for one per allotted core.
 
@@ -97,20 +101,17 @@ def predict(
         models,
         outputs,
         resolve_threads(threads),
-        point_lps_mm,
         keep_all=keep_all,
         scale=scale,
         threshold=parse_thresholds(threshold),
     )
+    _check_points(loaded.shown[0], has_points=bool(points or point_lps_mm))
     root = root_of(images)
     clinical_names = sorted({name for model in loaded.models for name in model.clinical})
     cases = with_clinical_data(list_images(images, loaded.models[0], pattern), root, clinical_names)
-    if point_lps_mm and (len(cases) > 1 or not loaded.shown[0].is_for_nodules):
-        raise InputError(
-            "--point-lps-mm was given for several scans, or for a model of whole images",
-            "a single scan, and models that segment nodules",
-            "name a single scan, or remove --point-lps-mm",
-        )
+    cases = with_points(cases, root, points, point_lps_mm)
+    if loaded.shown[0].needs_points:
+        say(f"note: {NO_DETECTION}")
     say(*describe_scales(loaded.models))
     results, excluded = loaded.predict(
         cases, root, out_folder, max(max_cases, 0), adds=not overwrite
@@ -121,6 +122,18 @@ def predict(
     if len(results) > len(own_results):
         say(f"With the earlier ones, {out_folder} has {len(results)} predictions.")
     say("", f"Open {out_folder / 'index.html'}")
+
+
+def _check_points(ensemble: ShownEnsemble, *, has_points: bool) -> None:
+    if ensemble.needs_points and not has_points:
+        raise InputError(
+            f"no points were given, and {NO_DETECTION}",
+            "a CSV with the columns image, x_lps_mm, y_lps_mm and z_lps_mm",
+            "pass it as --points; to find lesions, train on whole images, without --study cubes",
+        )
+    if has_points and not (ensemble.needs_points or ensemble.is_for_nodules):
+        what = "points were given for a model of whole images"
+        raise InputError(what, "a model of cubes or nodules", "remove --points or --point-lps-mm")
 
 
 def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropReason]) -> None:
@@ -142,7 +155,7 @@ def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropRea
 
 
 def _count_results(results: Sequence[CaseResult]) -> Iterator[str]:
-    """Yield a line each on the lesions, the predicted classes, and what is empty or dropped."""
+    """Yield a line each on the lesions, the points, the classes, and what is empty or dropped."""
 
     def rows_of(table: str) -> list[Record]:
         return [row for result in results for row in result.rows.get(table, ())]
@@ -158,6 +171,9 @@ def _count_results(results: Sequence[CaseResult]) -> Iterator[str]:
         row["structure"] for row in rows_of("segmented_images") if not row["num_voxels"]
     )
     dropped = Counter(row["structure"] for row in rows_of("segmented_images") if row["is_dropped"])
+    outcomes = Counter(row["outcome"] for row in rows_of(POINTS_TABLE)).most_common()
+    if outcomes:
+        yield f"points.csv: {', '.join(f'{count} {outcome}' for outcome, count in outcomes)}"
     by_label = {
         "predicted": classes,
         "not found": empty - dropped,

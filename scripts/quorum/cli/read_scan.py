@@ -11,13 +11,13 @@ from quorum.core.files import make_new_folder
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import record_inputs, step
 from quorum.images.limits import is_uid
+from quorum.images.points import Point
 from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.screening import reading
 from quorum.screening.guidelines.risk import RiskFactors
 from quorum.screening.masks.regions import Corners
 from quorum.screening.outputs.console import print_summary, progress_bar
 from quorum.screening.outputs.folder import write_outputs
-from quorum.screening.points import Point
 from quorum.screening.settings import ReadingConfig
 
 _PUBLIC_SERIES = Path("results", "public_series")

@@ -15,6 +15,7 @@ from quorum.folders.parsers.findings import split_findings
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.soft_masks import Threshold
 from quorum.images.legend import Legend
+from quorum.images.points import Point
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
 
@@ -109,6 +110,8 @@ class Case:
     dropped: DropReason | None = None
     assumptions: tuple[str, ...] = ()
     """For a new image: what had to be assumed about its files, as warnings."""
+    points_lps_mm: tuple[Point, ...] = ()
+    """For a new image: where to segment, if the model doesn't detect."""
 
     @property
     def is_series(self) -> bool:

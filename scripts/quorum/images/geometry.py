@@ -269,6 +269,11 @@ class Geometry:
         pairs = zip(self.axes, self.along_axes_mm(lps_mm), strict=True)
         return np.array([axis.mm_to_index(position_mm) for axis, position_mm in pairs])
 
+    def contains(self, lps_mm: ArrayLike) -> bool:
+        """Return whether a point (x, y, z) lies within the outer faces of the grid."""
+        pairs = zip(self.axes, self.along_axes_mm(lps_mm), strict=True)
+        return all(axis.lower_mm[0] <= mm <= axis.upper_mm[-1] for axis, mm in pairs)
+
     def part(self, box: Box) -> "Geometry":
         """Return the geometry of a box of the array, at the same position."""
         pairs = zip(self.axes, box, strict=True)

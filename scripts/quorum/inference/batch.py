@@ -23,6 +23,7 @@ from quorum.core.tables import Row, write_table
 from quorum.folders.cases import Case
 from quorum.folders.names import natural_order
 from quorum.inference.page import ReviewPage
+from quorum.inference.points import NO_POINTS
 from quorum.inference.records import (
     START_ANEW,
     CaseRecord,
@@ -118,11 +119,13 @@ class Batch:
             record = records.get(case.name)
             if record is None:
                 continue
+            if record.result and case.dropped and case.dropped.reason == NO_POINTS:
+                continue
             if record.result and record.image_digest != image_digest(case, self.root):
                 raise InputError(
                     f"{output.path} has a prediction for another image called {case.name}, "
                     f"made from {', '.join(record.sources)}",
-                    "a new name, or the same image with the same clinical data and clicks",
+                    "a new name, or the same image with the same clinical data and points",
                     f"rename it, pass the folder that holds both images, {START_ANEW}",
                 )
             if record.excluded or not record.files.keys() <= output.own_files.keys():

@@ -12,8 +12,10 @@ from PIL import Image, ImageColor
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
+from quorum.folders.cases import Case
 from quorum.folders.parsers.soft_masks import WHITE
 from quorum.folders.preview.planes import Outline, draw_close_ups
+from quorum.folders.voxels.reading import CaseImage
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image
@@ -203,32 +205,9 @@ class SegmentedImage:
         )
 
     def draw_close_ups(self) -> list[CloseUp]:
-        """Return pictures of the largest kept lesions, and of the most confident dropped ones."""
-        kept = [each for each in self.objects if not each.is_dropped]
-        dropped = [each for each in self.objects if each.is_dropped]
-        dropped.sort(key=lambda each: -each.confidence)
-        shown = kept[:MAX_KEPT_CLOSE_UPS] + dropped[:MAX_DROPPED_CLOSE_UPS]
-        if not shown:
-            return []
-        original = self.image.original
-        outlines = [
-            Outline(each.structure, f"{each.structure} {each.number}", each.mask, each.is_dropped)
-            for each in shown
-        ]
-        case = replace(
-            self.image.case, legend=Legend(self.image.case.legend.channels, self.legend.structures)
-        )
-        pictures = draw_close_ups(case, original.values, original.geometry, outlines)
-        return [
-            CloseUp(
-                picture,
-                str(each.number),
-                self._size_unit.describe(each.mask.num_voxels),
-                describe_confidence(each.confidence),
-                each.is_dropped,
-            )
-            for each, picture in zip(shown, pictures, strict=True)
-        ]
+        """Return the `draw_objects` of its lesions."""
+        image = self.image
+        return draw_objects(self.objects, image.case, image.original, self.legend, self._size_unit)
 
     def _write_instances(self, folder: Path, name: str) -> None:
         """Write one file or, if `masks` has several or lesions may overlap, one per structure."""
@@ -348,6 +327,38 @@ class SegmentedImage:
         labels = self._labels_of(table)
         is_inside = [np.isin(labels, structure.values) for structure in self.legend.structures]
         return np.stack(is_inside, 1).astype(np.uint8)
+
+
+def draw_objects(
+    objects: Sequence[PredictedObject],
+    case: Case,
+    original: CaseImage,
+    legend: Legend,
+    unit: SizeUnit,
+) -> list[CloseUp]:
+    """Return pictures of the largest kept lesions, and of the most confident dropped ones."""
+    kept = [each for each in objects if not each.is_dropped]
+    dropped = [each for each in objects if each.is_dropped]
+    dropped.sort(key=lambda each: -each.confidence)
+    shown = kept[:MAX_KEPT_CLOSE_UPS] + dropped[:MAX_DROPPED_CLOSE_UPS]
+    if not shown:
+        return []
+    outlines = [
+        Outline(each.structure, f"{each.structure} {each.number}", each.mask, each.is_dropped)
+        for each in shown
+    ]
+    case = replace(case, legend=Legend(case.legend.channels, legend.structures))
+    pictures = draw_close_ups(case, original.values, original.geometry, outlines)
+    return [
+        CloseUp(
+            picture,
+            str(each.number),
+            unit.describe(each.mask.num_voxels),
+            describe_confidence(each.confidence),
+            each.is_dropped,
+        )
+        for each, picture in zip(shown, pictures, strict=True)
+    ]
 
 
 def structure_legend(model: SegmenterDescription) -> Legend:

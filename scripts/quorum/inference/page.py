@@ -22,6 +22,8 @@ from quorum.images.mask import Mask
 from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
 from quorum.pages.templating import open_templates, read_style
 
+NO_DETECTION = "this model segments a lesion at each point that it is given, but doesn't detect any"
+
 _TEMPLATES = Path(__file__).parent / "templates"
 
 
@@ -39,6 +41,8 @@ class ShownEnsemble(NamedTuple):
     scale: str = ""
     """From `ModelDescription.describe_scale`."""
     is_for_nodules: bool = False
+    """Whether the CT reader applies it."""
+    needs_points: bool = False
 
 
 class ReviewPage:
@@ -81,6 +85,7 @@ class ReviewPage:
             cases=self.cases,
             files=files,
             has_nodules=self._ensembles[0].is_for_nodules,
+            no_detection=NO_DETECTION if self._ensembles[0].needs_points else "",
             excluded=excluded,
             max_kept=MAX_KEPT_CLOSE_UPS,
             max_dropped=MAX_DROPPED_CLOSE_UPS,

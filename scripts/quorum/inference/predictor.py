@@ -37,7 +37,13 @@ from quorum.inference.listing import channel_sources, list_images, require_same_
 from quorum.inference.masks import DicomFormat, SegmentedImage, structure_legend
 from quorum.inference.objects import OBJECTS_TABLE, instance_map
 from quorum.inference.page import draw_contours
-from quorum.inference.preparation import NewImage, check_and_prepare, read_new_image, with_channels
+from quorum.inference.preparation import (
+    NewImage,
+    check_image,
+    prepare_image,
+    read_new_image,
+    with_channels,
+)
 from quorum.inference.results import CasePredictions, Prediction
 from quorum.inference.scale import Scale
 from quorum.inference.segmenting import Segmenter
@@ -406,7 +412,7 @@ class Predictor:
         for model in self.models:
             model_case = with_channels(case, model)
             original = to_case_image(in_memory.values, in_memory.geometry, model_case.legend)
-            prepared.append(check_and_prepare(model_case, original, (), model))
+            prepared.append(prepare_image(*check_image(model_case, original, (), model), model))
         return prepared
 
     def _clinical_labels(self, clinical: Mapping[str, str | float]) -> dict[str, CaseLabel]:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
@@ -78,19 +79,33 @@ class NewImage:
         return np.where(self.original.coverage, self.orientation.undo(reoriented), 0)
 
 
+class CheckedImage(NamedTuple):
+    """An image that suits a model, as it is in its files."""
+
+    case: Case
+    original: CaseImage
+    scan: Scan | None
+    """Its DICOM series, if it is one."""
+
+
 def read_new_image(case: Case, root: Path, model: ModelDescription) -> NewImage:
     """Return an image of `list_images`, prepared for a model; `root` is from `root_of`.
 
     Raises:
         Dropped: If it can't be read, or has other channels, units or scale than in training.
     """
+    return prepare_image(*read_checked_image(case, root, model), model)
+
+
+def read_checked_image(case: Case, root: Path, model: ModelDescription) -> CheckedImage:
+    """Do `read_new_image` without resampling the image, for a model that sees only a part of it."""
     if case.dropped:
         raise Dropped(*case.dropped)
     case = with_channels(case, model)
     for path in filter(is_nifti, map(Path, case.images)):
         warn_of_conflict(path.name, read_usable_geometry(path))
     scans = open_scans(case, root)
-    return check_and_prepare(case, read_channels(case, root, scans), scans, model)
+    return check_image(case, read_channels(case, root, scans), scans, model)
 
 
 def with_channels(case: Case, model: ModelDescription) -> Case:
@@ -99,10 +114,10 @@ def with_channels(case: Case, model: ModelDescription) -> Case:
     return replace(case, legend=Legend(channels, grid_channel=model.legend.grid_channel))
 
 
-def check_and_prepare(
+def check_image(
     case: Case, original: CaseImage, scans: Sequence[Scan], model: ModelDescription
-) -> NewImage:
-    """Return the image of a case from `with_channels`, prepared for a model.
+) -> CheckedImage:
+    """Return the image of a case from `with_channels`, if it suits a model.
 
     Raises:
         Dropped: If it has other channels, units or scale than in training.
@@ -122,8 +137,7 @@ def check_and_prepare(
     _require_similar_spacing(case, original.geometry, geometry, model)
     if 1 in geometry.shape and 1 not in model.crop_vox:
         raise Dropped("single slice", "the model was trained on volumes")
-
-    return prepare_image(case, original, scans[0] if scans else None, model)
+    return CheckedImage(case, original, scans[0] if scans else None)
 
 
 def prepare_image(

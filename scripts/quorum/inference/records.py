@@ -19,10 +19,9 @@ Recipe: TypeAlias = Mapping[str, str]
 RECORDS_NAME = ".quorum-cases.json"
 START_ANEW = "choose another --out-folder, or add --overwrite to delete the earlier predictions"
 
-# Clicks belong to their scan, like its clinical data.
-_CLICKS = "point_lps_mm"
-# All other arguments of a command are options that its predictions may depend on.
-_NO_OPTIONS = ("images", "models", "overwrite", _CLICKS)
+# All other arguments of a command are options that its predictions may depend on. Points belong
+# to their scan, like its clinical data.
+_NO_OPTIONS = ("images", "models", "overwrite", "points", "point_lps_mm")
 _MAX_RECORDS_MB = 4000
 
 
@@ -73,7 +72,7 @@ def current_recipe(models: Sequence[ModelDescription], files: Sequence[Path]) ->
 
 
 def image_digest(case: Case, root: Path) -> str:
-    """Return a digest of an image's content, clinical data and clicks, wherever its files are.
+    """Return a digest of an image's content, clinical data and points, wherever its files are.
 
     It is empty if they can't be read.
     """
@@ -81,8 +80,7 @@ def image_digest(case: Case, root: Path) -> str:
         contents = [sha256_file(path) for path in case.files_on_disk(root) if path.is_file()]
     except OSError:
         return ""
-    clicks = current_provenance().get("flags", {}).get(_CLICKS)
-    return sha256_text(ascii((contents, case.labels, case.spacing_mm, clicks)))
+    return sha256_text(ascii((contents, case.labels, case.spacing_mm, case.points_lps_mm)))
 
 
 def earlier_records(output: OutputFolder, recipe: Recipe) -> dict[str, CaseRecord]:

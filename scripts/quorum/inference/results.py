@@ -9,10 +9,13 @@ from quorum.core.tables import Row
 from quorum.images.mask import Mask
 from quorum.inference.objects import PredictedObject
 
+POINTS_TABLE = "predicted_points"
+
 FILE_BY_TABLE = {
     "segmented_images": "structures.csv",
     "predicted_objects": "objects.csv",
     "classified_images": "classes.csv",
+    POINTS_TABLE: "points.csv",
     "predicted_boxes": "boxes.csv",
     "predicted_ratings": "ratings.csv",
     "evaluated_classes": "class_scores.csv",

@@ -14,6 +14,7 @@ from quorum.chest.peaks import MAX_CANDIDATES
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.tables import check_table
+from quorum.images.points import Point
 from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
@@ -36,7 +37,6 @@ from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import Models, load_models
 from quorum.screening.models.metadata import RatingMetadata
 from quorum.screening.models.network import Network
-from quorum.screening.points import Point
 from quorum.screening.series.opening import open_series
 from quorum.screening.settings import ReadingConfig
 

@@ -6,6 +6,7 @@ columns:
   - patient_id
   - {name: site, dtype: string, unit: null, nullable: true, meaning: "its site, if the folder names one"}
   - {name: structure, dtype: string, unit: null, nullable: false, meaning: "the model's name of the structure"}
+  - {name: point, dtype: integer, nullable: true, meaning: "for a model of cubes, which has a row per lesion: the number of its point in points.csv"}
   - dice
   - hd95_mm
   - assd_mm

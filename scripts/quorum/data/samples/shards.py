@@ -50,7 +50,7 @@ SCHEMA = "quorum-shard"
 SCHEMA_VERSION = 5
 
 NODULE = "nodule"
-"""The structure of samples that are cut out around a position."""
+"""The structure of cubes whose legend names none."""
 
 LengthUnit: TypeAlias = Literal["mm", "pixel"]
 MM: LengthUnit = "mm"
@@ -244,7 +244,9 @@ class SampleSet:
     @property
     def structures(self) -> list[str]:
         """The names of what readers segmented, in the order of the masks."""
-        return [str(name) for name in self.attributes.get("structures", [NODULE])]
+        if self.is_whole:
+            return [str(name) for name in self.attributes["structures"]]
+        return [structure.name for structure in self.legend.structures] or [NODULE]
 
     @property
     def has_exclusive_labels(self) -> bool:

@@ -36,7 +36,7 @@ from quorum.inference.external_test.scoring import (
     length_unit,
     worst_structure,
 )
-from quorum.inference.external_test.summary import SUMMARY, lesion_scores, summarize
+from quorum.inference.external_test.summary import SUMMARY, TestedModels, lesion_scores, summarize
 from quorum.inference.external_test.thresholds import (
     THRESHOLDS,
     format_thresholds,
@@ -45,7 +45,6 @@ from quorum.inference.external_test.thresholds import (
 from quorum.inference.lesion_errors import error_gallery, worst_errors
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
-from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 from quorum.pages.formatting import Record, format_count, format_interval, python_rows
 from quorum.pages.result_table import measure_name, result_lines
@@ -86,7 +85,7 @@ class ExternalTestPage(ReviewPage):
 
     def __init__(
         self,
-        predictor: Predictor,
+        predictor: TestedModels,
         folder: FolderDescription,
         warnings: Sequence[str],
         notes: Sequence[str],
@@ -176,7 +175,7 @@ class ExternalTestPage(ReviewPage):
             flatters=_FLATTERS,
             why_no_interval=why_no_interval(),
             shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
-            has_masks=bool(self._predictor.segmenter),
+            has_masks=any(STRUCTURE_SCORES in case.rows for case in self.cases),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
             excluded=excluded,
             files=[_SUMMARY_FILE, *files],
@@ -262,7 +261,8 @@ class ExternalTestPage(ReviewPage):
         if structures := case.rows.get(STRUCTURE_SCORES):
             worst = worst_structure(structures)
             dice = "correctly absent" if math.isnan(worst["dice"]) else f"Dice {worst['dice']:.2f}"
-            lines.append(f"{worst['structure']}: {dice}")
+            place = f" at point {worst['point']} of {len(structures)}" if "point" in worst else ""
+            lines.append(f"{worst['structure']}{place}: {dice}")
             counts: list[Record] = case.rows.get(LESION_COUNTS, [])
             lines += [
                 f"{row['structure']}: "
@@ -270,9 +270,10 @@ class ExternalTestPage(ReviewPage):
                 for row in counts
                 if row["left_out"] is None
             ]
+            segmented = case.rows.get("segmented_images", ())
             lines += [
                 describe_dropped(shown.name, shown.removed, shown.confidence)
-                for shown, row in zip(case.structures, case.rows["segmented_images"], strict=True)
+                for shown, row in zip(case.structures, segmented, strict=True)
                 if row["is_dropped"]
             ]
         return lines

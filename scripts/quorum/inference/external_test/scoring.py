@@ -30,9 +30,8 @@ CLASS_SCORES = "evaluated_classes"
 STRUCTURE_SCORES = "evaluated_structures"
 LESION_SCORES = "evaluated_lesions"
 LESION_COUNTS = "evaluated_lesion_counts"
-
-
-_MODEL = "model"
+MODEL = "model"
+"""The model's name among the masks that are compared."""
 
 
 @dataclass(frozen=True)
@@ -121,7 +120,7 @@ class Scorer:
         self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
     ) -> StructureMasks:
         readers, mask = self._masks(case, masks, predicted, name)
-        return StructureMasks(readers, {_MODEL: mask}, masks.geometry, coverage=_coverage(masks))
+        return StructureMasks(readers, {MODEL: mask}, masks.geometry, coverage=_coverage(masks))
 
     def _score_lesions(
         self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
@@ -148,7 +147,7 @@ class Scorer:
 
         @lru_cache(maxsize=1)
         def shown(name: str) -> ScoredImage:
-            return _scored_image(case, read_image(), structure(name), self.consensus)
+            return scored_image(case, read_image(), structure(name), self.consensus)
 
         worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
         errors = worst_errors(rows.get(LESION_SCORES, ()))
@@ -175,7 +174,7 @@ class Scorer:
             predicted = by_table["segmented_images"]
             structure = partial(self._structure, case, masks, predicted)
             rows[STRUCTURE_SCORES] = [
-                {"structure": name, **_measure(structure(name), self.consensus)}
+                {"structure": name, **measure_masks(structure(name), self.consensus)}
                 for name in self.structures
                 if self._readers(case, masks, name)
             ]
@@ -235,8 +234,9 @@ def _reference(structure: StructureMasks, consensus: str | float) -> BoolArray:
     return consensus_mask(bits, len(masks), staple, consensus)
 
 
-def _measure(structure: StructureMasks, consensus: str | float) -> Row:
-    pair = MaskPair(structure.models[_MODEL], structure.on_grid(_reference(structure, consensus)))
+def measure_masks(structure: StructureMasks, consensus: str | float) -> Row:
+    """Return the columns of `STRUCTURE_SCORES` that compare the `MODEL` with the consensus."""
+    pair = MaskPair(structure.models[MODEL], structure.on_grid(_reference(structure, consensus)))
     penalty_mm = diagonal_mm(structure.geometry.shape, structure.spacing_mm)
     return {
         **{measure.name: round(measure.value(pair, penalty_mm), 4) for measure in STORED_MEASURES},
@@ -245,13 +245,13 @@ def _measure(structure: StructureMasks, consensus: str | float) -> Row:
     }
 
 
-def _scored_image(
+def scored_image(
     case: Case, image: CaseImage, structure: StructureMasks, consensus: str | float
 ) -> ScoredImage:
     """Return an image with the model's mask of one structure, and its reference."""
     reference, prediction = (
         Mask.of(paste(inside, structure.start, structure.geometry.shape))
-        for inside in (_reference(structure, consensus), structure.models[_MODEL].mask)
+        for inside in (_reference(structure, consensus), structure.models[MODEL].mask)
     )
     return ScoredImage(
         case.name,

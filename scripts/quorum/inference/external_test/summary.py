@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from typing import Protocol
 
 import pandas as pd
 
@@ -13,7 +14,8 @@ from quorum.core.intervals import proportion
 from quorum.core.tables import Row, make_table
 from quorum.inference import diagnostic_measures
 from quorum.inference.card import ModelCard
-from quorum.inference.description import ClassifierDescription
+from quorum.inference.classes import Classifier
+from quorum.inference.description import ClassifierDescription, ModelDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
@@ -21,13 +23,28 @@ from quorum.inference.external_test.scoring import (
     LESION_SCORES,
     STRUCTURE_SCORES,
 )
-from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 
 SUMMARY = "external_summary"
 
 
-def summarize(results: Sequence[CaseResult], predictor: Predictor) -> pd.DataFrame:
+class TestedModels(Protocol):
+    """What the results say of a `Predictor`, or of a model of cubes."""
+
+    @property
+    def models(self) -> Sequence[ModelDescription]:
+        """The ensembles."""
+
+    @property
+    def cards(self) -> Sequence[ModelCard]:
+        """Their cards, in the same order."""
+
+    @property
+    def classifier(self) -> Classifier | None:
+        """The one that classifies, if any."""
+
+
+def summarize(results: Sequence[CaseResult], predictor: TestedModels) -> pd.DataFrame:
     """Return the table `SUMMARY`, from the results of a `Scorer`."""
     in_order = sorted(results, key=lambda result: result.name)
     lesions = lesion_scores(in_order)
@@ -86,6 +103,9 @@ def _separate_absent_structures(scores: pd.DataFrame) -> pd.DataFrame:
 
 def _measure_structures(scores: pd.DataFrame, *, lesions: LesionScores) -> list[Row]:
     scores = scores.rename(columns={"image": "case"})
+    if "point" in scores:
+        # As in a study of cubes, each lesion is a case.
+        scores["case"] += ", point " + scores["point"].astype(str)
     subsets = dict(list(scores.groupby("structure", sort=False)))
     if len(subsets) > 1:
         subsets = {ALL_CLASSES: scores, **subsets}

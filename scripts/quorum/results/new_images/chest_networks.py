@@ -9,19 +9,25 @@ import numpy as np
 import torch
 from torch import nn
 
-from quorum.core.arrays import Array, FloatArray
+from quorum.core.arrays import Array, FloatArray, paste
 from quorum.core.errors import InputError
+from quorum.folders.voxels.grids import from_canonical
 from quorum.images.geometry import Geometry
+from quorum.images.mask import Mask
+from quorum.images.series_masks import to_series
+from quorum.images.whole_series import axial_geometry
 from quorum.learning.tasks.segmentation.crf import crf_probability
 from quorum.learning.training.added_inputs import encode_clinical, position_in_scan
 from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
+from quorum.results.export.screening_models import ScreeningGraph, model_metadata
 from quorum.results.prediction.ensembles import Kind, needs_crf
 from quorum.results.prediction.quality import dice_between_runs, f1_between_runs
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
 from quorum.screening.findings import Finding
-from quorum.screening.masks.segmenter import RegionSegmenter
+from quorum.screening.masks.segmenter import NoduleMask, RegionSegmenter
 from quorum.screening.models.loading import Models
 from quorum.screening.models.metadata import (
     DetectionMetadata,
@@ -43,6 +49,12 @@ class ChestRun(NamedTuple):
     model: TrainedModel
     graph: nn.Module
     metadata: Metadata
+
+    @staticmethod
+    def of(path: Path, model: TrainedModel) -> "ChestRun":
+        """Return the run of a model that was read from a file."""
+        graph = ScreeningGraph(model).to(choose_device())
+        return ChestRun(path, model, graph, model_metadata(model))
 
 
 class EnsembleNetwork(Network[_Metadata]):
@@ -163,6 +175,13 @@ def mask_agreement(reading: ScanReading, finding: Finding) -> float | None:
     return dice_between_runs(
         [segmenter.predict(reading.scan, region, reading.lungs).mask for segmenter in segmenters]
     )
+
+
+def mask_on_grid(nodule: NoduleMask, grid: Geometry) -> Mask:
+    """Return a crop's mask on the grid of its scan's files, whatever the order of their axes."""
+    upright = axial_geometry(grid).canonical()
+    placed = to_series(nodule.mask, nodule.geometry, upright)
+    return Mask.of(from_canonical(paste(placed.mask, placed.start, upright.shape), grid))
 
 
 def detection_agreements(reading: ScanReading) -> list[float]:

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.folders.cases import Case
-from quorum.folders.description import FolderDescription
+from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.facts import joined
-from quorum.folders.settings import SETTINGS_FILE
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.card import ModelCard
@@ -18,13 +18,18 @@ from quorum.inference.classes import Threshold
 from quorum.inference.external_test.matching import match_classes, match_lesions, match_structures
 from quorum.inference.external_test.merged_classes import with_merged_classes
 from quorum.inference.external_test.scoring import Scorer, length_unit
+from quorum.inference.external_test.summary import TestedModels
 from quorum.inference.listing import fit_to_model
 from quorum.inference.onnx_file import load_onnx_predictor
+from quorum.inference.page import NO_DETECTION
 from quorum.inference.predictor import Outputs, Predictor
-from quorum.results.new_images.many_images import for_whole_images
+from quorum.inference.records import current_recipe
+from quorum.inference.scale import Scale
+from quorum.results.new_images.many_images import for_whole_images, refuse_options
 from quorum.results.new_images.predictors import exported_files, ignore_pydicom_warnings
 
 if TYPE_CHECKING:
+    from quorum.results.new_images.lesions import LesionPredictor
     from quorum.results.prediction.ensembles import Ensemble
 
 _OUTPUTS = Outputs(dicom="none", probabilities=False, heat_maps=False)
@@ -42,7 +47,7 @@ _SEARCH_LIMITS = (
 class Models(NamedTuple):
     """A predictor with its files and, unless these are exported, its runs."""
 
-    predictor: Predictor
+    predictor: "Predictor | LesionPredictor"
     files: Sequence[Path]
     ensembles: "Sequence[Ensemble]" = ()
 
@@ -50,30 +55,58 @@ class Models(NamedTuple):
 class ExternalTest(NamedTuple):
     """The models that a folder can score, the batch that scores them, and what to keep in mind."""
 
-    predictor: Predictor
+    predictor: TestedModels
     batch: Batch
     warnings: Sequence[str]
     notes: Sequence[str]
 
 
-def load_models(locations: Sequence[Path], threads: int) -> Models:
+def load_models(
+    locations: Sequence[Path], threads: int, *, keep_all: bool = False, scale: Scale = "auto"
+) -> Models:
     """Open exported files or a study's results. torch is imported only for the latter.
 
+    The options are those of `Predictor.with_options`.
+
     Raises:
-        InputError: If they hold no model for whole images, or several that could be meant.
+        InputError: If they hold neither models of whole images nor one segmenter of cubes.
     """
     ignore_pydicom_warnings()
     if files := exported_files(locations):
-        return Models(load_onnx_predictor(files, threads), files)
+        predictor = load_onnx_predictor(files, threads)
+        return Models(predictor.with_options(keep_all=keep_all, scale=scale), files)
     import torch
 
+    from quorum.results.new_images.lesions import LesionPredictor
     from quorum.results.new_images.trained_predictor import to_predictor
-    from quorum.results.prediction.ensembles import load_ensembles
+    from quorum.results.prediction.ensembles import is_for_nodules, load_ensembles
 
     torch.set_num_threads(threads)
     ensembles = load_ensembles(locations)
     files = [path for ensemble in ensembles for path in ensemble.files]
-    return Models(to_predictor(ensembles), files, ensembles)
+    first, *others = ensembles
+    if first.kind == "masks" and is_for_nodules(first.models[0]) and not others:
+        refuse_options(keep_all=keep_all, scale=scale)
+        return Models(LesionPredictor(first, _OUTPUTS.dicom), files, ensembles)
+    predictor = to_predictor(ensembles)
+    return Models(predictor.with_options(keep_all=keep_all, scale=scale), files, ensembles)
+
+
+def describe_for(
+    models: Models, root: Path, settings: FolderSettings, threads: int
+) -> FolderDescription:
+    """Describe a folder as the models' study would. Cubes need CTs, and join numbered lesions.
+
+    Raises:
+        InputError: If its files leave something open, or it has no usable case.
+    """
+    if isinstance(models.predictor, Predictor):
+        folder = describe_folder(root, settings, threads=threads)
+        folder.require_cases()
+        return folder
+    from quorum.data.datasets.folder.lesions import describe_cts
+
+    return describe_cts(root, settings, models.predictor.model.structures[0], threads)
 
 
 def prepare_test(
@@ -87,6 +120,9 @@ def prepare_test(
         InputError: If the folder lacks the models' labels or their clinical data, or the threshold
             doesn't suit a classifier.
     """
+    if not isinstance(models.predictor, Predictor):
+        refuse_options(threshold=threshold)
+        return _prepare_test_at_points(models.predictor, models, folder, threads)
     merged = with_merged_classes(models.predictor, folder)
     predictor = _with_references(merged, folder).with_options(threshold=threshold)
     _require_clinical_data(predictor, folder)
@@ -118,6 +154,47 @@ def prepare_test(
     )
     batch = replace(batch, read=scorer.read_case, recipe={**batch.recipe, "other labels": matches})
     return ExternalTest(predictor, batch, warnings, notes)
+
+
+def _prepare_test_at_points(
+    predictor: "LesionPredictor", models: Models, folder: FolderDescription, threads: int
+) -> ExternalTest:
+    from quorum.results.new_images.point_scoring import PointScorer
+
+    _require_clinical_data(predictor, folder)
+    model = predictor.model
+    matches = list(match_structures(folder, model).values())
+    if not matches:
+        what = f"none of the structures in {folder.root} is matched with {model.structures[0]}"
+        raise InputError(what, "one that is", f"correct `structures_of` in its {SETTINGS_FILE}")
+    reference, *others = matches[0].references
+    if others:
+        what = f"{joined([reference, *others])} are all matched with {model.structures[0]}"
+        raise InputError(what, "one structure", f"join them in `structures` in {SETTINGS_FILE}")
+    consensus = predictor.cards[0].consensus or "majority"
+    scorer = PointScorer(predictor, reference, consensus, _min_readers(models.ensembles[0]))
+    cases = _with_linked_patients(fit_to_model(folder, model), folder)
+    cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
+    cases, counts = scorer.with_points(cases, folder.root)
+    note = f"the reference is the folder's structure {reference}"
+    if len(folder.legend.readers) > 1:
+        note += f", by the consensus `{consensus}` of the readers who marked each lesion"
+    notes = [NO_DETECTION, *counts, note, _SEARCH_LIMITS]
+    recipe = {**current_recipe([model], models.files), "other labels": ascii(reference)}
+    batch = Batch(cases, folder.root, scorer.read_case, recipe)
+    return ExternalTest(predictor, batch, warnings, notes)
+
+
+def _min_readers(ensemble: "Ensemble") -> int | None:
+    """Return how many readers its study asked of a lesion; None for all, or if that is unknown."""
+    from quorum.data.datasets.folder import FolderSource
+    from quorum.data.samples.description import read_description
+
+    if results := ensemble.results_folder:
+        source = read_description(results / "list_samples" / "description.json").source
+        if isinstance(source, FolderSource) and source.cubes:
+            return source.cubes.min_readers
+    return None
 
 
 def _with_references(predictor: Predictor, folder: FolderDescription) -> Predictor:
@@ -157,7 +234,7 @@ def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:
     return replace(predictor, segmenter=predictor.segmenter._replace(model=model))
 
 
-def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> None:
+def _require_clinical_data(predictor: TestedModels, folder: FolderDescription) -> None:
     needed = {name for model in predictor.models for name in model.clinical}
     if missing := sorted(needed - folder.cases[0].labels.keys()):
         raise InputError(
@@ -178,7 +255,7 @@ def _with_linked_patients(cases: list[Case], folder: FolderDescription) -> list[
 def _without_training_cases(
     cases: list[Case],
     folder: FolderDescription,
-    predictor: Predictor,
+    predictor: TestedModels,
     ensembles: "Sequence[Ensemble]",
     threads: int,
 ) -> tuple[list[Case], list[str]]:

@@ -18,11 +18,10 @@ from quorum.inference.records import current_recipe
 from quorum.inference.results import CaseResult
 from quorum.inference.scale import Scale
 from quorum.results.new_images.predictors import exported_files, ignore_pydicom_warnings
-from quorum.screening.points import Point
 
 
 class LoadedModels(NamedTuple):
-    """Ensembles for whole images or for nodules, ready for a `Batch`."""
+    """Ensembles for whole images, nodules or cubes, ready for a `Batch`."""
 
     read: ReadCase
     models: Sequence[ModelDescription]
@@ -67,7 +66,6 @@ def load_for_many_images(
     locations: Sequence[Path],
     outputs: Outputs,
     threads: int,
-    points_lps_mm: Sequence[Point] = (),
     *,
     keep_all: bool = False,
     scale: Scale = "auto",
@@ -79,7 +77,6 @@ def load_for_many_images(
         locations: Exported files, or those of `load_ensembles`.
         outputs: Which files to write.
         threads: Number of threads.
-        points_lps_mm: Clicks on nodules in a single scan.
         keep_all: As in `Predictor.with_options`.
         scale: Likewise.
         threshold: Likewise.
@@ -94,13 +91,7 @@ def load_for_many_images(
         )
         return for_whole_images(predictor, files, outputs)
     return _load_with_torch(
-        locations,
-        outputs,
-        points_lps_mm,
-        threads,
-        keep_all=keep_all,
-        scale=scale,
-        threshold=threshold,
+        locations, outputs, threads, keep_all=keep_all, scale=scale, threshold=threshold
     )
 
 
@@ -141,10 +132,21 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
     return LoadedModels(read, predictor.models, shown, contour_names, files)
 
 
+def refuse_options(
+    *, keep_all: bool = False, scale: Scale = "auto", threshold: Threshold | None = None
+) -> None:
+    """Raise an `InputError` if an option is set that models of nodules or cubes don't have."""
+    if keep_all or scale != "auto" or threshold is not None:
+        raise InputError(
+            "--keep-all, --scale or --threshold was given, but the models are for nodules or cubes",
+            "a model of whole images",
+            "remove the flag",
+        )
+
+
 def _load_with_torch(
     locations: Sequence[Path],
     outputs: Outputs,
-    points: Sequence[Point],
     threads: int,
     *,
     keep_all: bool,
@@ -156,7 +158,7 @@ def _load_with_torch(
 
     from quorum.results.evaluation.ensemble_cards import make_card
     from quorum.results.new_images.trained_predictor import to_predictor
-    from quorum.results.prediction.ensembles import is_for_nodules, load_ensembles
+    from quorum.results.prediction.ensembles import is_for_nodules, is_for_own_cubes, load_ensembles
 
     torch.set_num_threads(threads)
     ensembles = load_ensembles(locations)
@@ -166,18 +168,19 @@ def _load_with_torch(
             keep_all=keep_all, scale=scale, threshold=threshold
         )
         return for_whole_images(adjusted, files, outputs)
-    if keep_all or scale != "auto" or threshold is not None:
-        raise InputError(
-            "--keep-all, --scale or --threshold was given, but the models are for nodules",
-            "a model of whole images",
-            "remove the flag",
-        )
+    refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
 
+    from quorum.results.new_images.lesions import LesionPredictor
     from quorum.results.new_images.nodules import NodulePredictor
 
     has_classifier = any(ensemble.kind == "classes" for ensemble in ensembles)
     _require_models_for(outputs, has_segmenter=False, has_classifier=has_classifier)
-    predictor = NodulePredictor(ensembles, points, outputs, threads)
+    needs_points = is_for_own_cubes(ensembles[0].models[0])
+    predictor: LesionPredictor | NodulePredictor
+    if needs_points:
+        predictor = LesionPredictor(ensembles[0], outputs.dicom)
+    else:
+        predictor = NodulePredictor(ensembles, outputs, threads)
     shown = [
         ShownEnsemble(
             ensemble.name,
@@ -185,7 +188,8 @@ def _load_with_torch(
             ensemble.kind,
             len(ensemble.models),
             make_card(ensemble).ranking,
-            is_for_nodules=True,
+            is_for_nodules=not needs_points,
+            needs_points=needs_points,
         )
         for ensemble in ensembles
     ]

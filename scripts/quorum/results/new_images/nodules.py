@@ -9,21 +9,18 @@ from pathlib import Path
 import numpy as np
 from markupsafe import Markup
 
-from quorum.core.arrays import Array, paste
+from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
 from quorum.folders.voxels import reading as folder_reading
-from quorum.folders.voxels.grids import from_canonical
 from quorum.folders.voxels.reading import CaseImage
 from quorum.folders.voxels.writing import NewMask
 from quorum.images.display import LUNG
-from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.geometry import cube_geometry
 from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan, read_grid
-from quorum.images.series_masks import to_series
-from quorum.images.whole_series import axial_geometry
 from quorum.inference.classes import ClassifiedImage, Classifier
 from quorum.inference.clinical import clinical_columns, clinical_constants
 from quorum.inference.masks import MaskFiles
@@ -32,14 +29,12 @@ from quorum.inference.predictor import Outputs
 from quorum.inference.preparation import prepare_image
 from quorum.inference.results import CasePredictions, Prediction, lowest
 from quorum.learning.training.added_inputs import position_in_scan
-from quorum.learning.training.devices import choose_device
-from quorum.learning.training.model_files import TrainedModel
-from quorum.results.export.screening_models import ScreeningGraph, model_metadata
 from quorum.results.new_images.chest_networks import (
     ChestRun,
     chest_models,
     detection_agreements,
     mask_agreement,
+    mask_on_grid,
     several_runs,
 )
 from quorum.results.prediction.describing import describe_runs
@@ -51,7 +46,6 @@ from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import load_models
 from quorum.screening.outputs.console import progress_bar
-from quorum.screening.points import Point
 from quorum.screening.reading import ScanReader, ScanReading
 from quorum.screening.series.opening import open_files, open_series
 from quorum.screening.settings import ReadingConfig
@@ -64,24 +58,17 @@ _PICTURE_SPACING_MM = 1.0
 
 
 class NodulePredictor:
-    """Reads chest CTs with a user's ensembles.
+    """Reads chest CTs with a user's ensembles. In a case that has points, no detector runs.
 
     Args:
         ensembles: Of `load_ensembles`. Pretrained models take the other roles.
-        points_lps_mm: Clicks on nodules. With these, no detector runs.
         outputs: Which files to write.
         threads: Number of threads of the pretrained models.
     """
 
     contour_names = (_CONTOUR,)
 
-    def __init__(
-        self,
-        ensembles: Sequence[Ensemble],
-        points_lps_mm: Sequence[Point],
-        outputs: Outputs,
-        threads: int,
-    ) -> None:
+    def __init__(self, ensembles: Sequence[Ensemble], outputs: Outputs, threads: int) -> None:
         self.models = [
             describe_runs([model.run for model in ensemble.models]) for ensemble in ensembles
         ]
@@ -93,9 +80,8 @@ class NodulePredictor:
                 self._classifier = load_classifier(ensemble.models)
                 self._classifier_takes_position = ensemble.run.settings.inputs == "position"
             else:
-                self._runs[ensemble.kind] = list(map(_chest_run, ensemble.files, ensemble.models))
+                self._runs[ensemble.kind] = list(map(ChestRun.of, ensemble.files, ensemble.models))
         self._pretrained = load_models(threads=threads)
-        self._points_lps_mm = points_lps_mm
         self._outputs = outputs
 
     def read_case(self, case: Case, root: Path) -> Callable[[Path], CasePredictions]:
@@ -114,17 +100,17 @@ class NodulePredictor:
         for model in self.models:
             clinical |= clinical_columns(case, model)
         models = chest_models(self._runs, self._pretrained, clinical)
-        reader = ScanReader(models, ReadingConfig(max_findings=len(self._points_lps_mm)))
+        reader = ScanReader(models, ReadingConfig(max_findings=len(case.points_lps_mm)))
         try:
             scan = _open(case, root)
             with progress_bar() as on_stage:
-                reading = reader.read(scan, points_lps_mm=self._points_lps_mm, on_stage=on_stage)
+                reading = reader.read(scan, points_lps_mm=case.points_lps_mm, on_stage=on_stage)
             self._write_masks(case, root, reading.findings, folder)
         except InputError as error:
             raise Dropped("no usable chest CT", error.what) from error
 
         case = replace(case, legend=_CT)
-        predictions = [self._describe_search(reading, list(clinical))]
+        predictions = [_describe_search(case, reading, list(clinical))]
         for finding in reading.findings:
             results = [_box(reading, finding)]
             if finding.ratings:
@@ -152,17 +138,6 @@ class NodulePredictor:
         image = ClassifiedImage(self._classifier, prepare_image(case, cube, scan, model), constants)
         return image.explain(folder) if self._outputs.heat_maps else image.summarize()
 
-    def _describe_search(self, reading: ScanReading, clinical_names: Sequence[str]) -> Prediction:
-        agreement = lowest(detection_agreements(reading))
-        remark = f"findings: {len(reading.findings)}"
-        if self._points_lps_mm:
-            remark += f"; points given: {len(self._points_lps_mm)}"
-        if clinical_names and len(reading.findings) > 1:
-            remark += f"; all were given the scan’s {', '.join(clinical_names)}"
-        if agreement is not None:
-            remark += f"; F1 between runs {agreement:.2f}"
-        return Prediction("predicted_boxes", [], agreement, [*reading.limitations, remark], {})
-
     def _write_masks(
         self, case: Case, root: Path, findings: Sequence[Finding], folder: Path
     ) -> None:
@@ -176,14 +151,22 @@ class NodulePredictor:
         for finding in findings:
             if finding.segmentation:
                 structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
-                masks.append(NewMask.of(structure, _on_grid(finding.segmentation, grid)))
+                masks.append(NewMask.of(structure, mask_on_grid(finding.segmentation, grid)))
         scan = scans[0] if scans else None
         files = MaskFiles(case.name, grid, ".nii.gz", scan, self._outputs.dicom)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
 
 
-def _chest_run(path: Path, model: TrainedModel) -> ChestRun:
-    return ChestRun(path, model, ScreeningGraph(model).to(choose_device()), model_metadata(model))
+def _describe_search(case: Case, reading: ScanReading, clinical_names: Sequence[str]) -> Prediction:
+    agreement = lowest(detection_agreements(reading))
+    remark = f"findings: {len(reading.findings)}"
+    if case.points_lps_mm:
+        remark += f"; points given: {len(case.points_lps_mm)}"
+    if clinical_names and len(reading.findings) > 1:
+        remark += f"; all were given the scan’s {', '.join(clinical_names)}"
+    if agreement is not None:
+        remark += f"; F1 between runs {agreement:.2f}"
+    return Prediction("predicted_boxes", [], agreement, [*reading.limitations, remark], {})
 
 
 def _open(case: Case, root: Path) -> Scan:
@@ -251,7 +234,7 @@ def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:
     image = _cut_out(scan, finding, _PICTURE_VOX, _PICTURE_SPACING_MM)
     contours = {}
     if nodule := finding.segmentation:
-        contours[_CONTOUR] = partial(_on_grid, nodule, image.geometry)
+        contours[_CONTOUR] = partial(mask_on_grid, nodule, image.geometry)
     case = replace(case, name=f"{case.name}, finding {finding.rank}")
     return draw_contours(case, image, contours, [_CONTOUR], LUNG)[0]
 
@@ -260,9 +243,3 @@ def _cut_out(scan: Scan, finding: Finding, shape: Sequence[int], spacing_mm: flo
     grid = cube_geometry(scan.geometry, finding.center_lps_mm, shape=shape, spacing_mm=spacing_mm)
     image_hu, coverage = read_grid(scan, grid)
     return CaseImage(image_hu[None], coverage > 0, grid)
-
-
-def _on_grid(nodule: NoduleMask, grid: Geometry) -> Mask:
-    upright = axial_geometry(grid).canonical()
-    placed = to_series(nodule.mask, nodule.geometry, upright)
-    return Mask.of(from_canonical(paste(placed.mask, placed.start, upright.shape), grid))

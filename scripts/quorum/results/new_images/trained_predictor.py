@@ -13,11 +13,11 @@ def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
     """Return the predictor of the ensembles of `load_ensembles`, which runs them in torch.
 
     Raises:
-        InputError: If they are for nodules.
+        InputError: If they are for nodules, or for cubes around other lesions.
     """
     if is_for_nodules(ensembles[0].models[0]):
         raise InputError(
-            f"the model of {ensembles[0].name} is for nodules in chest CTs",
+            f"the model of {ensembles[0].name} is for nodules or other lesions in cubes",
             "one that segments or classifies whole images",
             "apply it with quorum predict",
         )

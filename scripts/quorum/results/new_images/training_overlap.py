@@ -78,9 +78,12 @@ def find_overlap(
     training = _training_cases(listing, source, patients) if is_listed else {}
     usable = [case for case in cases if not case.dropped]
     with contextlib.closing(open_shards(shards)) as samples:
-        known = _sample_hashes(samples, patients)
+        # A cube doesn't look like its scan.
+        known = _sample_hashes(samples, patients) if samples.is_whole else {}
         num_elsewhere = len(patients - set(map(patient_digest, samples.patient_id)))
-    duplicates = _with_same_content(_prepared_hashes(usable, folder.root, model), known)
+    prepared = _prepared_hashes(usable, folder.root, model) if known else {}
+    duplicates = _with_same_content(prepared, known)
+    compared = "only their resampled copies were" if known else "they weren't"
 
     known = _file_hashes(training, source, results, threads)
     new = {name: survey.perceptual_hash for name, survey in folder.surveys.items()}
@@ -91,13 +94,13 @@ def find_overlap(
     warnings = []
     if not is_listed:
         warnings.append(
-            f"{listing} can't be read, so only resampled copies of the training images were "
-            "compared, and not their files, names or DICOM UIDs"
+            f"{listing} can't be read, so the training images' files, names and DICOM UIDs are "
+            f"unknown, and {compared} compared"
         )
     if num_unread := len(training) - len(known):
         warnings.append(
-            f"the files of {num_unread} training images aren't at hand, so only their resampled "
-            "copies were compared, and crops of them may be missed"
+            f"the files of {num_unread} training images aren't at hand, so {compared} "
+            "compared, and crops of them may be missed"
         )
     names = {name for case in training.values() for name in (case.name, case.patient)}
     scored = [case for case in usable if case.name not in duplicates]
@@ -122,7 +125,10 @@ def _training_cases(
     samples = [sample for sample in listed if patient_digest(sample.patient_id) in patients]
     if isinstance(source, FolderSource):
         # These have the real names, where the samples have pseudonyms.
-        return {sample.sample_id: sample.recipe_as(Case) for sample in samples}
+        cases = {sample.sample_id: sample.recipe_as(Case) for sample in samples}
+        # Cubes may share their scan.
+        id_of = {case.name: sample_id for sample_id, case in cases.items()}
+        return {sample_id: cases[sample_id] for sample_id in id_of.values()}
     return {
         sample.sample_id: Case(sample.sample_id, sample.patient_id, sample.series_uids)
         for sample in samples

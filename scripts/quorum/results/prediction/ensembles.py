@@ -84,12 +84,12 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
         LOG.warning("skipped: %s", remark)
 
     ensembles = group_runs(models)
-    is_mixed = len({is_for_nodules(model) for _, model in models}) > 1
+    is_mixed = len({(is_for_nodules(model), is_for_own_cubes(model)) for _, model in models}) > 1
     if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
         names = [ensemble.name for ensemble in ensembles]
         raise InputError(
             f"the models come from {len(ensembles)} experiments ({', '.join(names)})",
-            "one experiment per task, and either all for whole images or all for nodules",
+            "one experiment per task, all for the same: whole images, lung nodules, or your cubes",
             "choose the experiments with --models, as in results/train_model/unet",
         )
     return ensembles
@@ -144,10 +144,10 @@ def why_not_applicable(model: TrainedModel) -> str | None:
         return "uses coverage, not the image"
     sees_one_nodule = is_for_nodules(model) and kind_of(model) not in ("boxes", "masses")
     if model.settings.inputs == "position" and not sees_one_nodule:
-        return "uses position, which only a crop around a nodule has"
+        return "uses position, which only a crop around a lesion has"
     is_for_ct_volumes = model.settings.network.dimensions == 3 and run.num_channels == 1
     if is_for_nodules(model) and kind_of(model) != "classes" and not is_for_ct_volumes:
-        return "is for nodules, but uses 2D images or several channels"
+        return "is for cubes, but uses 2D images or several channels"
     return None
 
 
@@ -175,6 +175,12 @@ def is_for_nodules(model: TrainedModel) -> bool:
             # Cubes around nodules are CT, and name neither structures nor channels.
             return run.image_unit == HU and not run.structures and not run.legend.channels
     return True
+
+
+def is_for_own_cubes(model: TrainedModel) -> bool:
+    """Return whether a model segments the cubes of a user's folder, which needn't show lungs."""
+    run = model.run
+    return kind_of(model) == "masks" and not run.structures and bool(run.legend.structures)
 
 
 def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:

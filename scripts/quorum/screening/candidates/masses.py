@@ -12,11 +12,11 @@ from quorum.chest.mass_components import Component, mass_components
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.images.geometry import Geometry, tight_box
+from quorum.images.points import Point, rounded_point
 from quorum.images.scans import Scan
 from quorum.screening.candidates.aorta import segment_aorta
 from quorum.screening.models.metadata import MassMetadata
 from quorum.screening.models.network import Network
-from quorum.screening.points import Point, rounded_point
 
 # ASSUME: if over two thirds of a mass are aorta, the thin parts of the rest are the fat around it.
 # An opening by 4 mm removes them (choice, made on real aortas that were widened and bent).

@@ -14,10 +14,10 @@ from quorum.chest.lungs import read_lungs
 from quorum.chest.peaks import find_peaks
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
+from quorum.images.points import Point
 from quorum.images.scans import Scan, read_grid
 from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
-from quorum.screening.points import Point
 
 MAX_SLAB_VOXELS = 24_000_000
 """Larger boxes around the lungs are searched in slabs of about this size, to save memory."""

@@ -12,13 +12,13 @@ import numpy as np
 
 from quorum.core.arrays import BoolArray, FloatArray, paste
 from quorum.images.geometry import Geometry
+from quorum.images.points import Point, rounded_point
 from quorum.images.series_masks import to_series
 from quorum.screening.follow_up.error_limits import error_limit
 from quorum.screening.follow_up.resolution import View, match_resolution
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.size import MeasuredNodule, measured
-from quorum.screening.points import Point, rounded_point
 
 NotShown: TypeAlias = Literal["outside the scan", "not registered"]
 """Why a nodule's location isn't known in a scan."""

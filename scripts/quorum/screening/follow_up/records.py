@@ -23,12 +23,12 @@ from quorum.core.settings import Settings
 from quorum.images.dicom_masks.exported_masks import Kind
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.padding import OUTSIDE_HU
+from quorum.images.points import Point
 from quorum.images.scans import Scan
 from quorum.screening.follow_up.volumes import Reconstruction, Volume
 from quorum.screening.lungs.extent import SPACING_MM, Lungs, Side
 from quorum.screening.measurements.lesions import Lesion
 from quorum.screening.measurements.size import Measurements
-from quorum.screening.points import Point
 
 _LUNG_MARGIN_MM = 20.0
 _OVERVIEW_STEP_HU = 8

@@ -17,10 +17,10 @@ from quorum.core.arrays import FloatArray
 from quorum.images.geometry import Geometry, whole_geometry
 from quorum.images.image_files import as_itk
 from quorum.images.padding import OUTSIDE_HU
+from quorum.images.points import Point, rounded_point
 from quorum.screening.follow_up.records import ScanRecord
 from quorum.screening.follow_up.volumes import Volume
 from quorum.screening.lungs.extent import SPACING_MM
-from quorum.screening.points import Point, rounded_point
 
 # ASSUME: two scans show the same lungs if the pattern of their vessels correlates by at least 0.6
 # at most locations (chosen by measuring: 0.19 to 0.47 in five pairs of people,

@@ -12,10 +12,10 @@ from scipy import ndimage
 from quorum.core.arrays import Array, FloatArray
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.padding import OUTSIDE_HU
+from quorum.images.points import Point
 from quorum.images.scans import read_grid
 from quorum.screening.follow_up.volumes import Volume, are_alike
 from quorum.screening.lungs.extent import Lungs
-from quorum.screening.points import Point
 
 _AIR_HU = -1024
 _SOFT_TISSUE_HU = 200

@@ -6,13 +6,13 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from quorum.images.points import Point
 from quorum.screening.follow_up.growth import Change, NoduleComparer, NotShown
 from quorum.screening.follow_up.records import Examination, RecordedFinding, ScanRecord
 from quorum.screening.follow_up.registration import Registration
 from quorum.screening.follow_up.resolution import View
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.size import Measurements
-from quorum.screening.points import Point
 
 # ASSUME: findings of two dates are one nodule if their locations are less than half the longer axis
 # apart, or less than 5 mm (choice).

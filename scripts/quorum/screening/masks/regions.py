@@ -13,11 +13,11 @@ from numpy.typing import ArrayLike
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, cube_geometry, whole_geometry
+from quorum.images.points import Point, rounded_point
 from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import Mass
 from quorum.screening.candidates.nodules import Candidate
 from quorum.screening.models.metadata import Metadata
-from quorum.screening.points import Point, rounded_point
 
 Corners: TypeAlias = tuple[float, float, float, float, float, float]
 """A box: x0, y0, z0 and x1, y1, z1 in LPS [mm]."""
@@ -146,10 +146,9 @@ def whole_scan_region(scan: Scan, model: Metadata) -> Region:
 
 def _require_inside(geometry: Geometry, point_lps_mm: FloatArray) -> None:
     """Raise an `InputError` that names the scan's corners if a point (x, y, z) is outside it."""
-    low_mm = np.array([axis.lower_mm[0] for axis in geometry.axes])
-    high_mm = np.array([axis.upper_mm[-1] for axis in geometry.axes])
-    position_mm = geometry.along_axes_mm(point_lps_mm)
-    if not ((low_mm <= position_mm) & (position_mm <= high_mm)).all():
+    if not geometry.contains(point_lps_mm):
+        low_mm = np.array([axis.lower_mm[0] for axis in geometry.axes])
+        high_mm = np.array([axis.upper_mm[-1] for axis in geometry.axes])
         first_corner = geometry.to_lps_mm(low_mm).round(1).tolist()
         last_corner = geometry.to_lps_mm(high_mm).round(1).tolist()
         raise InputError(

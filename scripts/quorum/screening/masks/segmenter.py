@@ -17,6 +17,7 @@ from quorum.chest.nodule_masks import (
 )
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
+from quorum.images.points import Point, rounded_point
 from quorum.images.scans import Scan, read_grid
 from quorum.images.sliding_windows import LARGE_IMAGE_WINDOW_OVERLAP, stitch_volume
 from quorum.screening.candidates.masses import Mass
@@ -24,7 +25,6 @@ from quorum.screening.lungs.extent import Lungs
 from quorum.screening.masks.regions import Region, point_region
 from quorum.screening.models.metadata import SegmentationMetadata
 from quorum.screening.models.network import Network
-from quorum.screening.points import Point, rounded_point
 
 # ASSUME: readers draw around a nodule; what more than 70 % of them would include is the nodule
 # itself (compared with nine masks of a tumour by three algorithms, and the volumes of two more).

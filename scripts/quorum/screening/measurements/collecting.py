@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from quorum.core.logs import log_counts
+from quorum.images.points import Point
 from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import Mass
 from quorum.screening.lungs.extent import Lungs
@@ -16,7 +17,6 @@ from quorum.screening.masks.segmenter import NoduleMask, RegionPrediction
 from quorum.screening.measurements.lesions import Lesion, Origin
 from quorum.screening.measurements.size import MeasuredNodule, measured
 from quorum.screening.models.metadata import Metadata
-from quorum.screening.points import Point
 
 # ASSUME: the nodules' finer mask is of the same lesion if it has 0.6 to 4 times the mass's volume.
 # Less is a fragment; more has leaked into the mediastinum or the wall (choice).

@@ -5,10 +5,10 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from quorum.images.dicom_masks.exported_masks import Kind
+from quorum.images.points import Point
 from quorum.screening.lungs.extent import Side
 from quorum.screening.measurements.ratings import Ratings
 from quorum.screening.measurements.size import MeasuredNodule
-from quorum.screening.points import Point
 
 # ASSUME: a nodule of more than 30 mm is a mass (Hansell 2008, doi 10.1148/radiol.2462070712).
 _MAX_NODULE_MM = 30.0

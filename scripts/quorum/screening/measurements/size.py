@@ -8,10 +8,10 @@ import numpy as np
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.geometry import Geometry
+from quorum.images.points import Point, rounded_point
 from quorum.images.scans import Scan
 from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.calipers import PLANES, Plane, place_calipers
-from quorum.screening.points import Point, rounded_point
 
 # ASSUME: nodules have at least 3 mm, as in LIDC-IDRI (Armato 2011, doi 10.1118/1.3528204).
 MIN_DIAMETER_MM = 3.0

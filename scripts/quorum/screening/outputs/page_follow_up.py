@@ -3,11 +3,11 @@
 import itertools
 from collections.abc import Sequence
 
+from quorum.images.points import Point, rounded_point
 from quorum.screening.findings import Finding
 from quorum.screening.follow_up.earlier_scans import FollowUp
 from quorum.screening.follow_up.records import ScanRecord
 from quorum.screening.outputs.key_images import close_up_image, close_up_side_mm
-from quorum.screening.points import Point, rounded_point
 
 _LANDMARK_SPACING_MM = 30.0
 

@@ -21,7 +21,13 @@ from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError, read_settings
-from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.folders.voxels.reading import (
+    CaseImage,
+    CaseMasks,
+    open_scans,
+    read_channels,
+    read_masks,
+)
 from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure
 from quorum.images.lesions import MIN_LESION_MM, MarkedLesion, match_readers
@@ -50,7 +56,9 @@ class LesionCase(Case):
     """The size of the box around its readers' masks, along z, y and x of an axial scan."""
 
 
-class _ScanLesions(NamedTuple):
+class ScanLesions(NamedTuple):
+    """A scan's matched lesions."""
+
     readers: list[str]
     """Those who read the scan, also if they marked nothing."""
     lesions: list[MarkedLesion]
@@ -182,12 +190,64 @@ def choose_cube(listed: Sequence[ListedSample], spacing_mm: float) -> Shape:
     return z, y, x
 
 
+def find_case_lesions(
+    case: Case, structure: str, root: Path, series: Sequence[Scan] = ()
+) -> ScanLesions:
+    """Return a case's matched lesions; raise `Dropped` if it has none that could be cut out."""
+    if not case.masks:
+        raise Dropped("no mask", "it has only a class")
+    masks = read_masks(case, root, series)
+    if 1 in masks.geometry.shape:
+        raise Dropped("2D image", "it has a single slice")
+    if masks.is_sparse:
+        raise Dropped("sparse masks", "scribbles and single slices don't outline a lesion")
+    by_reader = masks.by_structure[structure]
+    names = case.legend.readers
+    readings = case.legend.first_readings(map(names.index, by_reader))
+    readers = [names[reading] for reading in readings]
+    if not readers:
+        raise Dropped("no mask", f"nobody labelled {structure} in it")
+    lesions = match_readers([by_reader[name] for name in readers], masks.geometry.spacing_mm)
+    if not lesions:
+        raise Dropped("no lesion", "its masks are empty")
+    return ScanLesions(readers, lesions, masks)
+
+
+def reason_to_drop(lesion: MarkedLesion, min_readers: int | None) -> DropReason | None:
+    """Return why a lesion gets no cube, if so; `min_readers` is as in `LesionSelection`."""
+    if lesion.is_speck:
+        detail = f"every reader's mask is smaller than a ball of {MIN_LESION_MM:g} mm"
+        return DropReason(f"smaller than {MIN_LESION_MM:g} mm", detail)
+    num_marked, num_readers = len(lesion.readers), len(lesion.marks)
+    if num_marked >= (min_readers or num_readers):
+        return None
+    reason = f"fewer than {min_readers} readers" if min_readers else "not marked by every reader"
+    return DropReason(reason, f"{num_marked} of the scan's {num_readers} readers marked it")
+
+
+def to_scan(case: Case, image: CaseImage, repairs: str | None = None) -> Scan:
+    """Return a case's CT in memory, with its axes ordered as in an axial scan."""
+    hu = np.where(image.coverage, image.values[0], np.int16(OUTSIDE_HU))
+    if hu.dtype != np.int16:
+        hu = np.rint(hu).clip(max=np.iinfo(np.int16).max).astype(np.int16)
+    # A series' UID would identify the patient.
+    rows = pd.DataFrame([{"images_uid": "", "data_kind": case.data_kind}])
+    return Scan(
+        Raster(axial_geometry(image.geometry)),
+        rows,
+        is_top_down=False,
+        root="",
+        repairs=repairs,
+        voxels=axial_array(hu, image.geometry),
+    )
+
+
 class LesionReader:
     """Cuts the cubes of listed lesions. It keeps the last scan, since its lesions come in a row."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        self._last: tuple[str, Scan, _ScanLesions] | None = None
+        self._last: tuple[str, Scan, ScanLesions] | None = None
 
     def read(self, listed: ListedSample, config: SamplesConfig) -> Sample:
         """Return the cube around a lesion, with the masks of those who marked it.
@@ -199,8 +259,10 @@ class LesionReader:
         if self._last is None or self._last[0] != case.name:
             self._last = None  # Memory holds one scan.
             series = open_scans(case, self._root)
-            found = _find_lesions(case, case.structure, self._root, series)
-            self._last = case.name, _read_scan(case, self._root, series), found
+            found = find_case_lesions(case, case.structure, self._root, series)
+            image = read_channels(case, self._root, series)
+            scan = to_scan(case, image, series[0].repairs if series else None)
+            self._last = case.name, scan, found
         _, scan, found = self._last
 
         lesion = found.lesions[case.number]
@@ -237,7 +299,7 @@ def _list_scan(
     if scan.dropped:
         raise Dropped(*scan.dropped)
     case = scan.recipe_as(Case)
-    readers, lesions, masks = _find_lesions(case, structure, root)
+    readers, lesions, masks = find_case_lesions(case, structure, root)
     if len(readers) > MAX_READERS:
         raise InputError(
             f"a scan has {len(readers)} readers",
@@ -255,62 +317,10 @@ def _list_scan(
             marked_by=tuple(readers[reader] for reader in lesion.readers),
             extent_mm=tuple(extent_mm[list(masks.geometry.axial_order())].tolist()),
         )
-        dropped = _reason_to_drop(lesion, selection.min_readers)
+        dropped = reason_to_drop(lesion, selection.min_readers)
         sample_id = f"{scan.sample_id}_lesion{number + 1}"
         samples.append(replace(scan, sample_id=sample_id, recipe=recipe, dropped=dropped))
     return samples
-
-
-def _find_lesions(
-    case: Case, structure: str, root: Path, series: Sequence[Scan] = ()
-) -> _ScanLesions:
-    """Return a case's matched lesions; raise `Dropped` if it has none that could be cut out."""
-    if not case.masks:
-        raise Dropped("no mask", "it has only a class")
-    masks = read_masks(case, root, series)
-    if 1 in masks.geometry.shape:
-        raise Dropped("2D image", "it has a single slice")
-    if masks.is_sparse:
-        raise Dropped("sparse masks", "scribbles and single slices don't outline a lesion")
-    by_reader = masks.by_structure[structure]
-    names = case.legend.readers
-    readings = case.legend.first_readings(map(names.index, by_reader))
-    readers = [names[reading] for reading in readings]
-    if not readers:
-        raise Dropped("no mask", f"nobody labelled {structure} in it")
-    lesions = match_readers([by_reader[name] for name in readers], masks.geometry.spacing_mm)
-    if not lesions:
-        raise Dropped("no lesion", "its masks are empty")
-    return _ScanLesions(readers, lesions, masks)
-
-
-def _reason_to_drop(lesion: MarkedLesion, min_readers: int | None) -> DropReason | None:
-    if lesion.is_speck:
-        detail = f"every reader's mask is smaller than a ball of {MIN_LESION_MM:g} mm"
-        return DropReason(f"smaller than {MIN_LESION_MM:g} mm", detail)
-    num_marked, num_readers = len(lesion.readers), len(lesion.marks)
-    if num_marked >= (min_readers or num_readers):
-        return None
-    reason = f"fewer than {min_readers} readers" if min_readers else "not marked by every reader"
-    return DropReason(reason, f"{num_marked} of the scan's {num_readers} readers marked it")
-
-
-def _read_scan(case: Case, root: Path, series: Sequence[Scan]) -> Scan:
-    """Return a case's CT in memory, with its axes ordered as in an axial scan."""
-    image = read_channels(case, root, series)
-    hu = np.where(image.coverage, image.values[0], np.int16(OUTSIDE_HU))
-    if hu.dtype != np.int16:
-        hu = np.rint(hu).clip(max=np.iinfo(np.int16).max).astype(np.int16)
-    # A series' UID would identify the patient.
-    rows = pd.DataFrame([{"images_uid": "", "data_kind": case.data_kind}])
-    return Scan(
-        Raster(axial_geometry(image.geometry)),
-        rows,
-        is_top_down=False,
-        root="",
-        repairs=series[0].repairs if series else None,
-        voxels=axial_array(hu, image.geometry),
-    )
 
 
 def _axial_voxels(mask: Mask, stored: Geometry) -> IntArray:

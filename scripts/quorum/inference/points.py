@@ -1,0 +1,137 @@
+"""The points at which a model that doesn't detect is to segment: from a table, or from flags."""
+
+import math
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from quorum.core.errors import DropReason, InputError
+from quorum.core.logs import LOG
+from quorum.folders.cases import Case
+from quorum.folders.facts import joined
+from quorum.folders.parsers.spreadsheets import sniff_csv
+from quorum.folders.tables.columns import IMAGE_COLUMNS, find_column
+from quorum.images.points import Point
+from quorum.pages.formatting import format_count
+
+NO_POINTS = "no points"
+"""Why a scan is excluded that a table of points doesn't name."""
+
+_LPS_COLUMNS = ("x_lps_mm", "y_lps_mm", "z_lps_mm")
+_RAS_COLUMNS = ("x_ras_mm", "y_ras_mm", "z_ras_mm")
+_RAS_TO_LPS = (-1, -1, 1)
+_EXPECTED = f"a CSV with the columns image, {', '.join(_LPS_COLUMNS)}, and a row per point"
+
+
+def with_points(
+    cases: Sequence[Case], root: Path, table: Path | None, clicks_lps_mm: Sequence[Point]
+) -> list[Case]:
+    """Return the cases with their points, if any are given. A case that gets none is excluded.
+
+    Rows that can't be used are logged, each with its line and the reason.
+
+    Args:
+        cases: From `list_images`.
+        root: From `root_of`.
+        table: A CSV with a row per point. Its column `image` has a scan's name, path or UID.
+        clicks_lps_mm: Instead of a table, the points of a single scan.
+
+    Raises:
+        InputError: If it is unclear what the coordinates are or which scan a point is in, or no
+            row can be used.
+    """
+    usable = [case for case in cases if not case.dropped]
+    if clicks_lps_mm and (table or len(usable) > 1):
+        raise InputError(
+            f"--point-lps-mm was given {'with --points' if table else 'for several scans'}",
+            "points that each belong to one scan",
+            "name a single scan, or list all points in a table and pass it as --points",
+        )
+    if table is None:
+        return [replace(case, points_lps_mm=tuple(clicks_lps_mm)) for case in cases]
+    points_of = _read_points(table, cases, root)
+    no_points = DropReason(NO_POINTS, f"{table.name} has no usable row for it")
+    return [
+        replace(case, points_lps_mm=tuple(points_of[case.name]))
+        if case.name in points_of
+        else replace(case, dropped=case.dropped or no_points)
+        for case in cases
+    ]
+
+
+def _read_points(path: Path, cases: Sequence[Case], root: Path) -> dict[str, list[Point]]:
+    file = sniff_csv(path)
+    if file is None:
+        raise InputError(f"{path} can't be read as a CSV", _EXPECTED, "correct --points")
+    image_column = find_column(file.columns, (*IMAGE_COLUMNS, "case"))
+    if image_column is None:
+        what = f"{path} has the columns {joined(file.columns)}, and none names the scan"
+        raise InputError(what, _EXPECTED, "rename that column to image")
+    axes, signs = _coordinate_columns(path, file.columns)
+    names_of = _names_by_alias(cases, root)
+
+    points_of: dict[str, list[Point]] = defaultdict(list)
+    left_out: dict[str, list[str]] = defaultdict(list)
+    for line, image, *cells in file.read()[[image_column, *axes]].itertuples():
+        names = names_of.get(image.replace("\\", "/").removeprefix("./").rstrip("/"), [])
+        if len(names) > 1:
+            what = f"line {line} of {path} has the image {image}, which may be {joined(names)}"
+            raise InputError(what, "a single scan", "write the name of the one that you mean")
+        point = _parse_point(cells, signs)
+        if not names:
+            left_out["no such scan"].append(f"line {line} ({image or 'blank'})")
+        elif point is None:
+            left_out["not three numbers"].append(f"line {line} ({image})")
+        else:
+            points_of[names[0]].append(point)
+
+    if not points_of:
+        faults = "".join(f"; {reason}: {joined(rows)}" for reason, rows in left_out.items())
+        scans = joined(case.name for case in cases)
+        raise InputError(
+            f"{path} has no usable point{faults}",
+            f"rows with three numbers, and an image such as {scans}",
+            "correct the table",
+        )
+    for reason, rows in left_out.items():
+        count = format_count(len(rows), "row")
+        LOG.warning("warning: %s of %s left out (%s): %s", count, path, reason, ", ".join(rows))
+    return points_of
+
+
+def _coordinate_columns(path: Path, columns: Collection[str]) -> tuple[Sequence[str], Point]:
+    """Return the columns of x, y and z, and the signs that turn their values into LPS."""
+    if set(_LPS_COLUMNS) <= set(columns):
+        return _LPS_COLUMNS, (1, 1, 1)
+    if set(_RAS_COLUMNS) <= set(columns):
+        return _RAS_COLUMNS, _RAS_TO_LPS
+    # A mirrored point usually lies inside the scan too, so nothing would reveal a wrong guess.
+    raise InputError(
+        f"the columns of {path} don't say whether its points are in LPS, in RAS or in voxels",
+        "patient coordinates in mm",
+        f"name them {', '.join(_LPS_COLUMNS)} if they are those of DICOM and ITK, or "
+        f"{', '.join(_RAS_COLUMNS)} if they are those of NIfTI and 3D Slicer's display",
+    )
+
+
+def _names_by_alias(cases: Sequence[Case], root: Path) -> Mapping[str, list[str]]:
+    """Return the cases that each name, UID, or end of the path of a file or series may mean."""
+    names_of: dict[str, list[str]] = defaultdict(list)
+    for case in cases:
+        aliases = set(case.images)
+        if case.images:
+            path = (root / case.series_files[0][0]).parent if case.is_series else case.images[0]
+            parts = Path(path).absolute().parts
+            aliases |= {Path(*parts[start:]).as_posix() for start in range(len(parts))}
+        for alias in aliases:
+            names_of[alias].append(case.name)
+    return names_of | {case.name: [case.name] for case in cases}
+
+
+def _parse_point(cells: Sequence[str], signs: Point) -> Point | None:
+    try:
+        x, y, z = (sign * float(cell) for sign, cell in zip(signs, cells, strict=True))
+    except ValueError:
+        return None
+    return (x, y, z) if math.isfinite(x + y + z) else None

@@ -1,0 +1,144 @@
+"""Score a segmenter of cubes on another folder, at a point in each lesion of its masks."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import NamedTuple
+
+from quorum.agreement.structure import StructureMasks
+from quorum.core.errors import Dropped, DropReason
+from quorum.core.logs import collecting_warnings, progress
+from quorum.core.tables import Row
+from quorum.data.datasets.folder.lesions import find_case_lesions, reason_to_drop
+from quorum.folders.cases import Case
+from quorum.folders.facts import joined
+from quorum.folders.voxels.reading import CaseMasks
+from quorum.images.mask import Mask
+from quorum.images.points import Point, rounded_point
+from quorum.inference.batch import PredictCase
+from quorum.inference.external_test.scoring import (
+    MODEL,
+    STRUCTURE_SCORES,
+    measure_masks,
+    scored_image,
+    worst_structure,
+)
+from quorum.inference.preparation import read_checked_image
+from quorum.inference.results import CasePredictions, Prediction
+from quorum.pages.formatting import format_count
+from quorum.results.new_images.lesions import LesionPredictor
+
+
+class _ReferenceLesions(NamedTuple):
+    """The lesions in a case's masks."""
+
+    kept: list[Mapping[str, Mask]]
+    """Each lesion's masks, by the readers who marked it."""
+    left_out: list[str]
+    """The reason for each other lesion."""
+    masks: CaseMasks
+
+    def points_lps_mm(self) -> tuple[Point, ...]:
+        """Return the centroid of each kept lesion's masks."""
+        geometry = self.masks.geometry
+        unions = (Mask.merge(geometry.shape, marks.values()) for marks in self.kept)
+        return tuple(rounded_point(geometry.index_to_lps(mask.center_vox)) for mask in unions)
+
+
+@dataclass(frozen=True)
+class PointScorer:
+    """Adds the table `STRUCTURE_SCORES`, with a row per lesion, to a predictor's results.
+
+    Attributes:
+        predictor: The model.
+        reference: The folder's name for its structure.
+        consensus: How the readers' masks are combined; see `consensus_mask`.
+        min_readers: As in `LesionSelection`.
+    """
+
+    predictor: LesionPredictor
+    reference: str
+    consensus: str | float
+    min_readers: int | None
+
+    def with_points(self, cases: Sequence[Case], root: Path) -> tuple[list[Case], list[str]]:
+        """Return the cases with a point in each lesion, and notes that count the lesions."""
+        located = []
+        cases_by_reason: dict[str, list[str]] = defaultdict(list)
+        for case in progress(cases, "masks searched for lesions"):
+            try:
+                lesions = self._read_lesions(case, root)
+            except Dropped as fault:
+                located.append(replace(case, dropped=DropReason(fault.reason, fault.detail)))
+                continue
+            for reason in lesions.left_out:
+                cases_by_reason[reason].append(case.name)
+            no_points = DropReason("no lesion", "all of its lesions are left out")
+            dropped = None if lesions.kept else no_points
+            located.append(replace(case, points_lps_mm=lesions.points_lps_mm(), dropped=dropped))
+
+        num_points = sum(len(case.points_lps_mm) for case in located)
+        notes = [
+            f"the points are the centres of {format_count(num_points, 'lesion')} in the folder's "
+            "masks, and the measures are means over these; a person's click may be less central"
+        ]
+        notes += [
+            f"{format_count(len(names), 'lesion')} left out ({reason}), "
+            f"in {joined(dict.fromkeys(names))}"
+            for reason, names in cases_by_reason.items()
+        ]
+        return located, notes
+
+    def read_case(self, case: Case, root: Path) -> PredictCase:
+        """Read a case of `with_points`, and return what predicts and scores it.
+
+        Raises:
+            Dropped: If it doesn't suit the model.
+        """
+        with collecting_warnings() as warnings:
+            image = read_checked_image(case, root, self.predictor.model)
+        lesions = self._read_lesions(case, root)
+        geometry, ignored = lesions.masks.geometry, lesions.masks.ignored
+        coverage = None if ignored is None else ~ignored
+        nothing = Mask.merge(geometry.shape, ())
+        key: Row = {
+            "image": case.name,
+            "patient_id": case.patient,
+            "site": case.labels.get("site") or None,
+            "structure": self.predictor.model.structures[0],
+        }
+
+        def score(folder: Path) -> CasePredictions:
+            results = self.predictor.segment(image)
+            predicted = [result.lesion.mask if result.lesion else nothing for result in results]
+            compared = [
+                StructureMasks(marks, {MODEL: mask}, geometry, coverage=coverage)
+                for marks, mask in zip(lesions.kept, predicted, strict=True)
+            ]
+            rows = [
+                key | {"point": number} | measure_masks(masks, self.consensus)
+                for number, masks in enumerate(compared, start=1)
+            ]
+            worst = compared[worst_structure(rows)["point"] - 1]
+            written = self.predictor.write(image, results, folder, warnings)
+            scores = Prediction(STRUCTURE_SCORES, rows, None, [], {})
+            return written._replace(
+                predictions=[*written.predictions, scores],
+                draw=lambda: scored_image(case, image.original, worst, self.consensus).draw_whole(),
+                draw_close_ups=list,
+            )
+
+        return score
+
+    def _read_lesions(self, case: Case, root: Path) -> _ReferenceLesions:
+        if case.dropped:
+            raise Dropped(*case.dropped)
+        readers, lesions, masks = find_case_lesions(case, self.reference, root)
+        found = _ReferenceLesions([], [], masks)
+        for lesion in lesions:
+            if dropped := reason_to_drop(lesion, self.min_readers):
+                found.left_out.append(dropped.reason)
+            else:
+                found.kept.append({readers[k]: lesion.marks[k] for k in lesion.readers})
+        return found
