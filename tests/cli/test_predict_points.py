@@ -20,7 +20,8 @@ SPACING_XYZ_MM = (0.8, 0.8, 2.0)
 ORIGIN_LPS_MM = (-10.0, 20.0, 100.0)
 LARGE = (8.0, 48.0, 130.0)
 SMALL = (42.0, 48.0, 126.0)
-HEALTHY = (25.0, 25.0, 105.0)
+HEALTHY = (8.0, 31.0, 130.0)
+"""Its crop shows the edge of the large lesion."""
 RADIUS_MM = {LARGE: 7, SMALL: 5}
 HEADER = "image,x_lps_mm,y_lps_mm,z_lps_mm"
 

@@ -56,6 +56,8 @@ _EMPTY = "nothing segmented"
 _OUTSIDE = "outside the scan"
 # ASSUME: two points are in one lesion if it has half of the smaller of their masks (choice).
 _MIN_SHARED = 0.5
+# ASSUME: a mask that is further from its point is another lesion (the furthest click in a study).
+_MAX_DISTANCE_MM = 8
 
 
 class PointResult(NamedTuple):
@@ -191,9 +193,12 @@ class LesionPredictor:
         voxels = corner + np.argwhere(nearest.mask)
         peak = round(float(prediction.probability[*voxels.T].max()), 6)
         distance_vox = np.linalg.norm(voxels - region.point_zyx_vox, axis=1).min()
+        distance_mm = distance_vox * nearest.voxel_mm
         warnings = []
         if distance_vox > CLICK_RADIUS_VOX:
-            warnings.append(f"the mask begins {distance_vox * nearest.voxel_mm:.0f} mm away")
+            warnings.append(f"the nearest mask begins {distance_mm:.0f} mm away")
+        if distance_mm > _MAX_DISTANCE_MM:
+            return PointResult(_EMPTY, agreement=agreement, warnings=[_EMPTY, *warnings])
         if nearest.is_truncated:
             warnings.append("the mask reaches the edge of the model's crop, so it may be too small")
         return PointResult(_SEGMENTED, PredictedObject(mask, self._name, peak), agreement, warnings)
