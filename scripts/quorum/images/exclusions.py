@@ -12,6 +12,7 @@ _REMEDY_BY_REASON = {
     "coloured mask": "save the masks with one whole number per structure",
     "contour between slices": "export the contours with the series that they were drawn on",
     "empty image": "export the images again, and check that they show something",
+    "not marked by every reader": "set source.cubes.min_readers to fewer readers",
     "missing channel": "give each case one file per channel",
     "missing file": "add the missing files, or correct their names",
     "no image": "add the images that the masks belong to",

@@ -57,6 +57,8 @@ def choose_window(draft: Draft) -> None:
     data = draft.data
     lower, upper = data.window
     reason = "the intensities inside every structure"
+    if data.largest_lesion_vox:
+        reason = "the intensities in and around the lesions"
     if data.is_scaled_per_image:
         lower, upper = min(lower, 0), max(upper, FULL_SCALE)
         reason = "the intensities have no unit, so each image is scaled by its own percentiles"
@@ -165,6 +167,9 @@ def _choose_flips(draft: Draft) -> None:
     data = draft.data
     if isinstance(draft.settings.task, ImageLevelTaskConfig):
         draft.choose({"flip_axes": []}, "a class may depend on the side, so nothing is mirrored")
+        return
+    if data.largest_lesion_vox:
+        draft.choose({"flip_axes": _AXES}, "a lesion in the middle of its cube has no side")
         return
     if not data.structures:
         shared_axes = () if len(data.left_right_axes) > 1 else data.left_right_axes

@@ -237,10 +237,11 @@ def _grid_rows(
     if len(samples):
         sizes_vox = np.array(samples["size_vox"].tolist())
         window = _window(samples, structures)
+        where = "in and around the lesions" if description.shape_vox else "inside every structure"
         rows += [
             row("shape_vox", sizes_vox.max(axis=0), "size of the largest image"),
             row("median_vox", np.median(sizes_vox, axis=0), "median size of the images"),
-            row("window", window, "intensities inside every structure, median over the images"),
+            row("window", window, f"intensities {where}, median over the images"),
         ]
     return rows
 

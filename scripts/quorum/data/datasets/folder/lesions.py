@@ -20,7 +20,13 @@ from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError, read_settings
+from quorum.folders.settings import (
+    SETTINGS_FILE,
+    FolderSettings,
+    OpenQuestionError,
+    UnclearRolesError,
+    read_settings,
+)
 from quorum.folders.voxels.reading import (
     CaseImage,
     CaseMasks,
@@ -89,7 +95,8 @@ def describe_cts(
     are_declared = read_settings(root, settings).structures or read_declaration(root).structures
     try:
         description = describe_folder(root, settings, threads=threads)
-    except OpenQuestionError as question:
+    except (OpenQuestionError, UnclearRolesError) as question:
+        # Both can come from labels that seem swapped, or that seem to count objects.
         if are_declared:
             raise
         try:
