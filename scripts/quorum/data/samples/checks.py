@@ -334,8 +334,8 @@ def check_volumes(volumes: pd.DataFrame) -> list[Check]:
             checks += bias_checks(f"{subject}, small", "small", errors[is_small])
 
     num_truncated = volumes.loc[volumes["is_truncated"], "sample_id"].nunique()
-    detail = "nodules larger than the cube: kept and marked, but not checked for volume"
-    checks.append(Check("nodules truncated", ALL_SHARDS, True, float(num_truncated), None, detail))
+    detail = "larger than the cube: kept and marked, but not checked for volume"
+    checks.append(Check("cubes truncated", ALL_SHARDS, True, float(num_truncated), None, detail))
     return checks
 
 
@@ -352,7 +352,7 @@ def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]
 
     def check_mean(name: str, values: FloatArray, limit: float, formula: str) -> Check:
         mean = float(values.mean())
-        detail = f"mean over {len(values)} nodules of {formula}"
+        detail = f"mean over {len(values)} cubes of {formula}"
         return Check(name, scope, abs(mean) <= limit + allowance, mean, limit + allowance, detail)
 
     formula = "grid / native volume - 1"

@@ -237,6 +237,11 @@ class SampleSet:
         return "structures" in self.attributes
 
     @property
+    def has_own_lesions(self) -> bool:
+        """Whether the samples are cubes from a user's folder, which needn't show lung nodules."""
+        return not self.is_whole and bool(self.legend.structures)
+
+    @property
     def is_hu(self) -> bool:
         """Whether the images are CT, in Hounsfield units."""
         return self.image_unit == "HU"

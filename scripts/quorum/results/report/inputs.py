@@ -113,6 +113,8 @@ class ReportInputs:
         is_lidc = "nodules" in self.tables
         has_nodules = is_lidc or "detections" in self.tables
         sample = "nodule" if is_lidc else source.sample_noun
+        if self.samples and self.samples.has_own_lesions:
+            sample = "lesion"
         patient = label_of(self.data_kind).patient_noun or source.owner_noun
         if self.samples is not None and (self.samples.sample_id == self.samples.patient_id).all():
             patient = sample  # the data set names no patients: each sample is its own

@@ -91,8 +91,7 @@ def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask])
 
 
 def _are_lung_nodules(samples: SampleSet) -> bool:
-    # The cubes of a user's folder name their structure.
-    return samples.is_hu and not (samples.is_whole or samples.legend.structures)
+    return samples.is_hu and not (samples.is_whole or samples.has_own_lesions)
 
 
 def sample_view(samples: SampleSet, index: int, shown: BoolArray, cut: Sequence[Mask]) -> View:
