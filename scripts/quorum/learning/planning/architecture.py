@@ -393,8 +393,8 @@ def _plan_unet(draft: Draft) -> None:
 
 def _crop_around(lesion_vox: Shape, data: Fingerprint) -> Shape:
     sides_vox = np.add(lesion_vox, np.divide(2 * _LESION_MARGIN_MM, data.spacing_mm))
-    sides_vox = next_multiples(np.ceil(sides_vox), [_LESION_CROP_STEP_VOX] * 3)
-    return as_shape(np.minimum(sides_vox, data.largest_vox))
+    crop_vox = next_multiples(np.ceil(sides_vox), [_LESION_CROP_STEP_VOX] * 3)
+    return as_shape(np.minimum(crop_vox, data.largest_vox))
 
 
 def _prediction_window(data: Fingerprint, divisors: Shape, *, is_2d: bool) -> Shape:

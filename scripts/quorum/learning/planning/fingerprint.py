@@ -200,7 +200,7 @@ def extract_fingerprint(
         lesions_vox = [
             Mask.of(samples.label_map(index).values > 0).inside.shape for index in indices
         ]
-        sizes = np.percentile(lesions_vox, [_LARGE_IMAGE_PERCENTILE, 100], axis=0)
+        sizes: FloatArray = np.percentile(lesions_vox, [_LARGE_IMAGE_PERCENTILE, 100], axis=0)
         common_lesion_vox, largest_lesion_vox = np.ceil(sizes).tolist()
     return Fingerprint(
         num_cases=len(indices),

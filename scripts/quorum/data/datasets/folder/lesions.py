@@ -36,10 +36,11 @@ from quorum.folders.voxels.reading import (
 )
 from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure
-from quorum.images.lesions import MIN_LESION_MM, MarkedLesion, match_readers
+from quorum.images.lesions import MarkedLesion, match_readers
 from quorum.images.mask import Mask
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.scans import Raster, Scan
+from quorum.images.settings import MIN_LESION_MM
 from quorum.images.whole_series import axial_array, axial_geometry
 
 # ASSUME: this much around a lesion holds its crop, also where that is off centre (choice).
@@ -110,7 +111,7 @@ def describe_cts(
 
     _require_cts(description)
     structures = description.structures
-    if are_declared or len(structures) == 1 or structure in (each.name for each in structures):
+    if are_declared or len(structures) == 1 or structure in [each.name for each in structures]:
         return description
     if rules := numbered_names(structures):
         return describe_joined(rules)
