@@ -337,7 +337,7 @@ def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
     return _Measurement(
         extent_mm=inside.shape * spacing_mm,
         thickness_mm=num_voxels / num_runs * spacing_mm,
-        is_connected=largest.num_voxels >= _MIN_SHARE_OF_LARGEST * num_voxels,
+        is_connected=largest.num_voxels >= _MIN_SHARE_OF_LARGEST * mask.num_voxels,
         offset=(mask.center_vox + 0.5) / mask.shape - 0.5,
         lesion_diameters_mm=diameters_mm,
     )
