@@ -27,7 +27,7 @@ LARGE_CROPS = {"training_crop_vox": [32, 48, 48], "batch_size": 2, "lesion_crop_
 # The changes to the plan.
 TRIALS = {
     "version 1.3": BY_VOLUME | LARGE_CROPS,
-    "small crops, a quarter on lesions": BY_VOLUME | {"batch_size": 9},
+    "small crops, on lesions and hard negatives": BY_VOLUME | {"batch_size": 9},
     "and lesion_balanced": {"batch_size": 9},
 }
 SCORED_PATIENTS = slice(2, 4)

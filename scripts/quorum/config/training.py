@@ -280,7 +280,7 @@ class TrainingConfig(AugmentationSettings):
     lesion_crop_share: float = Field(default=0.0, ge=0, le=0.5)
     """Share of a whole image's crops that show one of its lesions, each with the same chance.
 
-    These come in addition to the third of the crops that follows the masks' volume, as in nnU-Net.
+    They replace crops that follow the masks' volume. As many show where another case has a lesion.
     """
     intensity_window: tuple[float, float] = (-1000.0, 400.0)
     """Range to which the image is clipped and scaled to -1 .. 1 [the image's unit], or `auto`.

@@ -144,3 +144,10 @@ def test_one_false_voxel_costs_as_much_as_a_missed_lesion():
     for target in (torch.zeros_like(logits), (logits < 0).float()):
         loss = total_loss({"presence": 1}, logits, target, torch.ones_like(logits))
         assert loss == pytest.approx(np.log1p(np.exp(3)))
+
+
+def test_one_miss_is_worth_two_false_lesions_however_many_there_are():
+    of_hits = np.array([0.7, *[0.95] * 39])
+    of_false = np.array([*[0.55] * 400, *[0.8] * 3])
+    assert 0.55 < choose_min_confidence(of_hits, of_false) < 0.7
+    assert 0.8 < choose_min_confidence(of_hits, of_false, is_counted=True) < 0.95

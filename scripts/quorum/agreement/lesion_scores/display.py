@@ -83,8 +83,15 @@ def _draw_sizes(scores: LesionScores, name: str, unit: str) -> Figure:
 def _draw_froc(scores: LesionScores, name: str) -> Figure:
     lines = []
     if (curve := scores.curve()) is not None:
-        columns = (curve[key] for key in ("false_positives_per_scan", "sensitivity", "low", "high"))
-        lines.append(charts.Line("the model, at any confidence", *columns, has_dots=False))
+        line = charts.Line(
+            "the model, at any confidence",
+            x=curve["false_positives_per_scan"],
+            y=curve["sensitivity"],
+            low=curve["low"],
+            high=curve["high"],
+            has_dots=False,
+        )
+        lines.append(line)
     measures = scores.measures()
     rate, sensitivity = measures[FALSE_POSITIVES].value, measures[SENSITIVITY].value
     lines.append(charts.Line("the model’s masks", [rate], [sensitivity]))

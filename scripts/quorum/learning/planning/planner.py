@@ -50,7 +50,7 @@ _OPTIMIZERS = {"muon": (0.007, 0.05), "adamw": (0.003, 0.01), "sgd": (0.01, 3e-5
 # ASSUME: the weight of the loss `presence` (choice; tried on a part of BUSI's training images).
 _PRESENCE_WEIGHT = 0.3
 # ASSUME: the share of the crops that are on a lesion (choice; tried on pasted metastases).
-_LESION_CROP_SHARE = 0.25
+_LESION_CROP_SHARE = 0.33
 # ASSUME: a network overfits fewer cases, so they don't show its false positives (choice).
 _MIN_CASES_TO_TRY_POSTPROCESSING = 20
 # ASSUME: fewer cases don't show whether a structure has a stable position (choice).

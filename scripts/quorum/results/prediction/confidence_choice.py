@@ -55,7 +55,9 @@ def with_min_confidences(
     chosen = dict.fromkeys(names[is_lesion | may_be_absent].tolist(), 0.0)
     evidence = _gather(replace(model, calibration=calibration), samples, parts, is_judged)
     for name, seen in evidence.items():
-        chosen[name] = choose_min_confidence(np.array(seen.of_hits), np.array(seen.of_false))
+        of_hits, of_false = np.array(seen.of_hits), np.array(seen.of_false)
+        is_counted = name in model.run.legend.lesions
+        chosen[name] = choose_min_confidence(of_hits, of_false, is_counted=is_counted)
         LOG.info(
             "%s: kept from a confidence of %g (%d hits)", name, chosen[name], len(seen.of_hits)
         )
@@ -67,7 +69,9 @@ def with_min_confidences(
     return replace(model, calibration=calibration)
 
 
-def choose_min_confidence(of_hits: FloatArray, of_false: FloatArray) -> float:
+def choose_min_confidence(
+    of_hits: FloatArray, of_false: FloatArray, *, is_counted: bool = False
+) -> float:
     """Return the threshold that best separates hits from false positives; 0 if none does.
 
     It lies midway between two of the confidences. Of equally good ones, it is the lowest.
@@ -76,13 +80,17 @@ def choose_min_confidence(of_hits: FloatArray, of_false: FloatArray) -> float:
         of_hits: The confidence in each organ or lesion that the model has hit.
         of_false: That in each false positive. A case without one takes part with the lowest
             confidence, since a model that marks none of its healthy cases may mark new ones.
+        is_counted: Whether errors are weighed by their number, as a case can have any number of
+            false lesions. Otherwise, they are weighed by their rates: sensitivity and specificity.
     """
     if len(of_hits) < MIN_CASES_OF_EACH_KIND:
         return 0.0
     levels = np.union1d(of_hits, of_false)
     thresholds = np.append(0, (levels[:-1] + levels[1:]) / 2).round(CONFIDENCE_DECIMALS)
     lost = np.searchsorted(np.sort(of_hits), thresholds) / len(of_hits)
-    avoided = np.searchsorted(np.sort(of_false), thresholds) / len(of_false)
+    avoided = np.searchsorted(np.sort(of_false), thresholds) / len(
+        of_hits if is_counted else of_false
+    )
     gains = np.where(lost <= _MAX_LOST_SHARE, avoided - _COST_OF_MISS * lost, 0)
     return float(thresholds[gains.argmax()])
 

@@ -71,16 +71,28 @@ def oversample_foreground(
 def oversample_lesions(
     spec: BatchSpec, store: Store, settings: TrainingConfig, generator: np.random.Generator
 ) -> None:
-    """Move the last `lesion_crop_share` of a batch's crops near a lesion each, in place.
+    """Move some of a batch's crops near a lesion, and as many to where another case has one.
 
-    The store needs the column `LESION_CENTERS`. A crop of a sample without lesions stays.
+    The first `lesion_crop_share` show one of their sample's lesions, if it has any. The last are
+    hard negatives: the anatomy in which lesions occur, which random crops of a large scan seldom
+    show. This changes the spec in place, and needs the store's column `LESION_CENTERS`.
     """
+    crop_vox = settings.train_crop_vox
+    centers = store.columns[LESION_CENTERS].numpy()
+    sizes_vox = store.columns["size_vox"].numpy()
     batch_size = len(spec.sample)
     num_moved = int(settings.lesion_crop_share * batch_size + generator.random())
-    for row in range(batch_size - num_moved, batch_size):
-        centers = store.columns[LESION_CENTERS][spec.sample[row]].numpy()
-        if len(centers := centers[centers[:, 0] >= 0]):
-            _move_near(centers, spec, row, store, settings.train_crop_vox, generator)
+
+    def move(row: int, source: int) -> None:
+        """Move a crop to the same relative position as one of a sample's lesions."""
+        lesions = centers[source][centers[source, :, 0] >= 0]
+        if len(lesions):
+            scale = sizes_vox[int(spec.sample[row])] / sizes_vox[source]
+            _move_near(lesions * scale, spec, row, store, crop_vox, generator)
+
+    for row in range(num_moved):
+        move(batch_size - 1 - row, source=int(generator.integers(len(store))))
+        move(row, source=int(spec.sample[row]))
 
 
 def lesion_centers(samples: SampleSet) -> IntArray:
