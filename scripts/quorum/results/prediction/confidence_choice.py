@@ -26,8 +26,6 @@ _COST_OF_MISS = 2
 _MAX_LOST_SHARE = 0.05
 # The lowest peak that a lesion usually has: below it, the background is more probable.
 _FAINTEST_PEAK = 0.5
-# ASSUME: a lesion that a network was trained on gets twice the odds of a new one (choice).
-_OVERCONFIDENCE = 2
 
 
 def with_min_confidences(
@@ -109,26 +107,16 @@ class _Evidence:
         return self.specks_vox > _MAX_LOST_SHARE * (self.specks_vox + self.lesions_vox)
 
     def add_lesions(
-        self,
-        predicted: Sequence[PredictedObject],
-        reference: Lesions,
-        marked: Mask,
-        *,
-        is_trained_on: bool,
+        self, predicted: Sequence[PredictedObject], reference: Lesions, marked: Mask
     ) -> None:
         """Add a case. Nothing that any reader has `marked` is a false positive."""
         self.lesions_vox += sum(lesion.num_voxels for lesion in reference.masks)
         self.specks_vox += sum(speck.num_voxels for speck in reference.specks)
         for lesion in reference.masks:
             if hits := [each.confidence for each in predicted if is_covered(lesion, each.mask)]:
-                self.of_hits.append(_as_if_new(max(hits)) if is_trained_on else max(hits))
+                self.of_hits.append(max(hits))
         of_false = [each.confidence for each in predicted if not each.mask.num_shared(marked)]
         self.of_false += of_false or [_FAINTEST_PEAK]
-
-
-def _as_if_new(confidence: float) -> float:
-    """Return the confidence to expect of a new lesion like one that the network was trained on."""
-    return confidence / (confidence + _OVERCONFIDENCE * (1 - confidence))
 
 
 def _validation_first(parts: RunSamples) -> list[int]:
@@ -169,7 +157,6 @@ def _gather(
                     ],
                     find_lesions(references.mask(number), native.geometry.spacing_mm),
                     marked=native.masks.mask(number),
-                    is_trained_on=cases[row] in parts.train,
                 )
             elif is_absent[row, number]:
                 evidence[name].of_false.append(predicted.confidences[number])
