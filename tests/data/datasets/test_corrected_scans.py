@@ -39,9 +39,9 @@ def test_each_component_of_each_label_is_a_nodule_and_a_speck_is_ignored(source)
 
     low, high = np.split(sample.labels["nodules"], 2, axis=1)
     centers_lps_mm = [sample.geometry.index_to_lps(center) for center in (low + high - 1) / 2]
-    expected_lps_mm = [(42, 2, -8), (44, 4, 5), (47, 2, -8), (59, 19, -10)]
+    expected_lps_mm = [(44, 4, 5), (42, 2, -8), (47, 2, -8), (59, 19, -10)]
     np.testing.assert_allclose(centers_lps_mm, expected_lps_mm, atol=0.01)
-    assert (high - low)[:, 0] == pytest.approx([6.2, 11.2, 6.2, 1.2], abs=0.05)
+    assert (high - low)[:, 0] == pytest.approx([11.2, 6.2, 6.2, 1.2], abs=0.05)
     np.testing.assert_equal(sample.labels["marked_by"], [np.nan, np.nan, np.nan, 0])
 
 

@@ -16,5 +16,5 @@ columns:
   - {name: box_lps_mm, dtype: numbers, unit: mm, nullable: true, meaning: "x0 y0 z0 x1 y1 z1 around its mask"}
   - {name: num_voxels, dtype: integer, meaning: number of voxels or pixels}
   - {name: longest_diameter_px, dtype: number, unit: px, nullable: true, meaning: "the longest diameter in an image without a spacing"}
-  - {name: center_vox, dtype: numbers, unit: voxels, meaning: "its centroid as column, row and slice of the image's file, counted from 0"}
-  - {name: box_vox, dtype: numbers, unit: voxels, meaning: "its first column, row and slice, then those just beyond its last"}
+  - {name: center_vox, dtype: numbers, unit: voxel, meaning: "its centroid as column, row and slice of the image's file, counted from 0"}
+  - {name: box_vox, dtype: numbers, unit: voxel, meaning: "its first column, row and slice, then those just beyond its last"}

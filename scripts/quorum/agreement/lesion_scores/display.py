@@ -45,9 +45,9 @@ def describe_scores(scores: LesionScores, structure: str) -> str:
     if scores.num_seeds > 1:
         text += f", on average over {scores.num_seeds} seeds"
     if parts := [
-        f"{what}: {totals[key]:,.0f}" for key, what in _NOT_COUNTED.items() if totals[key]
+        f"{what} ({totals[key]:,.0f})" for key, what in _NOT_COUNTED.items() if totals[key]
     ]:
-        text += f". Neither misses nor false positives are {'; '.join(parts)}"
+        text += f". Not counted as misses or false positives: {'; '.join(parts)}"
     return f"{structure}: {text}." if structure else f"{text}."
 
 
