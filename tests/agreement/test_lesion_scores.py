@@ -89,7 +89,7 @@ def test_a_lesion_of_a_minority_counts_neither_way(starts):
     scores = score_patients(readers, [PredictedObject(cubes(x), "roi", 0.9) for x in starts])
     measures = scores.measures()
     assert [estimate.value for estimate in measures.values()] == [1, 0, 0, 0]
-    assert "minority of the readers marked: 10" in describe_scores(scores, "")
+    assert "minority of the readers marked (10)" in describe_scores(scores, "")
     assert scores.beside_readers().fillna("model").to_numpy().tolist()[:3] == [
         ["ann", 1, 1],
         ["bob", 1, 0],

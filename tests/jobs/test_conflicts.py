@@ -58,7 +58,7 @@ def test_a_folder_has_no_boxes_and_no_ratings(experiment, field, tmp_path, monke
         ({"experiments": ["classes"]}, "reads 'class'"),
         ({"train_model": {"network": {"name": "class_map"}}}, "in unet, the network class_map is"),
         ({"train_model": {"start_from": {"weights": "experiment:unet3"}}}, "'unet3' is unknown"),
-        ({"train_model": {"task": HARD_SHAPES, "batch_size": 1}}, "every nodule"),
+        ({"train_model": {"task": HARD_SHAPES, "batch_size": 1}}, "every sample"),
     ],
 )
 def test_a_conflict_that_a_step_would_find_late_is_found_first(content, phrase):
