@@ -62,6 +62,8 @@ def test_readers_lesions_are_matched_by_their_overlap():
         (True, ["tumour", "liver_tumor", "LiverLesions", "GTVp", "GTV-1", "glioma", "lymph nodes"]),
         (False, ["liver", "Kidney_L", "right adrenal gland", "hepatic vessels", "teeth"]),
         (None, ["roi", "label 2", "liver HCC", "lung infection", "stroma", "Segment_1", "1"]),
+        (None, ["HCC liver", "stone_kidney", "Lungs-GTV", "non-tumour liver"]),
+        (False, ["inferior vena cava", "lung_upper_lobe_left", "vertebrae_L1", "portal_vein"]),
     ],
 )
 def test_a_name_says_whether_a_structure_is_a_lesion_or_leaves_it_open(is_lesion, names):

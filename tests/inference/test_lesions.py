@@ -121,6 +121,40 @@ def test_a_dropped_lesion_leaves_no_hole_in_another():
     assert lesions_of(result)[0][1] == result.mask("oedema").sum()
 
 
+class LooksUp(ReadsPercent):
+    """A voxel's value is a row of a table of probabilities."""
+
+    def __init__(self, table):
+        self.table = np.float32(table)
+
+    def predict(self, crops):
+        yield np.moveaxis(self.table[np.rint(crops[:, 0]).clip(min=0).astype(int)], -1, 1).copy()
+
+
+def predict_inner_in_outer(structures, outer, inner, **changes):
+    """Predict a scan with the probabilities `inner` in `UNSURE`, and `outer` around it."""
+    values = np.zeros((16, 28, 30), np.int16)
+    values[-1] = -1000
+    values[2:12, 6:20, 16:28] = 1
+    values[UNSURE] = 2
+    model = predictor_with(structures, **changes).segmenter.model
+    segmenter = Segmenter(model, LooksUp([np.zeros(len(outer)), outer, inner]))
+    return Predictor(segmenter, None, ()).predict(sitk.GetImageFromArray(values))
+
+
+def test_an_organ_fills_the_hole_although_another_lesion_is_more_probable():
+    cyst = Structure("cyst", (3,), 3, is_lesion=True)
+    result = predict_inner_in_outer((LIVER, TUMOUR, cyst), [0.99, 0, 0], [0.15, 0.6, 0.249])
+    assert (result.labels[UNSURE] == LIVER.label).all()
+
+
+def test_a_kept_core_keeps_the_unsure_lesion_around_it():
+    whole = Structure("whole", (1, 2), 1, is_lesion=True)
+    changes = {"thresholds": [[0.5, 0.5]], "min_confidences": {"whole": 0.95, "tumour": 0.7}}
+    result = predict_inner_in_outer((whole, TUMOUR), [0.8, 0.1], [0.93, 0.9], **changes)
+    assert lesions_of(result) == [(1, 10 * 14 * 12, 0.93, False), (2, 125, 0.9, False)]
+
+
 @pytest.mark.parametrize("orientation", ["LPS", "RAI", "SRP"])
 def test_a_lesion_has_the_same_measurements_however_the_file_orders_its_axes(orientation):
     result = predictor_with().predict(sitk.DICOMOrient(scan(), orientation))

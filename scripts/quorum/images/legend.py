@@ -61,8 +61,8 @@ class Structure:
     """The value that it gets in a new label map."""
     is_invented: bool = False
     """Whether only a model uses its label. Where it does, the readers' masks are empty."""
-    is_lesion: bool = False
-    """Whether each of its connected components is an object of its own; see `lesions`."""
+    is_lesion: bool | None = None
+    """Whether each of its connected components is an object of its own; None if nobody decided."""
 
     @property
     def has_own_name(self) -> bool:

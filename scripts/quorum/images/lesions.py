@@ -49,6 +49,12 @@ _ANATOMY_WORDS = re.compile(
     r"|myocardium|aorta|artery|arteries|vein|vena|cava|vessel|brain|hippocampus|cord|nerve|bone|rib"
     r"|vertebrae?|tooth|teeth|muscle|fat|body)s?"
 )
+_QUALIFIERS = re.compile(
+    r"left|right|[a-z]|and|upper|middle|lower|inferior|superior|small|large|common|portal|splenic"
+    r"|hepatic|pulmonary|iliac|spinal|urinary"
+)
+# As in `non-tumour liver`, and in radiotherapy's `Lungs-GTV` for the lungs minus the tumour.
+_EXCLUSION = re.compile(r"(?<![a-z])(non|without|minus)(?![a-z])|- ?gtv", re.IGNORECASE)
 
 
 class Lesions(NamedTuple):
@@ -289,10 +295,12 @@ def is_lesion_by_name(name: str) -> bool | None:
     `liver tumour` is one, and `left kidney` isn't. None if they don't tell, as in `liver HCC`.
     """
     words = [word.casefold() for word in _WORD.findall(name)]
-    if any(map(_LESION_WORDS.fullmatch, words)):
+    nouns = [word for word in words if not _QUALIFIERS.fullmatch(word)]
+    if _EXCLUSION.search(name):
+        return None
+    if any(map(_LESION_WORDS.fullmatch, nouns)):
         return True
-    nouns = [word for word in words if word not in ("left", "right", "l", "r")]
-    return False if nouns and _ANATOMY_WORDS.fullmatch(nouns[-1]) else None
+    return False if nouns and all(map(_ANATOMY_WORDS.fullmatch, nouns)) else None
 
 
 def is_lesion_by_masks(cases: Sequence[LesionEvidence]) -> bool:

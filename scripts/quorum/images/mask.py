@@ -70,6 +70,10 @@ class Mask:
         box = tight_box(shared, margin=0)
         return self.part(box, shared[box])
 
+    def without(self, other: "Mask") -> Self:
+        """Return the voxels that aren't in another mask, in this mask's box."""
+        return type(self)(self.shape, self.box, self.inside & ~other.within(self.box))
+
     def to_array(self) -> BoolArray:
         """Return the mask on the whole grid."""
         return self.within([slice(0, length) for length in self.shape])

@@ -143,7 +143,7 @@ class SegmenterDescription(ModelDescription):
 
     def is_lesion(self, structure: int) -> bool:
         """Return whether each component of the structure of this number is judged by itself."""
-        return bool(self.legend.structures) and self.legend.structures[structure].is_lesion
+        return bool(self.legend.structures and self.legend.structures[structure].is_lesion)
 
     def may_be_absent(self, structure: str) -> bool:
         """Return whether some training cases lack a structure."""

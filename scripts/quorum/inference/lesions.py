@@ -78,28 +78,46 @@ class LesionCollector:
         """Keep or drop each lesion, once all tiles are added.
 
         Dropped voxels go to the next most probable structure, so a false tumour leaves no hole in
-        the liver. They may enlarge another structure's lesion, but never become a new one.
+        the liver. They may enlarge another structure's lesion, but never become a new one. Of
+        nested regions, a kept inner lesion also keeps the outer one.
         """
         model = self._model
         selection = LesionSelection([], {}, defaultdict(list), defaultdict(list))
-        for number, parts in self._parts.items():
+        labels = {each.name: set(each.values) for each in model.legend.structures}
+        for number in sorted(self._parts, key=lambda k: len(labels[model.structures[k]])):
             name = model.structures[number]
-            masks, specks = find_lesions(Mask.merge(self._shape, parts), spacing_mm)
+            kept_inside = [
+                each.mask
+                for each in selection.objects
+                if not each.is_dropped and labels[each.structure] < labels[name]
+            ]
+            masks, specks = find_lesions(Mask.merge(self._shape, self._parts[number]), spacing_mm)
             selection.num_specks[number] = len(specks)
             (selection.added if name in model.keeps_specks else selection.removed)[number] += specks
             for mask, confidence in zip(masks, self._confidences(number, masks), strict=True):
-                is_dropped = model.is_unsure(number, confidence)
+                is_unsure = model.is_unsure(number, confidence)
+                is_dropped = is_unsure and not any(map(mask.num_shared, kept_inside))
                 selection.objects.append(PredictedObject(mask, name, confidence, is_dropped))
                 (selection.removed if is_dropped else selection.added)[number].append(mask)
 
-        for (number, other), parts in self._runners_up.items():
-            runner_up = Mask.merge(self._shape, parts)
+        self._fill_holes(selection)
+        return selection
+
+    def _fill_holes(self, selection: LesionSelection) -> None:
+        """Give dropped voxels to their runners-up: to other lesions first, and then to organs."""
+        model = self._model
+        enlarged: list[Mask] = []
+        for number, other in sorted(self._runners_up, key=lambda key: not model.is_lesion(key[1])):
+            runner_up = Mask.merge(self._shape, self._runners_up[number, other])
             shared = (mask.intersection(runner_up) for mask in selection.removed[number])
             holes = [hole for hole in shared if hole.num_voxels]
             if model.is_lesion(other):
                 holes = _enlarge(selection.objects, model.structures[other], holes)
+                enlarged += holes
+            else:
+                taken = Mask.merge(self._shape, enlarged)
+                holes = [hole.without(taken) for hole in holes]
             selection.added[other] += holes
-        return selection
 
     def _confidences(self, structure: int, lesions: Sequence[Mask]) -> list[float]:
         """Return the highest of the tiles' peaks in each lesion."""

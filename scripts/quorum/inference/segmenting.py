@@ -122,7 +122,7 @@ class Segmenter(NamedTuple):
         objects = lesions.objects
         for removal in removals:
             number = model.structures.index(removal.structure)
-            removed = _difference(raw_masks.mask(number), masks.mask(number))
+            removed = raw_masks.mask(number).without(masks.mask(number))
             lesions.removed[number].append(removed)
             objects = [_dropped_if_in(removed, removal.structure, each) for each in objects]
         if assembly.maps:
@@ -171,11 +171,20 @@ class Segmenter(NamedTuple):
     def _runners_up(
         self, structure: int, tile: Tile, rule: "MaskRule"
     ) -> Iterator[tuple[int, BoolArray]]:
-        """Yield what `rule.apply` would without a structure, if others could take its voxels."""
-        is_other = np.arange(len(self.model.structures)) != structure
-        if rule.is_exclusive and is_other.any():
-            others = self._with_only(is_other, tile).probabilities
-            yield from rule.apply(others, self.networks.backend, tile.weights)
+        """Yield the masks that could take a structure's voxels, if it weren't there.
+
+        These are the other lesions', and those that the organs would have without any lesion.
+        """
+        if not rule.is_exclusive:
+            return
+        numbers = np.arange(len(self.model.structures))
+        is_lesion = np.array(list(map(self.model.is_lesion, numbers.tolist())))
+        is_other = numbers != structure
+        for is_wanted, may_compete in ((is_lesion & is_other, is_other), (~is_lesion, ~is_lesion)):
+            if is_wanted.any():
+                others = self._with_only(may_compete, tile).probabilities
+                masks = rule.apply(others, self.networks.backend, tile.weights)
+                yield from ((number, mask) for number, mask in masks if is_wanted[number])
 
     def _with_only(self, is_kept: BoolArray, tile: Tile) -> Tile:
         """Return a tile's probabilities, given that only some structures (structure,) are there."""
@@ -383,7 +392,3 @@ def _nearest(probability: FloatArray, weights: Sequence[FloatArray]) -> FloatArr
 def _dropped_if_in(removed: Mask, structure: str, lesion: PredictedObject) -> PredictedObject:
     is_removed = lesion.structure == structure and lesion.mask.num_shared(removed)
     return replace(lesion, is_dropped=True) if is_removed else lesion
-
-
-def _difference(mask: Mask, other: Mask) -> Mask:
-    return Mask(mask.shape, mask.box, mask.inside & ~other.within(mask.box))

@@ -266,8 +266,8 @@ class SampleSet:
 
     @property
     def lesions(self) -> tuple[str, ...]:
-        """The structures that are lesions; by their names, if the legend has no structures."""
-        if self.legend.structures:
+        """The structures that are lesions; by their names, if the legend doesn't say."""
+        if any(structure.is_lesion is not None for structure in self.legend.structures):
             return self.legend.lesions
         return tuple(name for name in self.structures if is_lesion_by_name(name))
 

@@ -101,10 +101,13 @@ class _Evidence:
     of_false: list[float] = field(default_factory=list)
     lesions_vox: int = 0
     specks_vox: int = 0
+    num_lesions: int = 0
+    num_specks: int = 0
 
     @property
     def needs_specks(self) -> bool:
-        return self.specks_vox > _MAX_LOST_SHARE * (self.specks_vox + self.lesions_vox)
+        has_volume = self.specks_vox > _MAX_LOST_SHARE * (self.specks_vox + self.lesions_vox)
+        return has_volume or self.num_specks > self.num_lesions
 
     def add_lesions(
         self, predicted: Sequence[PredictedObject], reference: Lesions, marked: Mask
@@ -112,6 +115,8 @@ class _Evidence:
         """Add a case. Nothing that any reader has `marked` is a false positive."""
         self.lesions_vox += sum(lesion.num_voxels for lesion in reference.masks)
         self.specks_vox += sum(speck.num_voxels for speck in reference.specks)
+        self.num_lesions += len(reference.masks)
+        self.num_specks += len(reference.specks)
         for lesion in reference.masks:
             if hits := [each.confidence for each in predicted if is_covered(lesion, each.mask)]:
                 self.of_hits.append(max(hits))

@@ -283,7 +283,7 @@ class _Scorer:
         samples = self.samples
         structure = samples.structures[number]
         readers = reference_readers(native, number, samples.legend, self.consensus)
-        scorer = LesionScorer(readers, native.geometry, native.coverage, self.min_lesion_mm)
+        scorer = LesionScorer(readers, native.geometry, native.coverage)
         sample_id = str(samples.sample_id[index])
         objects = [
             each for each in self.run.objects(sample_id) or () if each.structure == structure
