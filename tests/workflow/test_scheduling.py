@@ -101,6 +101,8 @@ def test_until_makes_a_folders_model_and_keeps_it_while_the_samples_stay(project
     assert (results / "train_model/classes/fold0_seed0/model.pt").is_file()
     assert "predict_samples" not in rules_run(project)
 
+    # The substitute left this record empty, and a folder's next run would read it.
+    (results / "split_patients/assignments.json").unlink()
     (results / "accept_samples/accepted.csv").unlink()
     (results / "digest_samples/samples.sha256").unlink()
     succeed(quorum(project, *flags), project)
