@@ -159,3 +159,13 @@ def test_an_external_test_scores_each_lesion_that_every_reader_marked(model, tmp
     assert "2 of 3 cases are scored" in said
     assert "t detect" in said
     assert "t detect" in (out / "index.html").read_text()
+
+
+def test_one_reader_can_test_a_model_that_asked_for_two(model, tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr("quorum.results.new_images.external_test._min_readers", lambda _: 2)
+    folder, out = tmp_path / "folder", tmp_path / "out"
+    write_liver(folder / "images/p1.nii.gz")
+    write(balls(LARGE, SMALL), folder / "masks/p1.nii.gz")
+    evaluate(folder=folder, models=[model], out_folder=out, threads=1)
+    assert len(read_table(out / "structure_scores.csv", "evaluated_structures")) == 2
+    assert "all of them marked are scored: p1" in capsys.readouterr().out

@@ -56,3 +56,14 @@ def test_a_cohorts_unusable_series_are_counted_without_its_worklist(tmp_path):
     lines = outcome_lines(tmp_path)
     assert lines[0] == "3 series: 2 read, 1 unusable"
     assert not any(line.startswith("worklist") for line in lines)
+
+
+def test_a_folders_lesions_are_counted_apart_from_its_dropped_scans(tmp_path):
+    write_csv(tmp_path / "list_samples" / "description.json", '{"shape_vox": [40, 40, 40]}')
+    write_csv(tmp_path / "check_samples" / "samples.csv", "sample_id", "a_lesion1")
+    rows = ["a_lesion2,empty consensus", "b,whole scan: no mask", "c,whole scan: no lesion"]
+    dropped = write_csv(tmp_path / "check_samples" / "dropped.csv", "sample_id,reason", *rows)
+    assert outcome_lines(tmp_path) == [
+        f"1 of 2 lesions used; 1 excluded, and 2 of the scans as a whole, "
+        f"for the reasons in {dropped}"
+    ]

@@ -34,6 +34,7 @@ def last_line(tmp_path):
     (tmp_path / "write_report" / "index.html").touch()
     plan = load_yaml(find_config_file(ANALYSIS_PLAN))
     (tmp_path / "freeze_plan" / "plan.json").write_text(json.dumps({"plan": plan}))
+    write_text(tmp_path / "split_patients/splits.csv", "patient_id,part\na,fold0\nb,test\n")
 
     def line(*rows: dict) -> str:
         write_filled(tmp_path / "judge_fifth_reader" / "fifth_reader.csv", "fifth_reader", rows)
@@ -82,6 +83,11 @@ def test_the_planned_networks_verdict_comes_last(last_line, verdict, start):
 )
 def test_a_study_that_can_get_no_verdict_is_not_told_to_open_its_test_set(last_line, change):
     assert last_line(CROSS_VALIDATION_ROW | change).startswith(("report: ", "next, "))
+
+
+def test_a_study_without_a_test_set_is_not_told_that_it_is_locked(tmp_path, last_line):
+    write_text(tmp_path / "split_patients/splits.csv", "patient_id,part\na,fold0\nb,fold1\n")
+    assert last_line(CROSS_VALIDATION_ROW).startswith("report: ")
 
 
 def test_a_run_on_phantoms_ends_by_naming_the_study_on_real_nodules(last_line):

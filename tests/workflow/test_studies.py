@@ -58,9 +58,12 @@ EARLIER_STUDIES = {
     "pretrained": "pretrained_detector",
     "pretrained_lungs": "pretrained_detector",
 }
-# `full` has no data of its own.
+# These have no data of their own, and their results are named after the user's folder.
+FOLDER_STUDIES = ("full", "cubes")
 SELF_CONTAINED = [
-    name for name in study_paths() if name not in (*STUDIES_WITH_FILES, *EARLIER_STUDIES, "full")
+    name
+    for name in study_paths()
+    if name not in (*STUDIES_WITH_FILES, *EARLIER_STUDIES, *FOLDER_STUDIES)
 ]
 
 
@@ -102,7 +105,7 @@ def test_a_study_names_the_one_to_run_first_and_plans_once_that_has_run(project,
     assert_steps_accept_their_flags(planned_commands(dry_run))
 
 
-@pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", "full"}))
+@pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", *FOLDER_STUDIES}))
 def test_a_study_has_a_results_folder_of_its_own(name):
     assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
 

@@ -12,6 +12,7 @@ from quorum.core.data_kinds import label_of
 from quorum.core.extensions import extension_rule_names
 from quorum.core.pseudonyms import key_id
 from quorum.core.walking import UNREADABLE, UnusedFile, unreadable_warning
+from quorum.data.samples.sample import WHOLE_SCAN
 from quorum.jobs.study import Study
 from quorum.results.report import ASSETS, FIT_LINES, NO_SCORE_LINES, RESULT_LINES
 
@@ -133,19 +134,24 @@ def _case_lines(results: Path) -> list[str]:
     all_samples_tables, dropped_tables = _case_tables(results)
     samples_tables = [path for path in all_samples_tables if path.is_file()]
     samples = [row for path in samples_tables for row in _read_rows(path)]
-    num_dropped = {path: len(_read_rows(path)) for path in dropped_tables if path.is_file()}
-    total_dropped = sum(num_dropped.values())
+    dropped = {path: _read_rows(path) for path in dropped_tables if path.is_file()}
+    reasons = [row.get("reason", "") for rows in dropped.values() for row in rows]
+    total_dropped = len(reasons)
     if not (samples_tables or total_dropped):
         return []
 
-    line = f"{len(samples)} of {len(samples) + total_dropped} cases used"
+    num_scans = sum(reason.startswith(WHOLE_SCAN) for reason in reasons)
+    num_dropped = total_dropped - num_scans
+    noun = "lesions" if _has_own_lesions(results) else "cases"
+    line = f"{len(samples)} of {len(samples) + num_dropped} {noun} used"
     if not samples_tables:
         line = "no samples have been made yet"
     elif samples_tables != all_samples_tables:
         line += f" so far, in {len(samples_tables)} of {len(all_samples_tables)} shards"
     if total_dropped:
-        tables = ", ".join(str(path) for path, count in num_dropped.items() if count)
-        line += f"; {total_dropped} excluded, for the reasons in {tables}"
+        tables = ", ".join(str(path) for path, rows in dropped.items() if rows)
+        scans = f", and {num_scans} of the scans as a whole" if num_scans else ""
+        line += f"; {num_dropped} excluded{scans}, for the reasons in {tables}"
     lines = [line, *_unlabelled_lines(samples)]
     if num_repaired := sum(1 for sample in samples if sample.get("repairs")):
         others = " and the tables next to it" if len(samples_tables) > 1 else ""
@@ -155,6 +161,12 @@ def _case_lines(results: Path) -> list[str]:
     if any(key_id(sample.get("patient_id", "")) for sample in samples):
         lines.append(f"patients have pseudonyms; keep their real IDs private: {names_table}")
     return lines
+
+
+def _has_own_lesions(results: Path) -> bool:
+    """Return whether a study's samples are cubes from a user's folder."""
+    path = results / "list_samples" / "description.json"
+    return path.is_file() and bool(json.loads(path.read_text(encoding="utf-8")).get("shape_vox"))
 
 
 def _unlabelled_lines(samples: list[dict[str, str]]) -> list[str]:
@@ -287,6 +299,9 @@ def _verdict_lines(results: Path) -> list[str]:
     folds_row = row_by_part.get("cross_validation")
     # With too few seeds, opening the test set would use it up without a verdict.
     if folds_row is None or int(folds_row["num_seeds"]) < plan["min_seeds"]:
+        return []
+    splits = results / "split_patients" / "splits.csv"
+    if not (splits.is_file() and any(row["part"] == "test" for row in _read_rows(splits))):
         return []
     return [
         "there is no verdict yet, because the test set is locked. Only its first use gets a "

@@ -9,8 +9,11 @@ import SimpleITK as sitk
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
+from quorum.data.datasets.folder.lesions import reason_to_drop
 from quorum.data.samples.alignment import judge_alignment, judge_own_alignment, shifted
 from quorum.data.samples.context import ReadContext
+from quorum.images.lesions import match_readers
+from quorum.images.mask import Mask
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.baselines.rules import TrainingCase, fit_baseline
 
@@ -76,6 +79,14 @@ def test_a_cube_holds_its_lesion_and_only_the_readers_who_marked_it(tmp_path, is
         assert tuple(cube.labels["center_lps_mm"][::-1]) in CENTERS
         assert cube.labels["consensus_native_mm3"] == ball(CENTERS[0], 4).sum()
         assert np.median(cube.image[cube.readers > 0]) == pytest.approx(40, abs=8)
+
+
+@pytest.mark.parametrize(("step", "reason"), [(9, "empty consensus"), (6, None)])
+def test_masks_that_only_touch_have_no_consensus(step, reason):
+    masks = [Mask.of(ball((12, 16, 10 + reader * step), 4)) for reader in range(3)]
+    (lesion,) = match_readers(masks, (1, 1, 1))
+    dropped = reason_to_drop(lesion, None)
+    assert (dropped and dropped.reason) == reason
 
 
 def test_labels_that_may_be_kinds_of_lesions_need_a_choice(tmp_path):

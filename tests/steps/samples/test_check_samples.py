@@ -10,9 +10,11 @@ from shard_factory import make_shard
 
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.checks import bias_checks, check_classes, check_counts
+from quorum.data.samples.description import read_description, write_description
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.shards import open_shards
+from quorum.data.samples.source import DATASETS
 from quorum.steps.samples.check_samples import check_samples
 
 ENOUGH_TO_ALIGN = (7, 6)
@@ -192,6 +194,22 @@ def test_each_damage_fails_its_own_check(tmp_path, damage, checks):
     assert checks <= failed_checks
     # A damage may also shift the masks' volume or alignment, but must fail nothing else.
     assert failed_checks - checks <= {"volume", "alignment"}
+
+
+@pytest.mark.parametrize("allows_losses", [False, True])
+def test_a_folder_may_allow_losses_by_resampling_but_no_other_damage(tmp_path, allows_losses):
+    files = make_inputs(tmp_path)
+    source = {"kind": "folder", "root": str(tmp_path), "cubes": {}, "allows_losses": allows_losses}
+    described = read_description(files["description"]).replace(source=DATASETS.parse(source))
+    write_description(described, files["description"])
+    with h5py.File(files["shards"][0], "a") as shard:
+        for damage in (empty_readers, shrunken_masks, moved_center):
+            damage(shard)
+    checks = run_check_samples(files)
+    losses = set() if allows_losses else {"readers kept", "consensus kept", "volume"}
+    assert failed(checks) == {"centred", *losses}
+    detail = checks.loc[checks["check"] == "readers kept", "detail"].iloc[0]
+    assert ("warning: " if allows_losses else "source.allows_losses") in detail
 
 
 def test_a_volume_bias_over_1_percent_fails_the_signed_check_of_large_nodules():

@@ -29,6 +29,13 @@ SMALL_DIAMETER_MM = 8.0
 MAX_SIGNED_BIAS: dict[NoduleSize, float] = {"large": 0.01, "small": 0.02}
 MAX_ABSOLUTE_BIAS: dict[NoduleSize, float] = {"large": 0.03}
 
+_READERS_KEPT = "readers kept"
+_CONSENSUS_KEPT = "consensus kept"
+_SIGNED_BIAS = "volume, signed bias"
+_ABSOLUTE_BIAS = "volume, absolute"
+OF_LOSSES = (_READERS_KEPT, _CONSENSUS_KEPT, _SIGNED_BIAS, _ABSOLUTE_BIAS)
+"""The checks that fail if the cubes' voxels are too coarse for the masks."""
+
 SHORTCUT_AUROC = "shortcut baseline, AUROC"
 SHORTCUT_ACCURACY = "shortcut baseline, accuracy"
 ALL_SHARDS = "all"
@@ -308,9 +315,9 @@ def check_nodules(
         if content.min_intensity < _MIN_HU or content.max_intensity > _MAX_HU
     ]
     return [
-        _expect_none("readers kept", scope, lost_reader, "a reader's mask vanished on the grid"),
+        _expect_none(_READERS_KEPT, scope, lost_reader, "a reader's mask vanished on the grid"),
         _expect_none(
-            "consensus kept", scope, lost_majority, "the majority's mask vanished on the grid"
+            _CONSENSUS_KEPT, scope, lost_majority, "the majority's mask vanished on the grid"
         ),
         _expect_none(
             "range of HU", scope, out_of_range, f"covered voxels outside {_MIN_HU} to {_MAX_HU} HU"
@@ -356,10 +363,10 @@ def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]
         return Check(name, scope, abs(mean) <= limit + allowance, mean, limit + allowance, detail)
 
     formula = "grid / native volume - 1"
-    checks = [check_mean("volume, signed bias", errors, MAX_SIGNED_BIAS[size], formula)]
+    checks = [check_mean(_SIGNED_BIAS, errors, MAX_SIGNED_BIAS[size], formula)]
     if size in MAX_ABSOLUTE_BIAS:
         limit = MAX_ABSOLUTE_BIAS[size]
-        checks.append(check_mean("volume, absolute", np.abs(errors), limit, f"|{formula}|"))
+        checks.append(check_mean(_ABSOLUTE_BIAS, np.abs(errors), limit, f"|{formula}|"))
     return checks
 
 

@@ -38,6 +38,8 @@ class _ReferenceLesions(NamedTuple):
     left_out: list[str]
     """The reason for each other lesion."""
     masks: CaseMasks
+    has_too_few_readers: bool
+    """Whether the case has fewer readers than the model's study asked of a lesion."""
 
     def points_lps_mm(self) -> tuple[Point, ...]:
         """Return the centroid of each kept lesion's masks."""
@@ -54,7 +56,7 @@ class PointScorer:
         predictor: The model.
         reference: The folder's name for its structure.
         consensus: How the readers' masks are combined; see `consensus_mask`.
-        min_readers: As in `LesionSelection`.
+        min_readers: As in `LesionSelection`, but a scan with fewer readers needs only its own.
     """
 
     predictor: LesionPredictor
@@ -65,6 +67,7 @@ class PointScorer:
     def with_points(self, cases: Sequence[Case], root: Path) -> tuple[list[Case], list[str]]:
         """Return the cases with a point in each lesion, and notes that count the lesions."""
         located = []
+        with_too_few_readers = []
         cases_by_reason: dict[str, list[str]] = defaultdict(list)
         for case in progress(cases, "masks searched for lesions"):
             try:
@@ -72,6 +75,8 @@ class PointScorer:
             except Dropped as fault:
                 located.append(replace(case, dropped=DropReason(fault.reason, fault.detail)))
                 continue
+            if lesions.has_too_few_readers:
+                with_too_few_readers.append(case.name)
             for reason in lesions.left_out:
                 cases_by_reason[reason].append(case.name)
             no_points = DropReason("no lesion", "all of its lesions are left out")
@@ -88,6 +93,12 @@ class PointScorer:
             f"in {joined(dict.fromkeys(names))}"
             for reason, names in cases_by_reason.items()
         ]
+        if with_too_few_readers:
+            notes.append(
+                f"the model was trained on lesions that at least {self.min_readers} readers "
+                "marked; where a scan has fewer readers, those that all of them marked are "
+                f"scored: {joined(with_too_few_readers)}"
+            )
         return located, notes
 
     def read_case(self, case: Case, root: Path) -> PredictCase:
@@ -135,9 +146,10 @@ class PointScorer:
         if case.dropped:
             raise Dropped(*case.dropped)
         readers, lesions, masks = find_case_lesions(case, self.reference, root)
-        found = _ReferenceLesions([], [], masks)
+        min_readers = self.min_readers and min(self.min_readers, len(readers))
+        found = _ReferenceLesions([], [], masks, min_readers != self.min_readers)
         for lesion in lesions:
-            if dropped := reason_to_drop(lesion, self.min_readers):
+            if dropped := reason_to_drop(lesion, min_readers):
                 found.left_out.append(dropped.reason)
             else:
                 found.kept.append({readers[k]: lesion.marks[k] for k in lesion.readers})

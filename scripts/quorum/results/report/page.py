@@ -147,6 +147,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "links": inputs.links,
         "layers": legend_layers(inputs),
         "has_samples": bool(samples),
+        "has_own_lesions": bool(samples and samples.has_own_lesions),
         "has_viewer": has_viewer(inputs),
         "has_small_images": samples is not None and max(samples.shape_vox) <= _SMALL_IMAGE_VOX,
         "has_whole_scans": bool(samples and samples.is_whole and has_three_planes(samples, 0)),

@@ -33,6 +33,9 @@ from quorum.learning.planning.fingerprint import extract_fingerprint
 _MAX_ALIGNED_NODULES = 256
 _MAX_ALIGNED_VOXELS = 1 << 26
 
+_ALIGNMENT_ADVICE = "if the masks are right, set source.cubes.checks_alignment to false"
+_LOSS_ADVICE = "set a finer make_samples.spacing_mm, or accept it with source.allows_losses: true"
+
 
 @step
 def check_samples(
@@ -116,6 +119,7 @@ def check_samples(
     if are_nodules:
         results += checks.check_volumes(volumes)
         results += _check_alignment(all_samples, described.source)
+        results = _with_losses_judged(results, described.source)
 
     structure_table = read_tables(structure_agreement, "structure_agreement")
     write_table([check._asdict() for check in results], out_checks, "checks")
@@ -212,16 +216,32 @@ def _check_alignment(cubes: SampleSet, source: SourceConfig) -> list[Check]:
 
     native_voxel_vox = np.median(cubes.columns["native_spacing_mm"], axis=0) / cubes.spacing_mm
     results = judge_own_alignment(images, masks, coverages, native_voxel_vox)
-    return [_with_advice(check, is_required=source.cubes.checks_alignment) for check in results]
+    is_required = source.cubes.checks_alignment
+    return [_with_advice(check, _ALIGNMENT_ADVICE, is_required=is_required) for check in results]
 
 
-def _with_advice(check: Check, *, is_required: bool) -> Check:
-    """Return a check of alignment that, if it failed, says how to go on, or is only a warning."""
+def _with_losses_judged(results: list[Check], source: SourceConfig) -> list[Check]:
+    """Return the checks, of which a folder may allow those of resampling to fail."""
+    if not (isinstance(source, FolderSource) and source.cubes):
+        return results
+    losses = [check for check in results if check.check in checks.OF_LOSSES and not check.is_passed]
+    if losses and source.allows_losses:
+        names = "; ".join(dict.fromkeys(check.check for check in losses))
+        LOG.warning("warning: source.allows_losses lets these failed checks pass: %s", names)
+    return [
+        _with_advice(check, _LOSS_ADVICE, is_required=source.refuses_losses)
+        if check in losses
+        else check
+        for check in results
+    ]
+
+
+def _with_advice(check: Check, advice: str, *, is_required: bool) -> Check:
+    """Return a check that, if it failed, says how to go on, or is only a warning."""
     if check.is_passed:
         return check
     if not is_required:
         return check._replace(is_passed=True, detail=f"warning: {check.detail}")
-    advice = "if the masks are right, set source.cubes.checks_alignment to false"
     return check._replace(detail=f"{check.detail}; {advice}")
 
 

@@ -71,7 +71,10 @@ class FolderSource(FolderSettings, CaseSource):
     title = "your own images"
 
     allows_losses: bool = False
-    """Whether to go on if a structure vanishes or merges, or a channel loses its values."""
+    """Whether to go on if a structure vanishes or merges, or a channel loses its values.
+
+    For cubes, also if resampling changes the lesions' volumes.
+    """
     splits: str | None = "auto"
     """A splits_final.json of nnU-Net, whose folds are kept; empty to split the patients here.
 

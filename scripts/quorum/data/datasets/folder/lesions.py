@@ -9,6 +9,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.consensus import MAJORITY_LEVEL
 from quorum.config.samples import MAX_CUBE_SIDE_VOX, LesionSelection, SamplesConfig
 from quorum.config.types import Shape
 from quorum.core.arrays import IntArray
@@ -227,10 +228,16 @@ def reason_to_drop(lesion: MarkedLesion, min_readers: int | None) -> DropReason 
         detail = f"every reader's mask is smaller than a ball of {MIN_LESION_MM:g} mm"
         return DropReason(f"smaller than {MIN_LESION_MM:g} mm", detail)
     num_marked, num_readers = len(lesion.readers), len(lesion.marks)
-    if num_marked >= (min_readers or num_readers):
-        return None
-    reason = f"fewer than {min_readers} readers" if min_readers else "not marked by every reader"
-    return DropReason(reason, f"{num_marked} of the scan's {num_readers} readers marked it")
+    if num_marked < (min_readers or num_readers):
+        reason = (
+            f"fewer than {min_readers} readers" if min_readers else "not marked by every reader"
+        )
+        return DropReason(reason, f"{num_marked} of the scan's {num_readers} readers marked it")
+    marks = [lesion.marks[reader].within(lesion.union.box) for reader in lesion.readers]
+    if np.sum(marks, axis=0, dtype=np.uint16).max() < MAJORITY_LEVEL * num_marked:
+        detail = f"the masks of {num_marked} readers touch, but no voxel is in half of them"
+        return DropReason("empty consensus", detail)
+    return None
 
 
 def to_scan(case: Case, image: CaseImage, repairs: str | None = None) -> Scan:
