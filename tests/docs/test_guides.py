@@ -153,7 +153,7 @@ def test_the_guide_to_own_images_ends_with_the_mask_of_a_new_patients_lesion(clo
     write_volume(clone / "new_images/p7.nii.gz", image)
     run_page(DOCS / "guides/own-images.md", clone)
 
-    (path,) = clone.glob("predictions/**/p7.nii.gz")
+    (path,) = clone.glob("predictions/masks/p7.*")
     assert dice(sitk.GetArrayFromImage(sitk.ReadImage(path)) > 0, mask > 0) > 0.8
 
 

@@ -266,6 +266,13 @@ def _setting_rows(
         else:
             shown_default = _as_code(default) if name in defaults else "required"
             yield key, shown_default, _allowed_values(properties[name]), meaning
+            # A block that is optional has settings too.
+            for block in typing.get_args(model.model_fields[name].annotation):
+                if default is None and isinstance(block, type) and issubclass(block, Settings):
+                    names_inside = block.model_fields
+                    yield from _setting_rows(
+                        block, names_inside, _defaults(block), f"{prefix}{name}."
+                    )
 
 
 def _plugin_base(model: type[Settings], name: str) -> type[Settings] | None:
