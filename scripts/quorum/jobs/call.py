@@ -23,6 +23,7 @@ from quorum.jobs.gpus import GPU_SHARE
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.precedence import (
     DEFAULT_STUDY,
+    check_named_files,
     study_name,
     with_default_study,
     without_foreign_results,
@@ -166,6 +167,7 @@ class SnakemakeCall:
             command_line = merge(command_line, setting)
         if not files:
             content = with_default_study(content)
+        check_named_files(files, content)
         content = without_foreign_results(content, files, command_line)
         with contextlib.chdir(self.folder):
             return Study.from_config(content, name=study_name(files))
