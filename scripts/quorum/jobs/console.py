@@ -166,7 +166,11 @@ def _case_lines(results: Path) -> list[str]:
 def _has_own_lesions(results: Path) -> bool:
     """Return whether a study's samples are cubes from a user's folder."""
     path = results / "list_samples" / "description.json"
-    return path.is_file() and bool(json.loads(path.read_text(encoding="utf-8")).get("shape_vox"))
+    try:
+        return bool(json.loads(path.read_text(encoding="utf-8")).get("shape_vox"))
+    except (OSError, ValueError):
+        # Only a word depends on it, which is no reason for a finished run to fail.
+        return False
 
 
 def _unlabelled_lines(samples: list[dict[str, str]]) -> list[str]:
