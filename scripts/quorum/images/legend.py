@@ -2,11 +2,14 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 _Vector: TypeAlias = tuple[float, float, float]
 Plane: TypeAlias = tuple[_Vector, _Vector, _Vector]
 """Where the axes z, y and x of some slices point, each as an LPS vector; z runs across them."""
+
+ObjectKind: TypeAlias = Literal["instances", "boxes"]
+"""How readers marked objects one by one: each with a mask of its own, or with a box."""
 
 UNNAMED_STRUCTURE = "roi"
 """The name of the only structure of a data set that doesn't name it."""
@@ -107,6 +110,8 @@ class Legend:
     """The groups of channels that are the same in some image, counted from 0; None if unknown."""
     findings: tuple[str, ...] = ()
     """The labels that take the place of a class: 1 with a finding, 0 without, nan if unknown."""
+    object_kind: ObjectKind | None = None
+    """If readers marked objects one by one. The structures are then their classes, and lesions."""
 
     @property
     def has_disjoint_labels(self) -> bool:

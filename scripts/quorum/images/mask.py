@@ -29,6 +29,11 @@ class Mask:
         return cls(array.shape, box, array[box].copy())
 
     @classmethod
+    def filled(cls, shape: tuple[int, ...], box: Sequence[slice]) -> Self:
+        """Return the mask of all voxels in a box that lies inside a grid. It takes no memory."""
+        return cls(shape, tuple(box), np.broadcast_to(True, [s.stop - s.start for s in box]))
+
+    @classmethod
     def merge(cls, shape: tuple[int, ...], masks: Iterable["Mask"]) -> Self:
         """Return the union of any number of masks on a grid of this shape."""
         filled = [mask for mask in masks if mask.num_voxels]

@@ -10,8 +10,8 @@ import numpy as np
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
+from quorum.images.instances import Instance
 from quorum.images.lesions import long_axis_mm
-from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
 
 OBJECTS_TABLE = "predicted_objects"
@@ -24,11 +24,9 @@ _MM3_PER_ML = 1000
 
 
 @dataclass(frozen=True, eq=False)
-class PredictedObject:
+class PredictedObject(Instance):
     """One object that a model has found."""
 
-    mask: Mask
-    structure: str
     confidence: float
     """From 0 to 1. For a lesion, it is the network's highest probability in its mask."""
     is_dropped: bool = False

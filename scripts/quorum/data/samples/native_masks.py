@@ -5,7 +5,7 @@ A shard keeps them in the group `native_masks/<row>` if resampling has changed t
 
 import functools
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import h5py
 import numpy as np
@@ -15,6 +15,7 @@ from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
 from quorum.data.samples.sample import Sample
 from quorum.images.geometry import Axis, Geometry
+from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap
 
 NATIVE_MASKS = "native_masks"
@@ -35,6 +36,8 @@ class NativeMasks:
     geometry: Geometry
     drawn_by: ReaderBits
     """Which readers labelled each structure: (structure,)."""
+    instances: dict[int, list[Instance]] = field(default_factory=dict)
+    """If the legend has an `object_kind`: the objects of each reader, counted from 0."""
 
     @functools.cached_property
     def staple_table(self) -> FloatArray:

@@ -3,7 +3,7 @@
 import contextlib
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
 from types import MappingProxyType
@@ -29,6 +29,7 @@ from quorum.folders.voxels.grids import (
 from quorum.folders.voxels.label_files import LabelFile, read_labels
 from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.geometry import Geometry
+from quorum.images.instances import Instance
 from quorum.images.legend import COLOURS, HU, Legend, format_label
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
@@ -78,6 +79,8 @@ class CaseMasks:
     """The DICOM series that they were drawn on, if any."""
     unusable: tuple[UnusableMask, ...] = ()
     """The files that couldn't be used. What they hold counts as unlabelled."""
+    instances: dict[str, list[Instance]] = field(default_factory=dict)
+    """Each reader's objects, if the legend has an `object_kind`. `by_structure` has their union."""
 
     @property
     def is_sparse(self) -> bool:

@@ -1,0 +1,114 @@
+"""Objects that readers marked one by one, with masks or boxes, and how they are matched.
+
+Unlike a lesion in a plain mask (`quorum.images.lesions`), such an object keeps its identity where
+it touches another, is matched one to one, and has no minimum size. A box is a `Mask.filled`.
+"""
+
+import itertools
+import statistics
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TypeAlias
+
+import numpy as np
+
+from quorum.core.arrays import IntArray
+from quorum.images.geometry import joint_box
+from quorum.images.legend import ObjectKind
+from quorum.images.mask import Mask
+
+# ASSUME: two readers mean the same object from this IoU on, unless one has a better match (the
+# threshold of nnDetection, Baumgartner 2021, doi 10.1007/978-3-030-87240-3_51).
+MIN_READERS_IOU = 0.1
+
+
+@dataclass(frozen=True, eq=False)
+class Instance:
+    """One object in an image."""
+
+    mask: Mask
+    """It isn't empty, and may overlap other objects."""
+    structure: str
+    """Its class."""
+
+
+Marks: TypeAlias = dict[int, Instance]
+"""One object as each reader who marked it drew it. Readers are counted from 0."""
+
+
+def pairwise_iou(first: Sequence[Instance], second: Sequence[Instance]) -> list[dict[int, float]]:
+    """Return the IoU of each of the first objects with those of the second that it overlaps.
+
+    The keys are indices into `second`. Classes are disregarded.
+    """
+    boxes = _boxes(second)
+    sizes_vox = [each.mask.num_voxels for each in second]
+    rows = []
+    for instance, box in zip(first, _boxes(first), strict=True):
+        is_near = ((boxes[:, 0] < box[1]) & (box[0] < boxes[:, 1])).all(axis=1)
+        size_vox = instance.mask.num_voxels
+        row = {}
+        for index in np.flatnonzero(is_near).tolist():
+            if num_shared := instance.mask.num_shared(second[index].mask):
+                row[index] = num_shared / (size_vox + sizes_vox[index] - num_shared)
+        rows.append(row)
+    return rows
+
+
+def match_instances(readers: Sequence[Sequence[Instance]]) -> list[Marks]:
+    """Match the objects of one or more readers one to one, the pairs with the highest IoU first.
+
+    Each object is in exactly one of the results. Readers may disagree about an object's class.
+    """
+    pairs = [
+        (iou, (first, row), (second, column))
+        for first, second in itertools.combinations(range(len(readers)), 2)
+        for row, ious in enumerate(pairwise_iou(readers[first], readers[second]))
+        for column, iou in ious.items()
+        if iou >= MIN_READERS_IOU
+    ]
+    # A group maps readers to their objects' indices, and all of its members share it.
+    group_of = {
+        (reader, index): {reader: index}
+        for reader, instances in enumerate(readers)
+        for index in range(len(instances))
+    }
+    for _, first_member, second_member in sorted(pairs, reverse=True):
+        first_group, second_group = group_of[first_member], group_of[second_member]
+        if first_group.keys().isdisjoint(second_group):
+            joined = first_group | second_group
+            group_of |= dict.fromkeys(joined.items(), joined)
+    return [
+        {reader: readers[reader][group[reader]] for reader in sorted(group)}
+        for member, group in group_of.items()
+        if member == min(group.items())
+    ]
+
+
+def consensus_instance(marks: Mapping[int, Instance], kind: ObjectKind) -> Instance:
+    """Return an object with its commonest class, and its median box or the majority's mask."""
+    instances = list(marks.values())
+    if len(instances) == 1:
+        return instances[0]
+    structure = statistics.mode(each.structure for each in instances)
+    shape = instances[0].mask.shape
+    if kind == "boxes":
+        starts, stops = np.median(_boxes(instances), axis=0).astype(int).tolist()
+        return Instance(Mask.filled(shape, list(map(slice, starts, stops))), structure)
+    box = joint_box(each.mask.box for each in instances)
+    votes = np.sum([each.mask.within(box) for each in instances], axis=0)
+    # In a chain of barely overlapping masks, no voxel may have a majority.
+    majority = Mask(shape, box, votes >= min(len(instances) / 2, votes.max()))
+    return Instance(majority.intersection(majority), structure)
+
+
+def majority_instances(readers: Sequence[Sequence[Instance]], kind: ObjectKind) -> list[Instance]:
+    """Return the `consensus_instance` of each object that at least half of the readers marked."""
+    matched = match_instances(readers)
+    return [consensus_instance(marks, kind) for marks in matched if 2 * len(marks) >= len(readers)]
+
+
+def _boxes(instances: Sequence[Instance]) -> IntArray:
+    """Return the starts and the stops of some objects' boxes: (object, 2, zyx)."""
+    sides = [[(side.start, side.stop) for side in each.mask.box] for each in instances]
+    return np.array(sides, int).reshape(-1, 3, 2).swapaxes(1, 2)
