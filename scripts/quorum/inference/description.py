@@ -117,6 +117,15 @@ class ModelDescription(Settings):
         return self
 
 
+class CoreRule(Settings):
+    """Which of the predicted cores are the seeds of separate objects."""
+
+    min_probability: _Threshold
+    """A core is a connected component of the voxels above this probability."""
+    min_size_vox: float = Field(ge=0, allow_inf_nan=False)
+    """It has at least this many voxels, on the network's grid."""
+
+
 class SegmenterDescription(ModelDescription):
     """An ensemble that segments whole images."""
 
@@ -132,6 +141,8 @@ class SegmenterDescription(ModelDescription):
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()
     """The structures of lesions that no training case lacks."""
+    core_rule: CoreRule | None = None
+    """For instances or boxes. Without it, each connected component is one object."""
 
     def without_postprocessing(self) -> Self:
         """Return a description that keeps every predicted structure and component."""

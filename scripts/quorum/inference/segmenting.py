@@ -1,6 +1,7 @@
 """Segment a whole image with an ensemble, in memory that hardly grows with the structures."""
 
 import itertools
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import IO, NamedTuple
@@ -11,10 +12,11 @@ from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
+from quorum.images.cores import LABELS_PER_CLASS
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.lesions import Spacing
 from quorum.images.mask import Mask
-from quorum.images.resampling import interpolator
+from quorum.images.resampling import interpolate, interpolator
 from quorum.images.sliding_windows import Tile, Window, even_starts, stitch
 from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
@@ -24,6 +26,7 @@ from quorum.inference.networks import Networks
 from quorum.inference.objects import PredictedObject, numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
+from quorum.inference.watershed import Foreground
 
 # The background's probability is 1 minus the others', so below this it is only a rounding error.
 _MIN_BACKGROUND = 1e-7
@@ -46,6 +49,8 @@ class Segmentation(NamedTuple):
     """The lesions, including the dropped ones, by their numbers."""
     num_specks: dict[str, int]
     """For each structure of lesions: how many of its components are below the minimum size."""
+    foreground: Foreground | None = None
+    """For instances or boxes: what the `objects` were split from."""
 
 
 class Segmenter(NamedTuple):
@@ -93,6 +98,8 @@ class Segmenter(NamedTuple):
         if coverage is None:
             coverage = np.broadcast_to(True, [len(matrix) for matrix in weights])
         runs = _RunsOnImage(self, image, constants)
+        if model.legend.object_kind:
+            return self._segment_objects(runs, weights, coverage, storage)
         assembly = self._assemble(runs.tiles(weights), coverage, storage)
         confidences = assembly.confidences
 
@@ -138,6 +145,53 @@ class Segmenter(NamedTuple):
             dropped_vox,
             numbered(objects),
             {model.structures[number]: count for number, count in lesions.num_specks.items()},
+        )
+
+    def _segment_objects(
+        self,
+        runs: "_RunsOnImage",
+        weights: Sequence[FloatArray],
+        coverage: BoolArray,
+        storage: IO[bytes] | None,
+    ) -> Segmentation:
+        """Do `segment` for instances or boxes. The masks are the unions of the kept ones."""
+        model, backend = self.model, self.networks.backend
+        shape, names = coverage.shape, model.structures
+        rule = MaskRule.of(model)
+        confidence = rule.new_confidence(len(names))
+        maps = None if storage is None else ProbabilityMaps(shape, len(names), storage)
+        foreground = Foreground(model, shape, np.array([np.divide(*m.shape) for m in weights]))
+        for outputs in runs.tiles(weights):
+            tile = outputs._replace(probabilities=_by_structure(outputs.probabilities, model))
+            confidence.add(tile, backend)
+            if masks := list(rule.apply(tile.probabilities, backend, tile.weights)):
+                core = backend.to_numpy(outputs.probabilities[1::LABELS_PER_CLASS].sum(0))
+                core = interpolate(core, tile.weights)
+                for number, inside in masks:
+                    foreground.add(number, Mask(shape, tile.box, inside & coverage[tile.box]), core)
+            if maps:
+                maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
+
+        objects = numbered(foreground.split(model.core_rule))
+        builder = LabelMapBuilder(shape, len(names))
+        dropped_vox: Counter[str] = Counter()
+        for each in objects:
+            if not each.is_dropped:
+                builder.add(each.mask, names.index(each.structure))
+                continue
+            dropped_vox[each.structure] += each.mask.num_voxels
+            if maps:
+                maps.erase(names.index(each.structure), each.mask)
+        return Segmentation(
+            builder.build(),
+            maps,
+            runs.agreements(),
+            removals=[],
+            confidences=confidence.by_structure(),
+            dropped_vox=dropped_vox,
+            objects=objects,
+            num_specks={},
+            foreground=foreground,
         )
 
     def _assemble(
@@ -306,7 +360,7 @@ class _RunsOnImage:
             self._predict,
             weights,
             crop_vox,
-            len(self._model.structures),
+            len(self._model.structures) * (2 if self._model.legend.object_kind else 1),
             starts=even_starts(self._image.shape_vox, crop_vox),
             backend=self._networks.backend,
         )
@@ -362,7 +416,7 @@ class _RunsOnImage:
         """Return one run's masks in a window's core, and add that core to its confidence."""
         sides = zip(window.core, window.start, strict=True)
         in_window = [slice(side.start - start, side.stop - start) for side, start in sides]
-        core = probabilities[:, *in_window]
+        core = _by_structure(probabilities[:, *in_window], self._model)
         backend = self._networks.backend
         if any(self._model.min_confidences.values()) and window.start not in self._counted_starts:
             weights: list[FloatArray] = [np.eye(side) for side in core.shape[1:]]
@@ -379,6 +433,13 @@ class _RunsOnImage:
             for number in masks[first].keys() & masks[second].keys():
                 is_shared = masks[first][number] & masks[second][number] & is_covered
                 self._shared[number, first, second] += np.count_nonzero(is_shared)
+
+
+def _by_structure(outputs: DeviceArray, model: SegmenterDescription) -> DeviceArray:
+    """Return each structure's probability: for objects, that of their borders and cores."""
+    if not model.legend.object_kind:
+        return outputs
+    return outputs[0::LABELS_PER_CLASS] + outputs[1::LABELS_PER_CLASS]
 
 
 def _nearest(probability: FloatArray, weights: Sequence[FloatArray]) -> FloatArray:

@@ -12,6 +12,7 @@ from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
 from quorum.images.lesions import Lesions, find_lesions, is_covered
 from quorum.images.mask import Mask
+from quorum.inference.description import CoreRule
 from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 from quorum.learning.planning.fingerprint import MIN_CASES_OF_EACH_KIND, has_both_kinds
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
@@ -45,6 +46,9 @@ def with_min_confidences(
     if not isinstance(model.calibration, WholeImageCalibration):
         return model
     calibration = model.calibration.replace(min_confidences={})
+    if model.run.legend.object_kind:
+        rule = CoreRule(min_probability=0.5, min_size_vox=10)
+        return replace(model, calibration=calibration.replace(core_rule=rule))
     names = np.array(model.run.structures)
     is_lesion = np.isin(names, model.run.legend.lesions)
     may_be_absent = samples.is_absent[parts.train].any(axis=0)

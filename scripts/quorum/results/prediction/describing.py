@@ -13,6 +13,7 @@ from quorum.learning.tasks.classification.calibration import ClassificationCalib
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.tasks.segmentation.calibration import (
     WholeImageCalibration,
+    joint_core_rule,
     joint_largest_component,
     joint_min_confidences,
 )
@@ -53,6 +54,7 @@ def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
         never_absent=tuple(
             sorted(set.intersection(*(set(run.never_absent) for run in calibrations)))
         ),
+        core_rule=joint_core_rule(calibrations),
     )
 
 

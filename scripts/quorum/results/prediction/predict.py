@@ -21,6 +21,7 @@ from quorum.inference.crops import NetworkImage
 from quorum.inference.objects import PredictedObject
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
+from quorum.inference.watershed import Foreground
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
@@ -73,6 +74,8 @@ class SegmentedSample(NamedTuple):
     """The lesions, including the dropped ones, by their numbers."""
     num_specks: dict[str, int]
     """For each structure of lesions: how many of its components are below the minimum size."""
+    foreground: Foreground | None = None
+    """For instances or boxes: what the `objects` were split from."""
 
 
 class NoduleSegmenter:
@@ -205,6 +208,7 @@ class WholeImageSegmenter:
             result.confidences,
             result.objects,
             result.num_specks,
+            result.foreground,
         )
 
     def _read(self, index: int) -> NetworkImage:

@@ -9,6 +9,7 @@ import torch
 from pydantic import Field
 from torch import Tensor
 
+from quorum.inference.description import CoreRule
 from quorum.learning.tasks.segmentation import nodules, whole_images
 from quorum.learning.tasks.segmentation.nodules import PredictedCrops
 from quorum.learning.tasks.segmentation.postprocessing import NONE, all_choices, steps_of
@@ -101,12 +102,14 @@ class WholeImageCalibration(Calibration):
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()
     """The structures of lesions that no training case lacks."""
+    core_rule: CoreRule | None = None
+    """For instances or boxes. Without it, each connected component is one object."""
 
     def summary(self) -> CalibrationSummary:
         """Return the Dice, the thresholds and the post-processing."""
         details = self.model_dump(
             mode="json",
-            include={"thresholds", "largest_component_gains", "min_confidences", "keeps_specks"},
+            exclude={"validation_dice", "largest_component", "never_absent"},
             exclude_none=True,
             exclude_defaults=True,
         )
@@ -137,6 +140,17 @@ def joint_min_confidences(calibrations: Sequence[WholeImageCalibration]) -> dict
         name: statistics.median(run.min_confidences.get(name, 0.0) for run in calibrations)
         for name in names
     }
+
+
+def joint_core_rule(calibrations: Sequence[WholeImageCalibration]) -> CoreRule | None:
+    """Return an ensemble's `core_rule`: the median of its runs', if at least half have one."""
+    rules = [run.core_rule for run in calibrations if run.core_rule]
+    if 2 * len(rules) < len(calibrations):
+        return None
+    return CoreRule(
+        min_probability=statistics.median(rule.min_probability for rule in rules),
+        min_size_vox=statistics.median(rule.min_size_vox for rule in rules),
+    )
 
 
 def calibrate_nodules(
