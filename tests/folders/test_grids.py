@@ -83,9 +83,7 @@ def test_an_unusable_mask_is_unlabelled_and_its_case_stays(tmp_path, mask, reaso
 def test_a_readers_unknown_label_is_unlabelled(tmp_path):
     save_case(tmp_path, np.uint8(7 * ORGAN), LABELS)
     masks, _ = read(tmp_path, structures={"organ": 1, "lesion": 2})
-    assert {file.reason for file in masks.unusable if file.concerns("bob", "lesion")} == {
-        "unknown labels"
-    }
+    assert {file.reason for file in masks.unusable if file.reader == "bob"} == {"unknown labels"}
     assert list(masks.by_structure["lesion"]) == ["ann"]
 
 

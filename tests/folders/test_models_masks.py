@@ -315,9 +315,7 @@ def test_unusable_files_are_missing_with_their_reasons_and_the_rest_is_scored(tm
     save(tmp_path / "model/case2.nii", shells(2, [1]), np.eye(4))
     description = with_model(tmp_path)
     masks = [masks_of(description, k) for k in range(NUM_CASES)]
-    reasons = [
-        file.reason for case in masks[:3] for file in case.unusable if file.concerns("net", "roi")
-    ]
+    reasons = [file.reason for case in masks[:3] for file in case.unusable if file.reader == "net"]
     assert reasons == ["truncated", "other size", "other position"]
     scored = ["net" in case.by_structure["roi"] for case in masks]
     assert scored == [False] * 3 + [True] * 3

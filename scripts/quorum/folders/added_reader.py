@@ -129,11 +129,12 @@ class _Model:
         self, cases: Sequence[Case], masks_of: Mapping[str, Sequence[MaskSource]], threads: int
     ) -> None:
         masks_of = self._needed_files(masks_of)
+        is_numbered = self.description.legend.object_kind == "instances"
         grids = {}
         model_cases = []
         for case in cases:
             sources = tuple(
-                replace(mask, reader=self.name, is_model=True)
+                replace(mask, reader=self.name, is_model=True, is_numbered=is_numbered)
                 for mask in masks_of.get(case.name, ())
             )
             if sources:
@@ -313,7 +314,8 @@ class _Model:
         }
 
     def _match_labels(self, labels: set[int]) -> Matches:
-        if list((self.description.settings.structures or {}).values()) == [None]:
+        has_one_class = self.description.legend.object_kind and len(self.structures) == 1
+        if has_one_class or list((self.description.settings.structures or {}).values()) == [None]:
             return {self.structures[0].name: tuple(sorted(labels))}
         return matching.match_by_labels(self.structures, labels)
 

@@ -49,6 +49,8 @@ class MaskSource:
     """How its soft values become labels, if it has such."""
     is_model: bool = False
     """Whether it is a model's. That may have labels of no structure, and can't ignore voxels."""
+    is_numbered: bool = False
+    """Whether each of its labels, outlines or segments is an object of its own."""
 
     @property
     def reading(self) -> str:
@@ -70,10 +72,6 @@ class UnusableMask(NamedTuple):
     structure: str
     reason: str
     detail: str
-
-    def concerns(self, reader: str, structure: str) -> bool:
-        """Return whether a reader's mask of a structure is in this file, wholly or in part."""
-        return self.reader == reader and self.structure in ("", structure)
 
 
 @dataclass(frozen=True)
@@ -139,6 +137,17 @@ class Case:
         )
         masks = tuple(mask for mask in self.masks if mask.path != path)
         return replace(self, masks=masks, unusable=(*self.unusable, *unusable))
+
+    def is_unusable(self, reader: str, structure: str) -> bool:
+        """Return whether a reader's mask of a structure is in an unusable file, wholly or in part.
+
+        A reader's objects only count together, whatever their classes.
+        """
+        return any(
+            file.structure in ("", structure) or self.legend.object_kind
+            for file in self.unusable
+            if file.reader == reader
+        )
 
     def require_a_usable_mask(self) -> None:
         """Raise `Dropped` if the case had masks, but nothing is left to learn or compare."""

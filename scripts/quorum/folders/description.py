@@ -26,7 +26,7 @@ from quorum.folders.issues import checks
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.masks import channels, readers, segments, structures
-from quorum.folders.masks.lesion_structures import find_lesion_structures
+from quorum.folders.masks.lesion_structures import LesionStructures, find_lesion_structures
 from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import read_declaration
@@ -51,7 +51,7 @@ from quorum.folders.voxels.survey import (
     survey_cases,
 )
 from quorum.images.exclusions import no_samples_error
-from quorum.images.legend import Channel, Legend, Structure
+from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure
 from quorum.images.orientation import find_planes
 
 _SETTINGS = "your settings"
@@ -359,7 +359,12 @@ class _Draft:
             has_skipped_slices=self.settings.empty_slices == "not_drawn",
             findings=tuple(self.table.findings),
             positive_class=self.settings.positive_class,
+            object_kind="instances" if self.settings.instances else None,
         )
+        if self.legend.object_kind == "instances":
+            self.cases = readers.change_masks(
+                self.cases, lambda source: [replace(source, is_numbered=True)]
+            )
         self.origins = {
             "cases": self.table.origin,
             "patients": self.table.patient_origin,
@@ -496,8 +501,12 @@ class _Draft:
         if not self.legend.structures:
             return
         names = [structure.name for structure in self.legend.structures]
-        lesions, self.origins["lesions"] = find_lesion_structures(
-            names, self.settings.lesions, self.described_cases(), self.read_masks
+        lesions, self.origins["lesions"] = (
+            LesionStructures(tuple(names), f"they are the classes of {self.legend.object_kind}")
+            if self.legend.object_kind
+            else find_lesion_structures(
+                names, self.settings.lesions, self.described_cases(), self.read_masks
+            )
         )
         decided = tuple(
             replace(structure, is_lesion=structure.name in lesions)
@@ -573,11 +582,15 @@ class _Draft:
             if not self.rules:
                 self.rules = dict.fromkeys(segments.choose_names(cases))
                 segments.refuse_synonyms(cases, list(self.rules))
-                self._require_binary_files(named, files)
+                if not self.legend.object_kind:
+                    self._require_binary_files(named, files)
                 self.origins["structures"] = "the masks' names"
             decided = segments.named_structures(named, self.rules)
         elif self.rules:
             decided = structures.declared_structures(self.rules, self.class_order)
+        elif self.legend.object_kind:
+            decided = (Structure(UNNAMED_STRUCTURE),)
+            self.origins["structures"] = "the objects have no classes"
         else:
             decided = structures.find_structures(label_maps, self.legend)
             case_table.refuse_chosen_labels(self.cases, decided)
@@ -589,7 +602,9 @@ class _Draft:
         self.legend = replace(self.legend, structures=decided)
 
         # Annotation tools leave out the categories that an image doesn't show.
-        may_be_partial = not all(has_outlines(source.path) for source in named)
+        may_be_partial = not (
+            self.legend.object_kind or all(has_outlines(source.path) for source in named)
+        )
         missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
         self.is_missing_absent = missing == "absent"
         self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"

@@ -104,6 +104,11 @@ class FolderSettings(Settings):
 
     With `null`, it is the segment of that name or, in masks without names, all labels together.
     """
+    instances: bool | None = None
+    """Whether each number in a mask, each mask file or each outline is an object of its own.
+
+    The structures are then the objects' classes. If masks look numbered, Quorum asks for this.
+    """
     lesions: _Names | None = None
     """The structures that are lesions, which are counted, scored, kept or dropped one by one.
 

@@ -100,7 +100,8 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
             image_2d = ImageOps.exif_transpose(stored)
         if image_2d.mode == "P" and source.coding == "labels" and not source.cut:
             indices = np.asarray(image_2d)[None, None]
-            if not (_is_one_channel(values, path) and are_soft(values[0], known)):
+            may_be_soft = _is_one_channel(values, path) and not source.is_numbered
+            if not (may_be_soft and are_soft(values[0], known)):
                 return LabelFile(indices, geometry, palette=_palette(indices, values))
         if "A" in image_2d.mode:
             values = _apply_alpha(values, np.asarray(image_2d.getchannel("A")))
@@ -113,7 +114,10 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
         return LabelFile(_by_class(values[0], classes, path)[None], geometry)
     if source.cut:
         return _apply_threshold(source.cut, values, geometry, path)
-    if len(values) > 1 or (_is_lossy(path) and values.any()) or are_soft(values[0], known):
+    if len(values) > 1 or (_is_lossy(path) and values.any()):
+        raise NeedsThreshold(path, values)
+    are_numbers = source.is_numbered and values.dtype.kind != "f"
+    if not are_numbers and are_soft(values[0], known):
         raise NeedsThreshold(path, values)
     return LabelFile(values, geometry)
 

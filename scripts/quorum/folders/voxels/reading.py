@@ -97,7 +97,8 @@ class CaseMasks:
             structure: {reader: mask for reader, mask in masks.items() if reader not in readers}
             for structure, masks in self.by_structure.items()
         }
-        return replace(self, by_structure=by_structure)
+        instances = {name: each for name, each in self.instances.items() if name not in readers}
+        return replace(self, by_structure=by_structure, instances=instances)
 
     def structures_of(self, reader: str) -> list[Mask]:
         """Return a reader's mask of each structure that they drew."""
@@ -249,23 +250,22 @@ def read_masks(
         sources = [source for source in case.masks if source.path == path]
         try:
             if sources[0].is_dicom:
-                masks = _read_dicom_file(sources, scans[0], grid.geometry)
+                masks = _read_dicom_file(sources, scans[0])
             else:
                 masks, ignored_part = _read_label_file(sources, case.legend, grid)
                 ignored_parts.append(ignored_part)
         except Dropped as fault:
             case = case.without_file(path, fault)
             continue
-        for source, mask in zip(sources, masks, strict=True):
-            parts[source.structure, source.reader].append(mask)
+        for source, source_parts in zip(sources, masks, strict=True):
+            parts[source.structure, source.reader] += source_parts
 
     # One part of a mask isn't the mask.
     by_structure = {
         structure.name: {
             reader: Mask.merge(shape, parts[structure.name, reader])
             for reader in case.legend.readers
-            if (structure.name, reader) in parts
-            and not any(file.concerns(reader, structure.name) for file in case.unusable)
+            if (structure.name, reader) in parts and not case.is_unusable(reader, structure.name)
         }
         for structure in case.legend.structures
     }
@@ -281,6 +281,7 @@ def read_masks(
         file_format=_file_format(case.masks[0]) if case.masks else "",
         scan=scans[0] if scans else None,
         unusable=case.unusable,
+        instances=_instances(parts, by_structure) if case.legend.object_kind else {},
     )
     if case.legend.has_skipped_slices:
         return _with_skipped_slices_ignored(case_masks, case)
@@ -303,6 +304,18 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
         raise Dropped("unknown labels", f"{path} has [{listed}]; known are [{expected}] ({names})")
 
 
+def _instances(
+    parts: Mapping[tuple[str, str], Sequence[Mask]], by_structure: Mapping[str, Collection[str]]
+) -> dict[str, list[Instance]]:
+    """Return each reader's objects, which are the parts of their masks."""
+    instances: dict[str, list[Instance]] = {}
+    for structure, readers in by_structure.items():
+        for reader in readers:
+            masks = (mask for mask in parts[structure, reader] if mask.num_voxels)
+            instances.setdefault(reader, []).extend(Instance(mask, structure) for mask in masks)
+    return instances
+
+
 def _with_skipped_slices_ignored(masks: CaseMasks, case: Case) -> CaseMasks:
     ignored = masks.ignored
     for reader in {source.reader for source in case.masks if not source.is_model}:
@@ -323,13 +336,10 @@ def _read_mask_header(path: str) -> Geometry:
     )
 
 
-def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: Geometry) -> list[Mask]:
+def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan) -> list[list[Mask]]:
     numbers = {number for source in sources for number in source.values or ()}
     segments = read_segments(Path(sources[0].path), scan, numbers)
-    return [
-        Mask.merge(grid.shape, [segments[number] for number in source.values or ()])
-        for source in sources
-    ]
+    return [[segments[number] for number in source.values or ()] for source in sources]
 
 
 def _outside(field_of_view: str, grid: CaseGrid) -> Mask:
@@ -342,8 +352,8 @@ def _outside(field_of_view: str, grid: CaseGrid) -> Mask:
 
 def _read_label_file(
     sources: Sequence[MaskSource], legend: Legend, grid: CaseGrid
-) -> tuple[list[Mask], Mask]:
-    """Return the mask of each source in one file, and the file's ignored voxels."""
+) -> tuple[list[list[Mask]], Mask]:
+    """Return for each source in one file a mask per label or object; and the ignored voxels."""
     first = sources[0]
     used_labels = {label for source in sources for label in source.values or ()}
     file = read_labels(first, known_labels(legend) | used_labels)
@@ -354,33 +364,31 @@ def _read_label_file(
     if has_listed_labels and not (file.segments or first.is_model):
         require_known_labels(first.path, sorted(by_label[0].keys() - used_labels), legend)
 
-    def merge(layer: int, labels: Collection[int]) -> Mask:
+    def select(layer: int, labels: Collection[int]) -> list[Mask]:
         mask_of = by_label[layer] if layer < len(by_label) else {}
-        return Mask.merge(
-            grid.geometry.shape, [mask_of[label] for label in labels if label in mask_of]
-        )
+        return [mask_of[label] for label in sorted(labels) if label in mask_of]
 
     masks = []
     for source in sources:
         labels = by_label[0].keys() - ignored if source.values is None else source.values
-        masks.append(merge(source.layer, labels))
-    return masks, merge(0, ignored)
+        masks.append(select(source.layer, labels))
+    return masks, Mask.merge(grid.geometry.shape, select(0, ignored))
 
 
 def split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
     """Return the mask of each label in a map (z, y, x), without an array of its size for each."""
-    values = [value for value in distinct_values(labels).tolist() if value not in background]
-    boxes = []
-    if values and labels.min() >= 0 and values[-1] < _MAX_LISTED_LABEL:
-        boxes = scipy.ndimage.find_objects(labels, values[-1])
-    masks = {}
-    for value in values:
-        if boxes and value:
-            box = boxes[value - 1]
-            masks[value] = Mask(labels.shape, box, labels[box] == value)
-        else:
-            masks[value] = Mask.of(labels == value)
-    return masks
+    present = distinct_values(labels)
+    values = [value for value in present.tolist() if value not in background]
+    if len(values) <= 1:
+        return {value: Mask.of(labels == value) for value in values}
+    if values[0] > 0 and values[-1] < _MAX_LISTED_LABEL:
+        boxes = dict(enumerate(scipy.ndimage.find_objects(labels, values[-1]), start=1))
+    else:
+        ranks = np.searchsorted(present, labels) + 1
+        boxes = dict(zip(present.tolist(), scipy.ndimage.find_objects(ranks), strict=True))
+    return {
+        value: Mask(labels.shape, boxes[value], labels[boxes[value]] == value) for value in values
+    }
 
 
 def _with_spacing(geometry: Geometry, path: str, case: Case) -> Geometry:
