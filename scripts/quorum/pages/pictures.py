@@ -11,6 +11,7 @@ import contourpy
 import numpy as np
 import pandas as pd
 from markupsafe import Markup
+from numpy.typing import ArrayLike
 from PIL import Image
 
 from quorum.core.arrays import Array, BoolArray, paste
@@ -251,8 +252,10 @@ def label_contours(labels: Volume, table: Array, view: View) -> list[str]:
     return paths
 
 
-def plane_contour(plane: Array, level: float = 0.5, *, left: int = 0) -> str:
-    """Return `contour_path` for one plane (rows, columns) that starts at the column `left`."""
+def plane_contour(
+    plane: Array, level: float = 0.5, *, start_xy: ArrayLike = (0, 0), zoom_xy: ArrayLike = (1, 1)
+) -> str:
+    """Return `contour_path` for one plane (rows, columns), enlarged and moved to `start_xy`."""
     is_inside = plane >= level
     rows = np.flatnonzero(is_inside.any(axis=1))
     if not len(rows):
@@ -263,9 +266,9 @@ def plane_contour(plane: Array, level: float = 0.5, *, left: int = 0) -> str:
     box = plane[first_row : rows[-1] + 2, first_column : columns[-1] + 2].astype(np.float32)
     # A border of zeros closes every line at the window's edge. The points (x, y) then need -1
     # for that border, and +0.5 to count from the first voxel's corner instead of its centre.
-    offset = np.array([left + first_column - 0.5, first_row - 0.5])
+    offset = np.array([first_column - 0.5, first_row - 0.5])
     lines = contourpy.contour_generator(z=np.pad(box, 1)).lines(level)
-    return "".join(_closed_path(np.asarray(points) + offset) for points in lines)
+    return "".join(_closed_path((offset + points) * zoom_xy + start_xy) for points in lines)
 
 
 def data_url(image: Image.Image, image_format: str) -> str:
@@ -303,8 +306,10 @@ def mosaic(
 
 
 def _planes_contour(planes: Sequence[Array], view: View, level: float = 0.5) -> str:
-    paths = [plane_contour(plane, level, left=view.left_of(k)) for k, plane in enumerate(planes)]
-    return "".join(paths)
+    return "".join(
+        plane_contour(plane, level, start_xy=(view.left_of(number), 0))
+        for number, plane in enumerate(planes)
+    )
 
 
 def _slices(volume: Volume, view: View) -> list[Array]:

@@ -13,7 +13,8 @@ from quorum.folders.cases import Case
 from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.display import Display, best_slices, choose_display
 from quorum.images.geometry import Geometry
-from quorum.images.legend import HU, Legend
+from quorum.images.instances import Instance
+from quorum.images.legend import HU, Legend, ObjectKind
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name, upright_orientation
 from quorum.pages.pictures import (
@@ -25,6 +26,7 @@ from quorum.pages.pictures import (
 )
 
 _SIDE_PX = 320
+_OBJECTS_SIDE_PX = 640
 _CLOSE_UP_PX = 128
 _MIN_CLOSE_UP_VOX = 48
 _IGNORED = "ignored"
@@ -41,6 +43,32 @@ class Outline(NamedTuple):
     """Whether its line is dashed, as the report's references are."""
     has_halo: bool = False
     """Whether its line has a dark edge, to be seen on a pale image."""
+    kind: ObjectKind | None = None
+    """What it is, if it is one object. Thousands of these are quick to draw."""
+    color: str = ""
+    """Replaces the colour of its name."""
+
+
+def object_outlines(
+    instances: Sequence[Instance], legend: Legend, reader: str = ""
+) -> list[Outline]:
+    """Return an outline for each object: a rectangle for a box, and a contour for an instance.
+
+    Each has the colour of its class or reader, as in `contour_colors`. If there is only one of
+    these, the instances have different colours, so that neighbours can be told apart.
+    """
+    is_by_reader = bool(reader) and _is_by_reader(legend)
+    has_own_colors = legend.object_kind == "instances" and len(legend.structures) == 1
+    return [
+        Outline(
+            name=reader if is_by_reader else instance.structure,
+            label=f"{instance.structure}, {reader}" if reader else instance.structure,
+            mask=instance.mask,
+            kind=legend.object_kind,
+            color=structure_color(number) if has_own_colors and not is_by_reader else "",
+        )
+        for number, instance in enumerate(instances)
+    ]
 
 
 def contour_colors(legend: Legend) -> dict[str, str]:
@@ -90,9 +118,12 @@ def draw_planes(
     if 1 in geometry.shape:
         axes = (geometry.shape.index(1),)
 
+    has_objects = any(outline.kind for outline in outlines)
+    side_px = _OBJECTS_SIDE_PX if has_objects and len(axes) == 1 else _SIDE_PX
+
     pictures = []
     for axis in axes:
-        plane = _Plane(geometry, axis, slices[axis])
+        plane = _Plane(geometry, axis, slices[axis], side_px)
         pixels = plane.pixels(image, display)
         contours = _contours(plane, outlines, colors)
         title = f"{case.name}, {plane_name(geometry.vector(axis))}" if len(axes) > 1 else case.name
@@ -112,7 +143,7 @@ def draw_close_ups(
     for outline in outlines:
         mask = outline.mask
         index = best_slices([mask], geometry.shape)[axis]
-        plane = _Plane(geometry, axis, index, around=mask)
+        plane = _Plane(geometry, axis, index, _CLOSE_UP_PX, around=mask)
         pixels = plane.pixels(image, display)
         contours = _contours(plane, [outline], colors)
         pictures.append(Picture(outline.label, pixels, contours, is_resized=True).inline())
@@ -126,7 +157,7 @@ class _Plane:
     """
 
     def __init__(
-        self, geometry: Geometry, axis: int, index: int, around: Mask | None = None
+        self, geometry: Geometry, axis: int, index: int, side_px: int, around: Mask | None = None
     ) -> None:
         ranges = [(0, length) for length in geometry.shape]
         if around:
@@ -135,7 +166,8 @@ class _Plane:
         self.box = [slice(start, stop) for start, stop in ranges]
         part = geometry.part(ranges)
         self._orientation = upright_orientation(part)
-        self._side_px = _CLOSE_UP_PX if around else _SIDE_PX
+        self._shape = part.shape
+        self._side_px = side_px
         extent_mm = np.multiply(part.shape, geometry.spacing_mm)
         sides_mm = extent_mm[list(self._orientation.order[1:])]
         self._size_px = np.maximum(
@@ -158,6 +190,22 @@ class _Plane:
     def contour(self, mask: Mask) -> str:
         is_inside = mask.within(self.box)
         return plane_contour(self.fit(is_inside.astype(np.float32))) if is_inside.any() else ""
+
+    def object_contour(self, mask: Mask, kind: ObjectKind) -> str:
+        """Return an object's rectangle or contour, in a time that depends on its size alone."""
+        origin = [side.start for side in self.box]
+        start = np.maximum([side.start for side in mask.box], origin)
+        stop = np.minimum([side.stop for side in mask.box], [side.stop for side in self.box])
+        if (start >= stop).any():
+            return ""
+        upright = self._orientation.apply_to_boxes([start - origin, stop - origin], self._shape)
+        zoom = self._size_px / np.take(self._shape, self._orientation.order[1:])
+        margins_px = (self._side_px - self._size_px) // 2
+        (top, left), (bottom, right) = upright.reshape(2, 3)[:, 1:] * zoom + margins_px
+        if kind == "boxes":
+            return f"M{left:.1f} {top:.1f}H{right:.1f}V{bottom:.1f}H{left:.1f}Z"
+        is_inside = self._orientation.apply(mask.within(list(map(slice, start, stop))))
+        return plane_contour(is_inside[0], start_xy=(left, top), zoom_xy=zoom[::-1])
 
 
 def _choose_display(case: Case, image: Array, masks: Sequence[Mask]) -> Display:
@@ -185,16 +233,19 @@ def _contours(plane: _Plane, outlines: Sequence[Outline], colors: dict[str, str]
     halos = []
     lines = []
     for outline in outlines:
-        path = plane.contour(outline.mask)
+        mask, kind = outline.mask, outline.kind
+        path = plane.object_contour(mask, kind) if kind else plane.contour(mask)
         css_class = "consensus" if outline.is_reference else ""
-        lines.append(Contour(css_class, outline.label, path, colors[outline.name]))
+        lines.append(Contour(css_class, outline.label, path, outline.color or colors[outline.name]))
         if outline.has_halo:
             halos.append(Contour("halo", outline.label, path))
     return halos + lines
 
 
 def _outlines(case: Case, masks: CaseMasks) -> Iterator[Outline]:
-    for structure, by_reader in masks.by_structure.items():
+    for reader, instances in masks.instances.items():
+        yield from object_outlines(instances, case.legend, reader)
+    for structure, by_reader in () if masks.instances else masks.by_structure.items():
         for reader, mask in by_reader.items():
             name = reader if _is_by_reader(case.legend) else structure
             yield Outline(name, f"{structure}, {reader}", mask)
