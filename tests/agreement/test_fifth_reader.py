@@ -25,7 +25,7 @@ from quorum.agreement.votes import Votes
 from quorum.cli import main
 from quorum.core.bootstrap import Bootstrap
 from quorum.images.geometry import Geometry
-from quorum.images.lesions import label_lesions, match_lesions
+from quorum.images.lesions import count_missed, find_lesions
 from quorum.images.mask import Mask
 from quorum.pages.formatting import python_rows
 
@@ -95,9 +95,10 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
     two, merged, touched = np.zeros((3, 1, 10, 40), bool)
     two[0, :, :10] = two[0, :, 20:30] = merged[0, :, :30] = True
     touched[0, 0, :10] = touched[0, 0, 20:29] = touched[0, 9, 39] = True
-    masks = [two, merged, touched]
-    num_lesions, num_missed = match_lesions(masks, [label_lesions(m, np.ones(3)) for m in masks])
-    assert num_lesions.tolist() == [2, 1, 2], "an isolated voxel is no lesion"
+    masks = [Mask.of(mask) for mask in (two, merged, touched)]
+    lesions = [find_lesions(mask, np.ones(3)).masks for mask in masks]
+    num_missed = count_missed(masks, lesions)
+    assert list(map(len, lesions)) == [2, 1, 2], "an isolated voxel is no lesion"
     assert num_missed[:, 0].tolist() == [0, 0, 1]
     assert num_missed[0].tolist() == [0, 0, 0]
 
@@ -158,7 +159,7 @@ def test_too_few_lesions_leave_that_question_open_and_the_answer_says_so():
 def test_the_least_size_of_a_lesion_is_physical(shape, spacing_mm, num_lesions):
     mask = np.zeros(shape, bool)
     mask[0, :3, :3] = mask[0, 8, 8] = True
-    assert label_lesions(mask, np.array(spacing_mm)).max() == num_lesions
+    assert len(find_lesions(Mask.of(mask), spacing_mm).masks) == num_lesions
 
 
 @pytest.mark.usefixtures("short_power_curve")

@@ -9,7 +9,6 @@ from quorum.images.lesions import (
     find_lesions,
     is_lesion_by_masks,
     is_lesion_by_name,
-    label_lesions,
     match_readers,
     number_masks,
 )
@@ -33,8 +32,8 @@ def test_lesions_come_by_size_with_their_places_and_specks_are_kept_apart():
     assert [lesion.center_vox.tolist() for lesion in lesions] == [[25, 30, 20], [8, 8, 8]]
     assert [speck.num_voxels for speck in specks] == [1]
     assert equivalent_diameter_mm(lesions[0], (2, 2, 2)) == pytest.approx(24, rel=0.02)
-    as_array = label_lesions(mask.to_array(), ONE_MM)
-    assert np.array_equal(number_masks(lesions, SHAPE) > 0, as_array > 0)
+    numbers = number_masks(lesions, SHAPE)
+    assert [numbers[25, 30, 20], numbers[8, 8, 8], numbers[35, 5, 40]] == [1, 2, 0]
 
 
 def test_a_flat_lesion_in_a_volume_is_measured_by_its_volume():

@@ -6,12 +6,13 @@ from collections.abc import Sequence
 import numpy as np
 
 from quorum.agreement.measures import HD95, GridMask, MaskPair
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.images.mask import Mask
 
 
 def hausdorff_distances(
     masks: Sequence[BoolArray],
-    lesions: Sequence[IntArray],
+    lesions: Sequence[Sequence[Mask]],
     spacing_mm: FloatArray,
     coverage: BoolArray | None,
 ) -> tuple[FloatArray, FloatArray]:
@@ -21,7 +22,7 @@ def hausdorff_distances(
 
     Args:
         masks: With a single slice, they are 2D.
-        lesions: Each mask's `label_lesions`. The maximum ignores what is outside them, so that an
+        lesions: Those of each mask. The maximum ignores what is outside them, so that an
             isolated voxel doesn't decide it.
         spacing_mm: Along z, y, x.
         coverage: The voxels that count, as in `GridMask`. Where they end, a mask has no surface.
@@ -33,6 +34,7 @@ def hausdorff_distances(
     """
     is_2d = len(masks[0]) == 1
     on_grid = [GridMask(mask, spacing_mm, coverage=coverage, is_2d=is_2d) for mask in masks]
+    in_lesions = [Mask.merge(masks[0].shape, each).to_array() for each in lesions]
     hd95_mm = np.zeros((len(masks), len(masks)))
     maximum_mm = np.zeros_like(hd95_mm)
     for indices in itertools.combinations(range(len(masks)), 2):
@@ -43,7 +45,7 @@ def hausdorff_distances(
             continue
         hd95_mm[indices] = HD95.function(pair)
         for index, distances_mm in zip(indices, pair.distances_mm, strict=True):
-            is_in_lesion = on_grid[index].surface_points.values_in(lesions[index]) > 0
+            is_in_lesion = on_grid[index].surface_points.values_in(in_lesions[index])
             maximum_mm[indices] = distances_mm[is_in_lesion].max(initial=maximum_mm[indices])
 
     resolution_mm = spacing_mm[1:].min() if is_2d else spacing_mm.min()

@@ -19,12 +19,8 @@ from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.core.tables import Row
-from quorum.images.lesions import (
-    count_specks,
-    label_lesions,
-    match_lesions,
-    measure_elongation,
-)
+from quorum.images.lesions import count_missed, find_lesions, measure_elongation
+from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION_MM
 from quorum.pages.formatting import Record
 
@@ -77,14 +73,17 @@ class Votes:
         masks = [*readers.values(), *models.values()]
         union = np.logical_or.reduce(masks)
         patterns, numbers = find_patterns([mask[union] for mask in masks])
-        lesions = [label_lesions(mask, spacing_mm, min_lesion_mm) for mask in masks]
+        cropped = [Mask.of(mask) for mask in masks]
+        found = [find_lesions(mask, spacing_mm, min_lesion_mm) for mask in cropped]
+        lesions = [each.masks for each in found]
         return cls(
             tuple(readers),
             tuple(models),
             patterns,
             np.bincount(numbers),
-            *match_lesions(masks, lesions),
-            np.array(list(map(count_specks, masks, lesions))),
+            np.array([len(each.masks) for each in found]),
+            count_missed(cropped, lesions),
+            np.array([len(each.specks) for each in found]),
             *hausdorff_distances(masks, lesions, spacing_mm, coverage),
             elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
             voxel_mm3=float(spacing_mm.prod()),

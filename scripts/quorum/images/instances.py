@@ -5,6 +5,7 @@ it touches another, is matched one to one, and has no minimum size. A box is a `
 """
 
 import itertools
+import math
 import statistics
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -20,6 +21,9 @@ from quorum.images.mask import Mask
 # ASSUME: two readers mean the same object from this IoU on, unless one has a better match (the
 # threshold of nnDetection, Baumgartner 2021, doi 10.1007/978-3-030-87240-3_51).
 MIN_READERS_IOU = 0.1
+# ASSUME: above this IoU they have drawn the same outline, even if they name different classes (the
+# threshold of panoptic quality, Kirillov 2019, doi 10.1109/CVPR.2019.00963).
+_SAME_OUTLINE_IOU = 0.5
 
 
 @dataclass(frozen=True, eq=False)
@@ -56,17 +60,22 @@ def pairwise_iou(first: Sequence[Instance], second: Sequence[Instance]) -> list[
 
 
 def match_instances(readers: Sequence[Sequence[Instance]]) -> list[Marks]:
-    """Match the objects of one or more readers one to one, the pairs with the highest IoU first.
+    """Match the objects of one or more readers one to one. Each is in exactly one of the results.
 
-    Each object is in exactly one of the results. Readers may disagree about an object's class.
+    Pairs with the same outline come first, then those of one class, then those with the higher IoU.
+    Objects of different classes need the same outline, so a nucleus isn't matched with its cell.
     """
-    pairs = [
-        (iou, (first, row), (second, column))
-        for first, second in itertools.combinations(range(len(readers)), 2)
-        for row, ious in enumerate(pairwise_iou(readers[first], readers[second]))
-        for column, iou in ious.items()
-        if iou >= MIN_READERS_IOU
-    ]
+    pairs = []
+    for first, second in itertools.combinations(range(len(readers)), 2):
+        for row, ious in enumerate(pairwise_iou(readers[first], readers[second])):
+            for column, iou in ious.items():
+                pair = readers[first][row], readers[second][column]
+                is_same_class = pair[0].structure == pair[1].structure
+                is_same_outline = iou > _SAME_OUTLINE_IOU
+                if is_same_outline or (is_same_class and iou >= MIN_READERS_IOU):
+                    # Ties go by position, so that the objects' order doesn't decide.
+                    rank = (is_same_outline, is_same_class, iou, sorted(_boxes(pair).tolist()))
+                    pairs.append((rank, (first, row), (second, column)))
     # A group maps readers to their objects' indices, and all of its members share it.
     group_of = {
         (reader, index): {reader: index}
@@ -90,11 +99,12 @@ def consensus_instance(marks: Mapping[int, Instance], kind: ObjectKind) -> Insta
     instances = list(marks.values())
     if len(instances) == 1:
         return instances[0]
-    structure = statistics.mode(each.structure for each in instances)
+    structure = min(statistics.multimode(each.structure for each in instances))
     shape = instances[0].mask.shape
     if kind == "boxes":
-        starts, stops = np.median(_boxes(instances), axis=0).astype(int).tolist()
-        return Instance(Mask.filled(shape, list(map(slice, starts, stops))), structure)
+        starts, stops = np.median(_boxes(instances), axis=0)
+        sides = map(slice, map(math.floor, starts), map(math.ceil, stops))
+        return Instance(Mask.filled(shape, list(sides)), structure)
     box = joint_box(each.mask.box for each in instances)
     votes = np.sum([each.mask.within(box) for each in instances], axis=0)
     # In a chain of barely overlapping masks, no voxel may have a majority.

@@ -136,36 +136,27 @@ def find_lesions(mask: Mask, spacing_mm: Spacing, min_lesion_mm: float = MIN_LES
     A lesion has at least the volume of a ball of the diameter `min_lesion_mm`. In an image with a
     single slice, it has at least the area of such a disc.
     """
-    min_voxels = _min_lesion_vox(mask.shape, spacing_mm, min_lesion_mm)
+    if mask.shape[0] == 1:
+        min_voxels = math.pi / 4 * min_lesion_mm**2 / math.prod(spacing_mm[1:])
+    else:
+        min_voxels = math.pi / 6 * min_lesion_mm**3 / math.prod(spacing_mm)
     components = split_components(mask)
     num_lesions = sum(component.num_voxels >= min_voxels for component in components)
     return Lesions(components[:num_lesions], components[num_lesions:])
 
 
-def label_lesions(
-    mask: BoolArray, spacing_mm: Spacing, min_lesion_mm: float = MIN_LESION_MM
+def number_masks(
+    masks: Sequence[Mask], shape: tuple[int, ...], numbers: Sequence[int] = ()
 ) -> IntArray:
-    """Return `find_lesions` as one array (z, y, x): numbered from 1 without gaps; specks get 0."""
-    min_voxels = _min_lesion_vox(mask.shape, spacing_mm, min_lesion_mm)
-    components = label_components(mask)
-    is_lesion = np.bincount(components[mask], minlength=1) >= min_voxels
-    numbers = np.cumsum(is_lesion, dtype=np.int32) * is_lesion
-    lesions: IntArray = numbers[components]
-    return lesions
+    """Return an instance map (z, y, x): each mask's number in its voxels, by default from 1.
 
-
-def number_masks(masks: Sequence[Mask], shape: tuple[int, ...]) -> IntArray:
-    """Return an instance map (z, y, x): k in the voxels of the k-th mask, counted from 1."""
-    numbers = np.zeros(shape, np.min_scalar_type(len(masks)))
-    for number, mask in enumerate(masks, start=1):
-        numbers[mask.box][mask.inside] = number
-    return numbers
-
-
-def count_specks(mask: BoolArray, lesions: IntArray) -> int:
-    """Return how many components of a mask (z, y, x) are not among its `label_lesions`."""
-    specks = mask & (lesions == 0)
-    return int(label_components(specks).max()) if specks.any() else 0
+    Where masks overlap, the later one counts.
+    """
+    numbers = numbers or range(1, len(masks) + 1)
+    array = np.zeros(shape, np.min_scalar_type(max(numbers, default=0)))
+    for number, mask in zip(numbers, masks, strict=True):
+        array[mask.box][mask.inside] = number
+    return array
 
 
 def equivalent_diameter_mm(lesion: Mask, spacing_mm: Spacing) -> float:
@@ -247,46 +238,32 @@ def match_readers(
     return matched
 
 
-def match_lesions(
-    masks: Sequence[BoolArray], lesions: Sequence[IntArray]
-) -> tuple[IntArray, IntArray]:
-    """Match the lesions of every two masks (z, y, x), given each mask's `label_lesions`.
+def count_missed(masks: Sequence[Mask], lesions: Sequence[Sequence[Mask]]) -> IntArray:
+    """Return at [a, b] of (masks, masks) how many of the `lesions` of b the mask a misses.
 
-    Returns:
-        Each mask's number of lesions, (masks,); and at [a, b] of (masks, masks), how many of b's
-        lesions a misses. Seen from a, these are the false positives of b.
+    Seen from a, these are the false positives of b.
     """
-    num_lesions = np.zeros(len(masks), int)
-    num_missed = np.zeros((len(masks), len(masks)), int)
-    for column, mask in enumerate(masks):
-        numbers = lesions[column][mask]
-        sizes = np.bincount(numbers)[1:]
-        num_lesions[column] = len(sizes)
-        covered = np.array([np.bincount(numbers, other[mask])[1:] for other in masks])
-        num_missed[:, column] = (covered < MIN_COVERED_SHARE * sizes).sum(axis=1)
-    return num_lesions, num_missed
+    return np.array(
+        [[sum(not is_covered(each, mask) for each in own) for own in lesions] for mask in masks]
+    )
 
 
 def largest_missed(
-    lesions: IntArray, readers: list[BoolArray], models: list[BoolArray]
-) -> BoolArray | None:
+    lesions: Sequence[Mask], readers: Sequence[Mask], models: Sequence[Mask]
+) -> Mask | None:
     """Return the largest lesion that a model missed, or else that any mask lacks; or None.
 
-    `lesions` is the `label_lesions` of the union of all masks. All arrays are (z, y, x).
+    `lesions` are those of the union of all masks, the largest first.
     """
-    sizes = np.bincount(lesions.ravel())
-    covered = np.array(
-        [np.bincount(lesions[mask], minlength=len(sizes)) for mask in readers + models]
-    )
-    is_lacking = covered < MIN_COVERED_SHARE * covered.max(axis=0)
-    is_lacking[:, 0] = False
-    of_readers, of_models = np.split(is_lacking, [len(readers)])
-    is_missed = of_models.any(axis=0) & (of_readers.mean(axis=0) <= 0.5)
-    for is_candidate in (is_missed, is_lacking.any(axis=0)):
-        if is_candidate.any():
-            largest: BoolArray = lesions == (sizes * is_candidate).argmax()
-            return largest
-    return None
+    lacking = []
+    for lesion in lesions:
+        covered = np.array([lesion.num_shared(mask) for mask in (*readers, *models)])
+        is_lacking = covered < MIN_COVERED_SHARE * covered.max()
+        if is_lacking[len(readers) :].any() and is_lacking[: len(readers)].mean() <= 0.5:
+            return lesion
+        if is_lacking.any():
+            lacking.append(lesion)
+    return lacking[0] if lacking else None
 
 
 def is_lesion_by_name(name: str) -> bool | None:
@@ -354,12 +331,6 @@ def _separate(mask: Mask) -> Iterator[Mask]:
                 yield from _separate(mask.part(box, mask.inside[*box]))
             return
     yield mask
-
-
-def _min_lesion_vox(shape: Sequence[int], spacing_mm: Spacing, min_lesion_mm: float) -> float:
-    if shape[0] == 1:
-        return max(math.pi / 4 * min_lesion_mm**2 / math.prod(spacing_mm[1:]), 1)
-    return max(math.pi / 6 * min_lesion_mm**3 / math.prod(spacing_mm), 1)
 
 
 def _count_faces(mask: BoolArray, axis: int) -> int:

@@ -11,7 +11,7 @@ from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
-from quorum.images.lesions import long_axis_mm
+from quorum.images.lesions import long_axis_mm, number_masks
 from quorum.images.orientation import upright_orientation
 
 OBJECTS_TABLE = "predicted_objects"
@@ -47,10 +47,7 @@ def numbered(objects: Sequence[PredictedObject]) -> list[PredictedObject]:
 def instance_map(objects: Sequence[PredictedObject], shape: tuple[int, ...]) -> IntArray:
     """Return an array (z, y, x) with the number of each kept object in its voxels."""
     kept = [each for each in objects if not each.is_dropped]
-    numbers = np.zeros(shape, np.min_scalar_type(max((each.number for each in kept), default=0)))
-    for each in kept:
-        numbers[each.mask.box][each.mask.inside] = each.number
-    return numbers
+    return number_masks([each.mask for each in kept], shape, [each.number for each in kept])
 
 
 def object_row(

@@ -14,7 +14,8 @@ from scipy import ndimage
 from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
 from quorum.images.geometry import flip_array, tight_box
-from quorum.images.lesions import label_lesions, largest_missed
+from quorum.images.lesions import find_lesions, largest_missed, number_masks
+from quorum.images.mask import Mask
 from quorum.images.whole_series import axial_array, axial_geometry
 from quorum.pages.pictures import data_url, display_levels, plane_contour
 
@@ -77,12 +78,11 @@ def draw_panels(structure: StructureMasks, image: Array | None) -> list[Panel]:
     disputed = union & ~np.logical_and.reduce(masks)
     if not disputed.any():
         disputed = union
-    lesions = label_lesions(union, structure.spacing_mm)
-    missed = largest_missed(
-        lesions, masks[: len(structure.readers)], masks[len(structure.readers) :]
-    )
-    if missed is not None:
-        disputed = missed
+    lesions = find_lesions(Mask.of(union), structure.spacing_mm).masks
+    cropped = [Mask.of(mask) for mask in masks]
+    num_readers = len(structure.readers)
+    if missed := largest_missed(lesions, cropped[:num_readers], cropped[num_readers:]):
+        disputed = missed.to_array()
     if structure.is_2d:
         whole, detail = scene.windows_2d(disputed)
         return [
@@ -91,11 +91,12 @@ def draw_panels(structure: StructureMasks, image: Array | None) -> list[Panel]:
             scene.votes(detail),
             scene.votes(whole),
         ]
-    number = np.bincount(lesions[disputed], minlength=1).argmax()
-    windows = scene.windows_3d(union & (lesions == number))
+    numbers = number_masks(lesions, union.shape)
+    number = np.bincount(numbers[disputed], minlength=1).argmax()
+    windows = scene.windows_3d(union & (numbers == number))
     titles = _PLANES if structure.has_spacing else ("xy", "xz", "yz")
     planes = list(map(scene.contours, titles, windows))
-    if lesions.max() > 1:
+    if len(lesions) > 1:
         planes = [scene.projection(), *planes[:2]]
     return [*planes, scene.votes(windows[0])]
 

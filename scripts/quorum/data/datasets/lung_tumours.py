@@ -8,6 +8,7 @@ from quorum.data.samples.fields import CT_IMAGE, SampleField
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE
 from quorum.folders.settings import FolderSettings
+from quorum.images.legend import Legend, Structure
 
 # The largest tumour. The files also have lungs, heart and spinal cord.
 _TUMOUR = "GTV-1"
@@ -42,6 +43,10 @@ class LungTumoursSource(CaseSource):
     def structure_names(self) -> tuple[str, ...]:
         """Return the name of the tumour."""
         return (_TUMOUR,)
+
+    def legend(self) -> Legend:
+        """Return the tumour, as a lesion."""
+        return Legend(structures=(Structure(_TUMOUR, (1,), is_lesion=True),))
 
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return the field that declares the images to be CT, in HU."""

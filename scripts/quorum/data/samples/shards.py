@@ -40,7 +40,6 @@ from quorum.data.samples.sample import common_kind
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Legend
-from quorum.images.lesions import is_lesion_by_name
 from quorum.images.sample_grid import as_stored, nominal_geometry
 
 if TYPE_CHECKING:
@@ -263,13 +262,6 @@ class SampleSet:
         """The channels' units, the structures' labels and the readers' names, as far as known."""
         with reading(f"the legend of {self.paths[0]}", "JSON", "remove the shard and run again"):
             return TypeAdapter(Legend).validate_json(self.attributes.get("legend", "{}"))
-
-    @property
-    def lesions(self) -> tuple[str, ...]:
-        """The structures that are lesions; by their names, if the legend doesn't say."""
-        if any(structure.is_lesion is not None for structure in self.legend.structures):
-            return self.legend.lesions
-        return tuple(name for name in self.structures if is_lesion_by_name(name))
 
     @property
     def spacing_mm(self) -> float:

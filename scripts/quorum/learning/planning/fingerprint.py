@@ -221,7 +221,7 @@ def extract_fingerprint(
         left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
         has_exclusive_labels=samples.has_exclusive_labels,
-        structures=measure_structures(masks, samples.structures, samples.lesions),
+        structures=measure_structures(masks, samples.structures, samples.legend.lesions),
         has_absent_structures=bool(segmented and has_both_kinds(samples, segmented).any()),
     )
 

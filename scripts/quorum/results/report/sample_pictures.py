@@ -13,7 +13,7 @@ from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import SampleSet
 from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.label_map import LabelMap
-from quorum.images.lesions import label_lesions, largest_missed
+from quorum.images.lesions import find_lesions, largest_missed
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
 from quorum.pages.pictures import (
@@ -188,11 +188,11 @@ def _choose_view(inputs: ReportInputs, index: int) -> View:
     run = inputs.shown_run(inputs.shown_experiment, sample_id) if is_whole_scan else None
     if run is None:
         return sample_view(samples, index, labelled, references)
-    consensus = Mask.merge(labelled.shape, references).to_array()
+    consensus = Mask.merge(labelled.shape, references)
     predicted = inputs.predicted_masks(run, sample_id).values > 0
-    lesions = label_lesions(consensus | predicted, np.array(samples.spacing_zyx_mm))
-    wrong = largest_missed(lesions, [consensus], [predicted])
-    cut = references if wrong is None else [Mask.of(wrong)]
+    lesions = find_lesions(Mask.of(consensus.to_array() | predicted), samples.spacing_zyx_mm).masks
+    wrong = largest_missed(lesions, [consensus], [Mask.of(predicted)])
+    cut = references if wrong is None else [wrong]
     return sample_view(samples, index, labelled | predicted, cut)
 
 

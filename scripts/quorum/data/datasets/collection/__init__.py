@@ -20,7 +20,7 @@ from quorum.data.samples.fields import CT_IMAGE, SampleField
 from quorum.data.samples.sample import MAX_READERS, ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE
 from quorum.folders.settings import FolderSettings
-from quorum.images.legend import Legend
+from quorum.images.legend import Legend, Structure
 
 
 @DATASETS.register
@@ -74,8 +74,14 @@ class CollectionSource(CaseSource):
         return list_folder(description)
 
     def legend(self) -> Legend:
-        """Return the names in `readers`."""
-        return Legend(readers=self.readers)
+        """Return the `readers` and the `structures`, whose names say which are lesions."""
+        from quorum.images.lesions import is_lesion_by_name
+
+        structures = (
+            Structure(name, label=label, is_lesion=is_lesion_by_name(name))
+            for label, name in enumerate(self.structures or (), start=1)
+        )
+        return Legend(structures=tuple(structures), readers=self.readers)
 
     def structure_names(self) -> tuple[str, ...]:
         """Return the names in `structures`.

@@ -100,7 +100,7 @@ def lesion_centers(samples: SampleSet) -> IntArray:
 
     Rows of -1 pad it. A speck counts too, since it may be what resampling has left of a lesion.
     """
-    numbers = [samples.structures.index(name) for name in samples.lesions]
+    numbers = [samples.structures.index(name) for name in samples.legend.lesions]
     has_lesions = samples.columns["structure_vox"][:, numbers].any(axis=1)
     by_sample = {}
     for index in np.flatnonzero(has_lesions).tolist():

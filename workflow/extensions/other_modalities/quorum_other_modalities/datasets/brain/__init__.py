@@ -6,6 +6,7 @@ from pathlib import Path
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE
+from quorum.images.legend import Legend, Structure
 from quorum_other_modalities.datasets.brain.regions import REGIONS
 
 
@@ -40,3 +41,12 @@ class BrainSource(CaseSource):
     def structure_names(self) -> tuple[str, ...]:
         """Return the names of the regions, the largest first."""
         return tuple(region.name for region in REGIONS)
+
+    def legend(self) -> Legend:
+        """Return the regions as lesions. Each includes the labels of those inside it."""
+        labels = tuple(range(1, len(REGIONS) + 1))
+        structures = (
+            Structure(region.name, labels[index:], labels[index], is_lesion=True)
+            for index, region in enumerate(REGIONS)
+        )
+        return Legend(structures=tuple(structures))
