@@ -37,7 +37,7 @@ def score_patients(readers, predicted, num_patients=10, seeds=(0,)) -> LesionSco
     mask = joined(*(each.mask for each in predicted if not each.is_dropped))
     lesions, counts = LesionScorer(readers, GRID).score_model(mask, predicted, {"structure": "roi"})
     keys = [
-        {"patient_id": f"p{number}", "sample_id": f"s{number}", "seed": seed}
+        {"patient_id": f"p{number}", "sample_id": f"s{number}", "seed": seed, "object_kind": None}
         for number in range(num_patients)
         for seed in seeds
     ]

@@ -16,3 +16,6 @@ columns:
   - {name: num_of_minority, dtype: integer, meaning: "lesions that fewer than half of the readers marked"}
   - {name: num_specks, dtype: integer, meaning: "components of the reference that are too small for lesions"}
   - {name: num_predicted_specks, dtype: integer, meaning: "such components of the mask"}
+  - {name: summed_iou, dtype: number, nullable: true, meaning: "the sum of the IoUs of the instances or boxes that are found"}
+  - {name: object_kind, dtype: string, nullable: true, meaning: "instances or boxes, if these are counted in place of lesions"}
+  - {name: min_iou, dtype: number, nullable: true, meaning: "the IoU that a box needs to be found, or that an instance must exceed"}

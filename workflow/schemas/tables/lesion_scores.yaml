@@ -1,6 +1,6 @@
 table: lesion_scores
 made_by: score_segmentations
-meaning: "one row per lesion of the reference, and per prediction where there is none; only for structures that are lesions. Without a spacing, lengths are in pixels"
+meaning: "one row per lesion, instance or box of the reference, and per prediction where there is none; only for structures that are lesions or classes of objects. Without a spacing, lengths are in pixels"
 columns:
   - run
   - sample_id
@@ -12,3 +12,5 @@ columns:
   - {name: x_mm, dtype: number, unit: mm, meaning: "its centre, in LPS"}
   - {name: y_mm, dtype: number, unit: mm, meaning: "its centre, in LPS"}
   - {name: z_mm, dtype: number, unit: mm, meaning: "its centre, in LPS"}
+  - {name: iou, dtype: number, nullable: true, meaning: "for an instance or a box: its IoU with the prediction that is matched with it"}
+  - {name: hit_at_percent, dtype: integers, nullable: true, meaning: "for a predicted box: the thresholds of the IoU, in percent, at which it is a true positive for the average precision"}

@@ -5,22 +5,39 @@ from dataclasses import replace
 
 import pandas as pd
 
-from quorum.agreement.lesion_scores.summary import FALSE_POSITIVES, SENSITIVITY, LesionScores
+from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_count, format_number
 
-RULES = (
-    "A lesion is found if the prediction covers a tenth of it, and isn’t over ten times the size "
-    "of what it covers. A predicted lesion is a false positive if less than a tenth of it is "
-    "marked by any reader. The FROC curve varies the confidence that a lesion needs. A diameter is "
-    "that of a ball of the lesion’s volume, or in 2D of a disc. The error of the count is the "
-    "model’s number of lesions in an image minus the reference’s."
+_RULES = {
+    None: (
+        "A lesion is found if the prediction covers a tenth of it, and isn’t over ten times the "
+        "size of what it covers. A predicted lesion is a false positive if less than a tenth of it "
+        "is marked by any reader. A diameter is that of a ball of the lesion’s volume, or in 2D of "
+        "a disc."
+    ),
+    "instances": (
+        "Objects are matched one to one within their class, at an IoU above {iou:g}. The panoptic "
+        "quality is F1 times the matches’ mean IoU. Both pool the objects of all images, and are "
+        "then averaged over the classes. A diameter is that of a ball or disc of the same size."
+    ),
+    "boxes": (
+        "Boxes are matched one to one within their class, the most confident first. An object is "
+        "found at an IoU of at least {iou:g}, also in the FROC curve. AP50 is the average "
+        "precision at an IoU of 0.5, and AP its mean from 0.5 to 0.95, as in COCO. The FROC score "
+        "is the mean sensitivity at ⅛, ¼, ½, 1, 2, 4 and 8 false positives per image. These rank "
+        "the boxes of all images, including the dropped ones, and are then averaged over the "
+        "classes. A diameter is that of a ball or disc as large as the box."
+    ),
+}
+_COMMON_RULES = (
+    "The FROC curve varies the confidence that a prediction needs. The error of the count is the "
+    "model’s number of {noun}s in an image minus the reference’s, as a mean over the images."
 )
-"""How the scores are made, for the reader of a page."""
 
 _NOT_COUNTED = {
-    "num_of_minority": "lesions that only a minority of the readers marked",
+    "num_of_minority": "{noun}s that only a minority of the readers marked",
     "num_specks": "specks in the reference",
     "num_predicted_specks": "predicted specks",
     "num_ignored": "predictions on ignored voxels, or on marks that don’t count",
@@ -29,9 +46,17 @@ _NOT_COUNTED = {
 _MAX_COUNT_ERROR = 5
 
 
-def describe_counts(num_found: float, num_lesions: float, num_false: float) -> str:
+def describe_rules(scores: LesionScores) -> str:
+    """Return how the scores are made, for the reader of a page."""
+    iou = scores.min_iou if scores.kind else None
+    return f"{_RULES[scores.kind]} {_COMMON_RULES}".format(iou=iou, noun=scores.noun)
+
+
+def describe_counts(
+    num_found: float, num_lesions: float, num_false: float, noun: str = "lesion"
+) -> str:
     """Return a phrase such as `9 of 12 lesions found, with 1 false positive`."""
-    lesions = format_count(num_lesions, "lesion")
+    lesions = format_count(num_lesions, noun)
     false_positives = format_count(num_false, "false positive")
     return f"{num_found:,.0f} of {lesions} found, with {false_positives}"
 
@@ -41,11 +66,14 @@ def describe_scores(scores: LesionScores, structure: str) -> str:
     images = scores.images
     totals = images.filter(like="num_").sum() / scores.num_seeds
     counts = totals[["num_found", "num_lesions", "num_false_positives"]]
-    text = f"{describe_counts(*counts)} in {format_count(images['sample_id'].nunique(), 'image')}"
+    num_images = format_count(images["sample_id"].nunique(), "image")
+    text = f"{describe_counts(*counts, noun=scores.noun)} in {num_images}"
     if scores.num_seeds > 1:
         text += f", on average over {scores.num_seeds} seeds"
     if parts := [
-        f"{what} ({totals[key]:,.0f})" for key, what in _NOT_COUNTED.items() if totals[key]
+        f"{what.format(noun=scores.noun)} ({totals[key]:,.0f})"
+        for key, what in _NOT_COUNTED.items()
+        if totals[key]
     ]:
         text += f". Not counted as misses or false positives: {'; '.join(parts)}"
     return f"{structure}: {text}." if structure else f"{text}."
@@ -76,7 +104,11 @@ def _draw_sizes(scores: LesionScores, name: str, unit: str) -> Figure:
         for ends, share in scores.by_size().items()
     ]
     return charts.intervals(
-        name, "Sensitivity by diameter", rows, x_label="lesions found, %", includes_zero=True
+        name,
+        "Sensitivity by diameter",
+        rows,
+        x_label=f"{scores.noun}s found, %",
+        includes_zero=True,
     )
 
 
@@ -92,9 +124,10 @@ def _draw_froc(scores: LesionScores, name: str) -> Figure:
             has_dots=False,
         )
         lines.append(line)
-    measures = scores.measures()
-    rate, sensitivity = measures[FALSE_POSITIVES].value, measures[SENSITIVITY].value
-    lines.append(charts.Line("the model’s masks", [rate], [sensitivity]))
+    means = scores.images.filter(like="num_").mean()
+    rate, sensitivity = means["num_false_positives"], means["num_found"] / means["num_lesions"]
+    label = "the objects that it keeps" if scores.kind else "the model’s masks"
+    lines.append(charts.Line(label, [rate], [sensitivity]))
     for reader, sensitivity, rate in scores.beside_readers().itertuples(index=False):
         label = (
             "the model against all but one" if pd.isna(reader) else f"{reader} against the others"
@@ -105,7 +138,7 @@ def _draw_froc(scores: LesionScores, name: str) -> Figure:
         "FROC curve" if curve is not None else "No FROC curve: the lesions have no confidences",
         lines,
         x_label="false positives per image",
-        y_label="lesions found, %",
+        y_label=f"{scores.noun}s found, %",
         y_range=(0, 102),
         is_percent=True,
     )
@@ -124,7 +157,7 @@ def _draw_count_errors(scores: LesionScores, name: str) -> Figure:
             format_count(count, "image") if count % 1 == 0 else f"{format_number(count, 1)} images"
         )
         bars.append(charts.Bar(label, count, text))
-    return charts.bars(name, "Error of the count of lesions", bars)
+    return charts.bars(name, f"Error of the count of {scores.noun}s", bars)
 
 
 def _size_range(low: float, high: float) -> str:

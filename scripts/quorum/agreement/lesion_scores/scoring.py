@@ -1,12 +1,12 @@
 """Score one structure of one image: which lesions are found, and which predictions are false."""
 
 import math
+import statistics
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import NamedTuple, Protocol
-
-import numpy as np
 
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
@@ -40,12 +40,26 @@ class PredictedLesion(Protocol):
         """Its voxels."""
 
     @property
+    def structure(self) -> str:
+        """Its class."""
+
+    @property
     def confidence(self) -> float:
         """From 0 to 1."""
 
     @property
     def is_dropped(self) -> bool:
         """Whether post-processing has removed it from the mask."""
+
+
+class KeptObject(NamedTuple):
+    """A `PredictedLesion` that is part of a mask, or that a reader marked."""
+
+    mask: Mask
+    confidence: float
+    """It is nan if there is none."""
+    structure: str = ""
+    is_dropped: bool = False
 
 
 class LesionCounts(NamedTuple):
@@ -110,18 +124,20 @@ class LesionScorer:
         The reference is that of all readers but `left_out`. See `score_model` for the arguments.
         """
         spacing_mm = self.geometry.spacing_mm
-        readers = [self._covered(each) for name, each in self.readers.items() if name != left_out]
+        others = [each for name, each in self.readers.items() if name != left_out]
+        readers = [covered_part(each, self.coverage) for each in others]
         marked = match_readers(readers, spacing_mm, self.min_lesion_mm)
         numbers = number_masks([lesion.union for lesion in marked], mask.shape)
         kept, specks = find_lesions(mask, spacing_mm, self.min_lesion_mm)
         is_required = list(map(self._is_required, marked))
 
+        make_row = partial(lesion_row, geometry=self.geometry)
         finds: list[list[tuple[PredictedLesion, int]]] = [[] for _ in marked]
         false_rows = []
         num_predicted = 0
         num_ignored = 0
         for candidate in _candidates(kept, predicted):
-            covered = self._covered(candidate.mask)
+            covered = covered_part(candidate.mask, self.coverage)
             found_vox = count_found_voxels(covered, numbers, spacing_mm)
             for number, num_voxels in found_vox.items():
                 finds[number - 1].append((candidate, num_voxels))
@@ -129,13 +145,13 @@ class LesionScorer:
             is_false = not found_vox and 1 - covered_share < MIN_COVERED_SHARE
             if is_false:
                 outcome = DROPPED if candidate.is_dropped else FALSE_POSITIVE
-                false_rows.append(self._row(outcome, candidate.confidence, [candidate.mask]))
+                false_rows.append(make_row(outcome, candidate.confidence, [candidate.mask]))
             is_counted = is_false or any(is_required[number - 1] for number in found_vox)
             num_predicted += is_counted and not candidate.is_dropped
             num_ignored += not is_counted and not candidate.is_dropped
 
         rows = [
-            self._row(*_outcome(lesion, its_finds), [lesion.marks[k] for k in lesion.readers])
+            make_row(*_outcome(lesion, its_finds), [lesion.marks[k] for k in lesion.readers])
             for lesion, its_finds, counts in zip(marked, finds, is_required, strict=True)
             if counts
         ]
@@ -158,27 +174,27 @@ class LesionScorer:
         # minority is nobody's miss (choice; LUNA16 also counts such findings neither way).
         return not lesion.is_speck and 2 * len(lesion.readers) >= len(self.readers)
 
-    def _covered(self, mask: Mask) -> Mask:
-        if self.coverage is None:
-            return mask
-        return mask.intersection(Mask(mask.shape, mask.box, self.coverage[mask.box]))
 
-    def _row(self, outcome: str, confidence: float, drawings: Sequence[Mask]) -> Row:
-        diameters_mm = [equivalent_diameter_mm(mask, self.geometry.spacing_mm) for mask in drawings]
-        center_vox = Mask.merge(self.geometry.shape, drawings).center_vox
-        center_mm = self.geometry.index_to_lps(center_vox).round(2).tolist()
-        return {
-            "outcome": outcome,
-            "confidence": None if math.isnan(confidence) else confidence,
-            "diameter_mm": round(float(np.median(diameters_mm)), 2),
-            **dict(zip(CENTER_COLUMNS, center_mm, strict=True)),
-        }
+def covered_part(mask: Mask, coverage: BoolArray | None) -> Mask:
+    """Return a mask's voxels that count. `coverage` is (z, y, x), or None if all do."""
+    if coverage is None or coverage[mask.box].all():
+        return mask
+    return mask.intersection(Mask(mask.shape, mask.box, coverage[mask.box]))
 
 
-class _KeptLesion(NamedTuple):
-    mask: Mask
-    confidence: float
-    is_dropped: bool = False
+def lesion_row(
+    outcome: str, confidence: float, drawings: Sequence[Mask], geometry: Geometry
+) -> Row:
+    """Return an object's columns of the table `lesion_scores`, given one or more masks of it."""
+    diameters_mm = [equivalent_diameter_mm(mask, geometry.spacing_mm) for mask in drawings]
+    center_vox = Mask.merge(geometry.shape, drawings).center_vox
+    center_mm = geometry.index_to_lps(center_vox).round(2).tolist()
+    return {
+        "outcome": outcome,
+        "confidence": None if math.isnan(confidence) else confidence,
+        "diameter_mm": round(statistics.median(diameters_mm), 2),
+        **dict(zip(CENTER_COLUMNS, center_mm, strict=True)),
+    }
 
 
 def _candidates(
@@ -190,7 +206,7 @@ def _candidates(
     """
     for mask in kept:
         parts = (each for each in predicted if not each.is_dropped and each.mask.num_shared(mask))
-        yield _KeptLesion(mask, max((each.confidence for each in parts), default=math.nan))
+        yield KeptObject(mask, max((each.confidence for each in parts), default=math.nan))
     yield from (each for each in predicted if each.is_dropped)
 
 

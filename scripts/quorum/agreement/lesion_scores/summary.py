@@ -1,30 +1,48 @@
-"""The measures of many images' lesions, with intervals from resampled patients."""
+"""The measures of many images' lesions or objects, with intervals from resampled patients."""
 
 import math
 from collections.abc import Collection
-from dataclasses import dataclass, replace
+from dataclasses import astuple, dataclass, replace
 
 import numpy as np
 import pandas as pd
 import scipy  # loads its parts on first use
 
+from quorum.agreement.lesion_scores.instances import VOLUME_IOU_PERCENT
+from quorum.agreement.lesion_scores.object_measures import measure_boxes, measure_instances
 from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, FOUND, MISSED
 from quorum.core.bootstrap import INTERVAL, Bootstrap, CohortEstimate
 from quorum.core.froc import FALSE_POSITIVE_RATES, Detections, froc
 from quorum.core.intervals import bounded_estimate
+from quorum.images.legend import ObjectKind
 
 SENSITIVITY = "lesion_sensitivity"
 FALSE_POSITIVES = "false_positives_per_image"
+OBJECT_SENSITIVITY = "object_sensitivity"
 LESION_MEASURES = {
+    "panoptic_quality": "panoptic quality",
+    "f1": "F1",
+    "ap10": "AP10",
+    "ap50": "AP50",
+    "ap": "AP",
+    "froc_score": "FROC score",
     SENSITIVITY: "sensitivity by lesion",
+    OBJECT_SENSITIVITY: "sensitivity by object",
     FALSE_POSITIVES: "false positives per image",
     "count_error": "error of the count",
     "absolute_count_error": "absolute error of the count",
 }
 """What tables call each measure."""
 MAIN_LESION_MEASURES = (SENSITIVITY, FALSE_POSITIVES)
+MAIN_OBJECT_MEASURES: dict[ObjectKind, tuple[str, ...]] = {
+    "instances": ("panoptic_quality", "f1", "absolute_count_error"),
+    "boxes": ("ap10", "ap50", "ap", "froc_score"),
+}
+"""The most important one comes first. Only boxes in volumes have an `ap10`."""
 
 _BOOTSTRAP = Bootstrap(is_studentised=True)
+# These intervals only need the resamples' variance (Efron and Tibshirani 1993, section 6.4).
+_FEW_RESAMPLES = Bootstrap(resamples=200)
 # A sample is scored once per seed. Each of these scores is an image.
 _IMAGE = ["patient_id", "sample_id", "seed"]
 _SIZE_EDGES = (0, 5, 10, 20, 40, 80, 160, math.inf)
@@ -51,8 +69,23 @@ class LesionScores:
         """Return each structure's scores by its name. Many are pooled, to keep a page short."""
         names = self.counts["structure"].unique()
         if len(names) > _MAX_NAMED_STRUCTURES:
-            return {f"all {len(names)} kinds of lesion": self}
+            return {f"all {len(names)} {'classes' if self.kind else 'kinds of lesion'}": self}
         return {name: self.where("structure", [name]) for name in names}
+
+    @property
+    def kind(self) -> ObjectKind | None:
+        """What is scored; None for lesions."""
+        return next(iter(self.counts["object_kind"].dropna()), None)
+
+    @property
+    def noun(self) -> str:
+        """What a page calls one of them."""
+        return "object" if self.kind else "lesion"
+
+    @property
+    def min_iou(self) -> float:
+        """The IoU at which an instance or a box is found."""
+        return float(self.counts["min_iou"].max())
 
     @property
     def images(self) -> pd.DataFrame:
@@ -65,11 +98,17 @@ class LesionScores:
         return int(self.counts["seed"].nunique())
 
     def measures(self) -> dict[str, CohortEstimate]:
-        """Return the `LESION_MEASURES`. A count's error is the model's minus the true one."""
+        """Return those of the `LESION_MEASURES` that suit the `kind`, the most important first.
+
+        The panoptic quality, F1, the average precisions and the FROC score pool the objects of all
+        images, and are then averaged over the classes. The others disregard which class a row is
+        of. A count's error is the model's minus the true one, as a mean over the images.
+        """
         images = self.images
         errors = images["num_predicted"] - images["num_lesions"]
         return {
-            SENSITIVITY: _sensitivity(images),
+            **(self._class_means(images) if self.kind else {}),
+            OBJECT_SENSITIVITY if self.kind else SENSITIVITY: _sensitivity(images),
             FALSE_POSITIVES: _false_positive_rate(images),
             "count_error": _mean(errors, images),
             "absolute_count_error": _mean(errors.abs(), images),
@@ -107,31 +146,68 @@ class LesionScores:
 
     def curve(self) -> pd.DataFrame | None:
         """Return the table `froc`, with the dropped ones; None without confidences or lesions."""
-        images = self.images.rename_axis("scan").reset_index()
+        images = self.images
         lacks_confidence = self.lesions["confidence"].isna()
         is_predicted = self.lesions["outcome"].isin([FOUND, FALSE_POSITIVE])
         if (lacks_confidence & is_predicted).any() or not images["num_lesions"].any():
             return None
-        rows = self.lesions[~lacks_confidence].merge(images, on=_IMAGE, validate="many_to_one")
-        rows = rows.assign(
-            probability=rows["confidence"], is_hit=rows["outcome"].isin([FOUND, MISSED])
-        )
+        detections = self._detections(images)
         # The curve ends with its last detection, but a flood of dropped ones mustn't squeeze it.
         own_rate = images["num_false_positives"].mean()
-        last_rate = min((~rows["is_hit"]).sum() / len(images), FALSE_POSITIVE_RATES[-1])
+        num_false = (~detections.detections["is_hit"]).sum()
+        last_rate = min(num_false / len(images), FALSE_POSITIVE_RATES[-1])
         top_rate = 1.1 * max(1, own_rate, last_rate, *self.beside_readers()[FALSE_POSITIVES])
         return froc(
-            Detections(rows, images["num_lesions"].to_numpy(int), np.ones(len(images), bool)),
+            detections,
             resamples=_BOOTSTRAP.resamples,
             seed=_BOOTSTRAP.seed,
             patients=images["patient_id"].tolist(),
             rates=np.linspace(0, top_rate, _NUM_CURVE_POINTS).tolist(),
         )
 
+    def _detections(self, images: pd.DataFrame) -> Detections:
+        """Return the predictions that have a confidence, given the `images`."""
+        scans = images[_IMAGE].assign(scan=range(len(images)))
+        rows = self.lesions.dropna(subset="confidence").merge(
+            scans, on=_IMAGE, validate="many_to_one"
+        )
+        rows = rows.assign(
+            probability=rows["confidence"], is_hit=rows["outcome"].isin([FOUND, MISSED])
+        )
+        return Detections(rows, images["num_lesions"].to_numpy(int), np.ones(len(images), bool))
+
+    def _class_means(self, images: pd.DataFrame) -> dict[str, CohortEstimate]:
+        """Return the measures of `object_measures`, as means over the classes and the seeds."""
+        weights = _FEW_RESAMPLES.weights(images["patient_id"])
+        index = pd.MultiIndex.from_frame(images[_IMAGE])
+        parts = []
+        for structure, seed in self.counts[["structure", "seed"]].drop_duplicates().to_numpy():
+            part = self.where("structure", [structure]).where("seed", [seed])
+            counts = part.images
+            its_weights = weights[:, index.get_indexer(pd.MultiIndex.from_frame(counts[_IMAGE]))]
+            if self.kind == "boxes":
+                parts.append(pd.DataFrame(measure_boxes(part._detections(counts), its_weights)))
+            else:
+                parts.append(pd.DataFrame(measure_instances(counts, its_weights)))
+        means = pd.concat(parts).groupby(level=0).mean()
+        if self.min_iou > VOLUME_IOU_PERCENT / 100:
+            means = means.drop(columns="ap10", errors="ignore")
+        with_objects = images["patient_id"].to_numpy(str).repeat(images["num_lesions"])
+        num_samples, num_patients = images[["sample_id", "patient_id"]].nunique()
+        return {
+            name: CohortEstimate(
+                *astuple(bounded_estimate(means[name].to_numpy(), [with_objects])),
+                num_samples,
+                num_patients,
+            )
+            for name in means.columns
+        }
+
 
 def _sum_by_image(counts: pd.DataFrame) -> pd.DataFrame:
     columns = [name for name in counts.columns if name.startswith("num_")]
-    return counts.groupby(_IMAGE, sort=False)[columns].sum().astype(int).reset_index()
+    types = dict.fromkeys(columns, int) | dict.fromkeys(counts.filter(["summed_iou"]), float)
+    return counts.groupby(_IMAGE, sort=False)[list(types)].sum().astype(types).reset_index()
 
 
 def _mean(values: pd.Series, images: pd.DataFrame) -> CohortEstimate:

@@ -10,8 +10,8 @@ import pandas as pd
 from markupsafe import Markup
 
 from quorum.agreement.lesion_scores.display import (
-    RULES,
     describe_counts,
+    describe_rules,
     describe_scores,
     draw_charts,
 )
@@ -170,7 +170,7 @@ class ExternalTestPage(ReviewPage):
                 )
                 for number, (name, scores) in enumerate(self._lesions.items())
             ],
-            lesion_rules=RULES,
+            lesion_rules=next(map(describe_rules, self._lesions.values()), ""),
             gallery=self._gallery(),
             flatters=_FLATTERS,
             why_no_interval=why_no_interval(),
