@@ -1,17 +1,31 @@
 """A model of instances or boxes predicts separate objects, and shows no borders or cores."""
 
-import numpy as np
-import pytest
+from types import SimpleNamespace
 
+import numpy as np
+import pandas as pd
+import pytest
+from PIL import Image
+from pycocotools import mask as coco_mask
+from pycocotools.coco import COCO
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.folders.voxels.writing import MaskWriter
 from quorum.images.cores import paint_instances
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, pairwise_iou
 from quorum.images.legend import EIGHT_BIT, Channel, Legend, Structure
 from quorum.images.mask import Mask
+from quorum.inference.batch import Batch
 from quorum.inference.description import CoreRule, SegmenterDescription
+from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
-from quorum.inference.predictor import Predictor
+from quorum.inference.objects import OBJECTS_TABLE
+from quorum.inference.page import ReviewPage
+from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.segmenting import Segmenter
+from quorum.results.new_images.many_images import for_whole_images
 
 CLASSES = (Structure("red", is_lesion=True), Structure("white", is_lesion=True))
 SHAPE = (1, 64, 96)
@@ -49,7 +63,8 @@ def predictor_of(kind, num_runs=1, **changes):
         min_confidences={"red": 0.3, "white": 0.3},
         core_rule=CoreRule(min_probability=0.5, min_size_vox=4),
     )
-    return Predictor(Segmenter(model.replace(**changes), ReadsLabels(num_runs)), None, ())
+    card = SimpleNamespace(title="U-Net", ranking="")
+    return Predictor(Segmenter(model.replace(**changes), ReadsLabels(num_runs)), None, (card,))
 
 
 def disc(row, column, radius, structure):
@@ -78,3 +93,77 @@ def test_touching_objects_stay_apart_and_whole_across_tiles(num_runs):
     assert result.names == ("red", "white")
     assert np.array_equal(result.instances > 0, result.labels > 0)
     assert np.array_equal(result.probabilities.sum(axis=0) > 0.5, result.labels > 0)
+
+
+def test_keep_all_keeps_an_object_without_a_core():
+    result = predictor_of("instances").with_options(keep_all=True).predict(image_of())
+    assert result.instances[2, 80] == 4
+
+
+def test_without_a_core_rule_each_connected_component_is_one_object():
+    result = predictor_of("instances", core_rule=None).predict(image_of())
+    assert result.objects.query("not is_dropped")["structure"].tolist() == ["red"]
+
+
+def predict_folder(predictor, images, out, num_images=None):
+    loaded = for_whole_images(predictor, [], Outputs("none", False, False))
+    cases = list_images(images, predictor.models[0])[:num_images]
+    page = ReviewPage(loaded.shown, loaded.contour_names, max_pictured=9)
+    Batch(cases, images, loaded.read, recipe={}).predict(page, out, adds=True)
+
+
+@pytest.fixture
+def images(tmp_path):
+    folder = tmp_path / "images"
+    folder.mkdir()
+    corners = [disc(0, 0, 12, "white"), disc(63, 95, 12, "red")]
+    for name, values in {"a": image_of(), "b": 0 * image_of(), "c": image_of(corners)}.items():
+        Image.fromarray(values).save(folder / f"{name}.png")
+    return folder
+
+
+@pytest.mark.filterwarnings("ignore:__array__ implementation")
+def test_the_coco_file_has_the_objects_of_all_commands(images, tmp_path):
+    out = tmp_path / "out"
+    predict_folder(predictor_of("instances"), images, out, num_images=1)
+    predict_folder(predictor_of("instances"), images, out)
+
+    coco = COCO(out / "coco.json")
+    assert [image["file_name"] for image in coco.imgs.values()] == ["a.png", "b.png", "c.png"]
+    assert len(coco.anns) == len(read_table(out / "objects.csv", OBJECTS_TABLE)) == 7
+    for each in coco.anns.values():
+        name = coco.imgs[each["image_id"]]["file_name"]
+        inside = np.array(Image.open(out / "instances" / name)) == each["number"]
+        assert np.array_equal(coco.annToMask(each) * (not each["is_dropped"]), inside)
+        assert (np.array(Image.open(out / "masks" / name))[inside] == each["category_id"]).all()
+        assert coco_mask.toBbox(each["segmentation"]).tolist() == each["bbox"]
+
+
+@pytest.mark.parametrize("num_runs", [1, 2])
+def test_a_model_of_boxes_reports_no_mask(images, tmp_path, num_runs):
+    predictor = predictor_of("boxes", num_runs)
+    out = tmp_path / "out"
+    predict_folder(predictor, images, out)
+    assert {path.suffix for path in out.glob("[!.]*")} == {".csv", ".json", ".html"}
+    for name in ("objects.csv", "structures.csv"):
+        filled = pd.read_csv(out / name).dropna(axis=1, how="all")
+        assert filled.filter(regex="voxels|_ml|area|diameter|dice|intensity").empty
+    assert "Dice" not in (out / "index.html").read_text()
+    assert not any("segmentation" in each for each in COCO(out / "coco.json").anns.values())
+
+    result = predictor.predict(image_of())
+    assert {path.parent.name for path in result.write(tmp_path, "a")} == {"objects"}
+    for name in ("labels", "instances", "probabilities"):
+        with pytest.raises(InputError, match="boxes"):
+            getattr(result, name)
+    with pytest.raises(InputError, match="--probabilities"):
+        for_whole_images(predictor, [], Outputs("none", True, False))
+
+
+@pytest.mark.parametrize(("largest", "suffix"), [(300, ".png"), (70_000, ".tif")])
+def test_a_2d_file_holds_any_number_of_instances(tmp_path, largest, suffix):
+    numbers = np.array([[[0, 1, largest]]], np.min_scalar_type(largest))
+    writer = MaskWriter("a", Legend(), Geometry.regular(numbers.shape, (1, 1, 1)), ".png")
+    path = writer.write_instances(tmp_path, numbers, None)
+    assert path.suffix == suffix
+    assert np.array_equal(Image.open(path), numbers[0])

@@ -68,7 +68,8 @@ def predict(
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results, an
             experiment's folder in its train_model, or model.pt files.
         out_folder: It gets index.html and cases.csv; masks on each image's own grid, with
-            structures.csv; for lesions, objects.csv and instances; classes.csv; for nodules,
+            structures.csv; for lesions and instances, objects.csv and instances; for boxes, only
+            the tables; for instances and boxes in 2D, coco.json; classes.csv; for nodules,
             boxes.csv and ratings.csv.
         overwrite: Replace the folder's earlier predictions, instead of adding to them. Files that
             you added or edited are never deleted.
@@ -118,7 +119,7 @@ def predict(
     )
     names = {case.name for case in cases}
     own_results = [result for result in results if result.name in names]
-    _print_summary(own_results, excluded)
+    _print_summary(own_results, excluded, has_objects=loaded.shown[0].kind == "objects")
     if len(results) > len(own_results):
         say(f"With the earlier ones, {out_folder} has {len(results)} predictions.")
     say("", f"Open {out_folder / 'index.html'}")
@@ -136,7 +137,9 @@ def _check_points(ensemble: ShownEnsemble, *, has_points: bool) -> None:
         raise InputError(what, "a model of cubes or nodules", "remove --points or --point-lps-mm")
 
 
-def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropReason]) -> None:
+def _print_summary(
+    results: Sequence[CaseResult], excluded: Mapping[str, DropReason], *, has_objects: bool
+) -> None:
     for line in count_reasons(excluded):
         LOG.warning("warning: %s", line)
     num_images = len(results) + len(excluded)
@@ -146,7 +149,7 @@ def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropRea
         say(*first.remarks)
     if first.channels:
         say(f"channels of {first.name}: {first.channels}")
-    say(*_count_results(results))
+    say(*_count_results(results, has_objects=has_objects))
     if warned := [result for result in results if result.warnings]:
         example = f"{warned[0].name}: {warned[0].warnings[0]}"
         say(f"warning: cases.csv has warnings for {len(warned)} of them, such as {example}")
@@ -154,7 +157,7 @@ def _print_summary(results: Sequence[CaseResult], excluded: Mapping[str, DropRea
         say(f"check first: {', '.join(result.name for result in results[:_MAX_NAMED])}")
 
 
-def _count_results(results: Sequence[CaseResult]) -> Iterator[str]:
+def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Iterator[str]:
     """Yield a line each on the lesions, the points, the classes, and what is empty or dropped."""
 
     def rows_of(table: str) -> list[Record]:
@@ -165,10 +168,13 @@ def _count_results(results: Sequence[CaseResult]) -> Iterator[str]:
             sum(row[column] for row in lesions)
             for column in ("num_lesions", "num_dropped_lesions", "num_specks")
         )
-        yield f"lesions: {kept:,} kept, {dropped_lesions:,} dropped; specks: {specks:,}"
+        fates = f"{kept:,} kept, {dropped_lesions:,} dropped"
+        yield f"objects: {fates}" if has_objects else f"lesions: {fates}; specks: {specks:,}"
     classes = Counter(row["class"] for row in rows_of("classified_images") if row["is_called"])
     empty = Counter(
-        row["structure"] for row in rows_of("segmented_images") if not row["num_voxels"]
+        row["structure"]
+        for row in rows_of("segmented_images")
+        if not (row.get("num_voxels") or row.get("num_lesions"))
     )
     dropped = Counter(row["structure"] for row in rows_of("segmented_images") if row["is_dropped"])
     outcomes = Counter(row["outcome"] for row in rows_of(POINTS_TABLE)).most_common()

@@ -22,6 +22,7 @@ from quorum.core.provenance import current_provenance
 from quorum.core.tables import Row, write_table
 from quorum.folders.cases import Case
 from quorum.folders.names import natural_order
+from quorum.inference.coco import COCO_FILE, write_coco
 from quorum.inference.page import ReviewPage
 from quorum.inference.points import NO_POINTS
 from quorum.inference.records import (
@@ -299,11 +300,15 @@ def _case_row(name: str, record: CaseRecord) -> Row:
 
 
 def _write_tables(results: Sequence[CaseResult], folder: Path) -> list[str]:
-    """Write the tables in which some results have rows, and return their files' names."""
+    """Write the tables and the COCO file that some results have rows of; return their names."""
     rows: dict[str, list[Row]] = {}
     for result in results:
         for table, case_rows in result.rows.items():
             rows.setdefault(table, []).extend(case_rows)
     for table, table_rows in rows.items():
         write_table(table_rows, folder / FILE_BY_TABLE[table], table)
-    return [FILE_BY_TABLE[table] for table in rows]
+    names = [FILE_BY_TABLE[table] for table in rows]
+    if coco_images := [result.coco for result in results if result.coco]:
+        write_coco(folder / COCO_FILE, coco_images)
+        names.append(COCO_FILE)
+    return names

@@ -144,6 +144,11 @@ class SegmenterDescription(ModelDescription):
     core_rule: CoreRule | None = None
     """For instances or boxes. Without it, each connected component is one object."""
 
+    @property
+    def has_masks(self) -> bool:
+        """Whether users get its masks. A model of boxes has never seen an outline."""
+        return self.legend.object_kind != "boxes"
+
     def without_postprocessing(self) -> Self:
         """Return a description that keeps every predicted structure and component."""
         return self.replace(

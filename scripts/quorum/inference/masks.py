@@ -1,5 +1,6 @@
 """A new image's masks on its own grid: their sizes and their files."""
 
+import os
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -12,9 +13,10 @@ from PIL import Image, ImageColor
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
+from quorum.core.yaml_files import Block
 from quorum.folders.cases import Case
 from quorum.folders.parsers.soft_masks import WHITE
-from quorum.folders.preview.planes import Outline, draw_close_ups
+from quorum.folders.preview.planes import Outline, draw_close_ups, object_outlines
 from quorum.folders.voxels.reading import CaseImage
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
@@ -23,6 +25,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
+from quorum.inference.coco import coco_image
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.objects import PredictedObject, instance_map, object_row
 from quorum.inference.postprocessing import (
@@ -83,7 +86,7 @@ class SegmentedImage:
         legend: The structures, with the labels of the training masks.
         masks: On the image's own grid.
         removals: What post-processing removed from them.
-        objects: The lesions on that grid, including the dropped ones, by their numbers.
+        objects: The lesions, instances or boxes on that grid, with the dropped ones, by number.
     """
 
     def __init__(
@@ -143,8 +146,16 @@ class SegmentedImage:
             geometry=original.geometry,
             units=[channel.unit for channel in case.legend.channels],
             has_spacing=self.image.has_spacing,
+            is_box=not self._model.has_masks,
         )
         return [measure(each) for each in self.objects]
+
+    def coco_image(self, root: Path) -> Block | None:
+        """Return the instances or boxes of a 2D image, which is named by its path below `root`."""
+        if not self.legend.object_kind or self.masks.shape[0] > 1:
+            return None
+        path = Path(os.path.relpath(self.image.case.files_on_disk(root)[0], root))
+        return coco_image(path.as_posix(), self.masks.shape, self.objects, self.legend)
 
     def labels(self) -> IntArray:
         """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""
@@ -162,6 +173,8 @@ class SegmentedImage:
 
     def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
         """Write the files of this name into `masks`, `dicom` and `instances` in a folder."""
+        if not self._model.has_masks:
+            return
         image = self.image
         new_masks = (
             NewMask.of(structure, self.masks.mask(number))
@@ -195,14 +208,19 @@ class SegmentedImage:
             for number, structure in enumerate(self.legend.structures)
         }
         remarks = [
-            describe_dropped(each.name, each.removed, each.confidence)
-            for each, row in zip(shown, rows, strict=True)
-            if row["is_dropped"]
+            describe_dropped(each.name, each.removed, max(self._dropped_confidences(number)))
+            for number, each in enumerate(shown)
+            if rows[number]["is_dropped"]
         ]
         quality = self._expected_quality(sizes_vox)
         return Prediction(
             "segmented_images", rows, quality, remarks, contours, shown, objects=self.objects
         )
+
+    def object_outlines(self) -> list[Outline]:
+        """Return those of the kept instances or boxes. Lesions are drawn as their structures."""
+        kept = [each for each in self.objects if not each.is_dropped]
+        return object_outlines(kept, self.legend) if self.legend.object_kind else []
 
     def draw_close_ups(self) -> list[CloseUp]:
         """Return the `draw_objects` of its lesions."""
@@ -242,6 +260,15 @@ class SegmentedImage:
         row: Row = {
             "image": self.image.case.name,
             "structure": name,
+            "is_dropped": num_dropped > 0 and not (structure.is_lesion and size_vox),
+        }
+        if structure.is_lesion:
+            row["num_lesions"] = len(self._objects_of(name)) - num_dropped
+            row["num_dropped_lesions"] = num_dropped
+            row["num_specks"] = self._num_specks.get(name, 0)
+        if not self._model.has_masks:
+            return row
+        return row | {
             "value": structure.label if self._has_labels else None,
             "num_voxels": size_vox,
             "volume_ml": unit.volume_ml(size_vox),
@@ -249,17 +276,16 @@ class SegmentedImage:
             "confidence": self._confidences[number],
             "removed_voxels": removed_vox,
             "removed_ml": unit.volume_ml(removed_vox),
-            "is_dropped": num_dropped > 0 and not (structure.is_lesion and size_vox),
         }
-        if structure.is_lesion:
-            row["num_lesions"] = len(self._objects_of(name)) - num_dropped
-            row["num_dropped_lesions"] = num_dropped
-            row["num_specks"] = self._num_specks.get(name, 0)
-        return row
 
     def _shown_row(self, number: int, row: Record) -> StructureRow:
         unit = self._size_unit
         name = row["structure"]
+        if self.legend.object_kind:
+            kept = describe_counts(row["num_lesions"], called="object") or "not found"
+            dropped = describe_counts(row["num_dropped_lesions"], called="object")
+            confidence, dice = row.get("confidence"), row.get("dice_between_runs")
+            return StructureRow(name, kept, dropped, confidence, dice)
         size = unit.describe(row["num_voxels"]) if row["num_voxels"] else "not found"
         removed = unit.describe(row["removed_voxels"]) if row["removed_voxels"] else ""
         if self._model.is_lesion(number):
@@ -343,8 +369,15 @@ def draw_objects(
     shown = kept[:MAX_KEPT_CLOSE_UPS] + dropped[:MAX_DROPPED_CLOSE_UPS]
     if not shown:
         return []
+    is_box = legend.object_kind == "boxes"
     outlines = [
-        Outline(each.structure, f"{each.structure} {each.number}", each.mask, each.is_dropped)
+        Outline(
+            each.structure,
+            f"{each.structure} {each.number}",
+            each.mask,
+            each.is_dropped,
+            kind=legend.object_kind,
+        )
         for each in shown
     ]
     case = replace(case, legend=Legend(case.legend.channels, legend.structures))
@@ -353,7 +386,7 @@ def draw_objects(
         CloseUp(
             picture,
             str(each.number),
-            unit.describe(each.mask.num_voxels),
+            unit.describe_box(each.mask) if is_box else unit.describe(each.mask.num_voxels),
             describe_confidence(each.confidence),
             each.is_dropped,
         )
@@ -362,9 +395,15 @@ def draw_objects(
 
 
 def structure_legend(model: SegmenterDescription) -> Legend:
-    """Return a model's legend. If it has no structures, the outputs get the labels from 1."""
-    numbered = (Structure(name, (k,), k) for k, name in enumerate(model.structures, start=1))
-    return replace(model.legend, structures=model.legend.structures or tuple(numbered))
+    """Return a model's legend. Classes of objects, and outputs that it lacks, get labels from 1."""
+    legend = model.legend
+    if legend.structures and not legend.object_kind:
+        return legend
+    numbered = (
+        Structure(name, (label,), label, is_lesion=model.is_lesion(label - 1))
+        for label, name in enumerate(model.structures, start=1)
+    )
+    return replace(legend, structures=tuple(numbered), background=(0,))
 
 
 def _add_palette(path: Path, labels: Sequence[int]) -> None:

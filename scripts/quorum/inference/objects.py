@@ -58,6 +58,7 @@ def object_row(
     *,
     units: Sequence[str],
     has_spacing: bool,
+    is_box: bool = False,
 ) -> Row:
     """Return an object's row of objects.csv.
 
@@ -68,34 +69,39 @@ def object_row(
         geometry: Its grid.
         units: That of each channel.
         has_spacing: Whether the grid's spacing is the true one. If not, nothing is given in mm.
+        is_box: Whether it is only a box. It then has a position, but no measurements.
     """
     mask = predicted.mask
     box = [(side.start, side.stop) for side in mask.box]
     starts, stops = np.transpose(box)
     center_vox = mask.center_vox
-    means = image[:, *mask.box][:, mask.inside].mean(axis=1, dtype=np.float64)
-    # The diameter is measured in the scanner's slices, however the file orders its axes.
-    upright = upright_orientation(geometry)
-    spacing_mm = np.take(geometry.spacing_mm, upright.order) if has_spacing else np.ones(3)
-    diameter = round(long_axis_mm(upright.apply(mask.inside), spacing_mm[1:]), 2)
     row: Row = {
         "image": name,
         "structure": predicted.structure,
         "number": predicted.number,
         "confidence": predicted.confidence,
         "is_dropped": predicted.is_dropped,
-        "num_voxels": mask.num_voxels,
         "center_vox": center_vox[::-1].round(1).tolist(),
         "box_vox": [*starts[::-1].tolist(), *stops[::-1].tolist()],
-        "mean_intensity": [_rounded(mean) for mean in means],
-        "intensity_unit": "; ".join(dict.fromkeys(units) if len(set(units)) == 1 else units),
     }
+    if has_spacing:
+        row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(2).tolist()
+        row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(2).tolist()
+    if is_box:
+        return row
+
+    means = image[:, *mask.box][:, mask.inside].mean(axis=1, dtype=np.float64)
+    row["num_voxels"] = mask.num_voxels
+    row["mean_intensity"] = [_rounded(mean) for mean in means]
+    row["intensity_unit"] = "; ".join(dict.fromkeys(units) if len(set(units)) == 1 else units)
+    # The diameter is measured in the scanner's slices, however the file orders its axes.
+    upright = upright_orientation(geometry)
+    spacing_mm = np.take(geometry.spacing_mm, upright.order) if has_spacing else np.ones(3)
+    diameter = round(long_axis_mm(upright.apply(mask.inside), spacing_mm[1:]), 2)
     if not has_spacing:
         return row | {"longest_diameter_px": diameter}
 
     row["longest_diameter_mm"] = diameter
-    row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(2).tolist()
-    row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(2).tolist()
     if 1 in geometry.shape:
         return row | {"area_mm2": _rounded(mask.num_voxels * math.prod(spacing_mm[1:]))}
     volume_mm3 = mask.num_voxels * math.prod(geometry.spacing_mm)

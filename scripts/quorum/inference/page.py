@@ -103,10 +103,16 @@ def draw_contours(
     contours: Mapping[str, Callable[[], Mask]],
     all_names: Sequence[str],
     display: Display | None = None,
+    objects: Sequence[Outline] = (),
 ) -> list[Markup]:
-    """Return an image's planes with some of the page's contours; see `draw_planes`."""
+    """Return an image's planes with some of the page's contours; see `draw_planes`.
+
+    The outlines of `objects` take the place of their classes' contours.
+    """
+    names = [name for name in contours if all(each.name != name for each in objects)]
     outlines = [
-        Outline(name, f"{name}, predicted", get_mask()) for name, get_mask in contours.items()
+        *objects,
+        *(Outline(name, f"{name}, predicted", contours[name]()) for name in names),
     ]
     legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
     return draw_planes(

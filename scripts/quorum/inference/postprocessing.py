@@ -47,6 +47,13 @@ class SizeUnit:
             return f"{volume_ml * _MM3_PER_ML:.2g} mm³"
         return f"{volume_ml:,.0f} ml" if volume_ml >= 100 else f"{volume_ml:.3g} ml"
 
+    def describe_box(self, box: Mask) -> str:
+        """Return the sides of a box along x, y and z, such as `40 x 32 pixels`."""
+        sides = [
+            side for side, length in zip(box.inside.shape, box.shape, strict=True) if length > 1
+        ]
+        return f"{' x '.join(map(str, reversed(sides)))} {'voxels' if self.is_3d else 'pixels'}"
+
 
 @dataclass(frozen=True)
 class Removal:
@@ -83,9 +90,9 @@ def describe_confidence(confidence: float) -> str:
     return f"{confidence:.{decimals}f}"
 
 
-def describe_counts(num_lesions: int, num_specks: int = 0) -> str:
+def describe_counts(num_lesions: int, num_specks: int = 0, called: str = "lesion") -> str:
     """Return words such as `3 lesions and 1 speck`, without a count of 0."""
-    counts = {"lesion": num_lesions, "speck": num_specks}
+    counts = {called: num_lesions, "speck": num_specks}
     return " and ".join(
         f"{count:,} {noun}{'s' if count > 1 else ''}" for noun, count in counts.items() if count
     )

@@ -63,6 +63,7 @@ class Result:
 
     Its arrays are on the image's own grid. They have the axes of the array that you passed, those
     of `get_fdata` for a nibabel image, and otherwise SimpleITK's: (z, y, x), or (y, x) in 2D.
+    A model of boxes only gives `objects`; asking it for any of these arrays raises an `InputError`.
 
     Attributes:
         geometry: The position, spacing and direction of the image's axes (z, y, x).
@@ -90,7 +91,7 @@ class Result:
     def labels(self) -> Array:
         """Each voxel's label, as in the training masks. Without a segmenter, the `classes`."""
         if self._segmented:
-            return self._axes.arrange(self._segmented.labels())
+            return self._axes.arrange(self._with_masks().labels())
         return np.array(self.classes, str)
 
     @cached_property
@@ -110,13 +111,13 @@ class Result:
 
     @cached_property
     def objects(self) -> pd.DataFrame:
-        """The lesions as in objects.csv, including the dropped ones; empty for other models."""
+        """The lesions, instances or boxes as in objects.csv, including the dropped ones."""
         return make_table(self._segmented.object_rows() if self._segmented else [], OBJECTS_TABLE)
 
     @cached_property
     def instances(self) -> Array:
         """Each voxel's `number` in `objects`, or 0. Where lesions overlap, the smaller counts."""
-        objects = self._segmented.objects if self._segmented else []
+        objects = self._with_masks().objects if self._segmented else []
         return self._axes.arrange(instance_map(objects, self.geometry.shape))
 
     @property
@@ -139,8 +140,7 @@ class Result:
             InputError: If the model has no such structure.
         """
         check_name(structure, self.names if self._segmented else (), "structure", "correct it")
-        assert self._segmented is not None
-        mask = self._segmented.masks.mask(self.names.index(structure))
+        mask = self._with_masks().masks.mask(self.names.index(structure))
         return self._axes.arrange(mask.to_array())
 
     def write(
@@ -191,14 +191,21 @@ class Result:
             rows = [row | {"image": name} for row in summary.rows]
             write_table(rows, folder / "classes" / f"{safe_file_name(name)}.csv", summary.table)
 
+    def _with_masks(self) -> SegmentedImage:
+        assert self._segmented is not None
+        if self._segmented.legend.object_kind == "boxes":
+            what = "the model was trained on boxes, so it gives no masks or probability maps"
+            raise InputError(what, "a model that was trained on masks", "use the result's objects")
+        return self._segmented
+
     def _with_probabilities(self) -> SegmentedImage:
-        if not (self._segmented and self._segmented.has_probabilities):
+        if not self._with_masks().has_probabilities:
             raise InputError(
                 "the probabilities weren't kept",
                 "a result of predict(image)",
                 "remove probabilities=False",
             )
-        return self._segmented
+        return self._with_masks()
 
 
 class Outputs(NamedTuple):
@@ -329,14 +336,13 @@ class Predictor:
         """
         with collecting_warnings() as warnings:
             prepared = [read_new_image(case, root, model) for model in self.models]
-        channels = channel_sources(case, root, self.models[0])
-        return partial(self._predict_case, prepared, warnings, channels, outputs)
+        return partial(self._predict_case, prepared, warnings, root, outputs)
 
     def _predict_case(
         self,
         prepared: Sequence[NewImage],
         reading_warnings: Sequence[str],
-        channels: str,
+        root: Path,
         outputs: Outputs,
         folder: Path,
     ) -> CasePredictions:
@@ -359,10 +365,15 @@ class Predictor:
             name: mask for prediction in predictions for name, mask in prediction.contours.items()
         }
         all_names = [*self.contour_names, HOT_REGION]
-        draw = partial(draw_contours, shown.case, shown.original, contours, all_names)
+        objects = segmented.object_outlines() if segmented else []
+        draw = partial(
+            draw_contours, shown.case, shown.original, contours, all_names, objects=objects
+        )
         all_warnings = _join_warnings([*reading_warnings, *warnings], segmented, classified)
         draw_close_ups = segmented.draw_close_ups if segmented else list
-        return CasePredictions(predictions, draw, all_warnings, channels, draw_close_ups)
+        channels = channel_sources(shown.case, root, self.models[0])
+        coco = segmented.coco_image(root) if segmented else None
+        return CasePredictions(predictions, draw, all_warnings, channels, draw_close_ups, coco)
 
     def _apply(
         self, prepared: Sequence[NewImage], storage: IO[bytes] | None

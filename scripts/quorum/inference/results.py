@@ -6,6 +6,7 @@ from typing import NamedTuple
 from markupsafe import Markup
 
 from quorum.core.tables import Row
+from quorum.core.yaml_files import Block
 from quorum.images.mask import Mask
 from quorum.inference.objects import PredictedObject
 
@@ -46,7 +47,8 @@ class StructureRow(NamedTuple):
     size: str
     removed: str
     """What post-processing removed, if anything."""
-    confidence: float
+    confidence: float | None
+    """None for boxes, which have no Dice."""
     dice_between_runs: float | None
 
 
@@ -80,6 +82,8 @@ class CasePredictions(NamedTuple):
     """Which file became which channel; empty for grey and colour images."""
     draw_close_ups: Callable[[], list[CloseUp]] = list
     """Returns those of its lesions."""
+    coco: Block | None = None
+    """For instances or boxes in 2D: its `coco_image`."""
 
 
 class CaseResult(NamedTuple):
@@ -98,6 +102,7 @@ class CaseResult(NamedTuple):
     """See `CasePredictions`."""
     structures: Sequence[StructureRow] = ()
     close_ups: Sequence[CloseUp] = ()
+    coco: Block | None = None
 
     @staticmethod
     def of(name: str, results: CasePredictions) -> "CaseResult":
@@ -114,6 +119,7 @@ class CaseResult(NamedTuple):
             rows=rows,
             channels=results.channels,
             structures=[row for prediction in predictions for row in prediction.structures],
+            coco=results.coco,
         )
 
 

@@ -39,7 +39,9 @@ class Foreground:
         zoom: How many of that grid's voxels one of the network's is long, along z, y and x.
     """
 
-    def __init__(self, model: SegmenterDescription, shape: tuple[int, ...], zoom: FloatArray):
+    def __init__(
+        self, model: SegmenterDescription, shape: tuple[int, ...], zoom: FloatArray
+    ) -> None:
         self._model = model
         self._shape = shape
         self._zoom = zoom

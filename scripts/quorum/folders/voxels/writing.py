@@ -118,7 +118,9 @@ class MaskWriter:
 
     def write_instances(self, folder: Path, numbers: IntArray, structure: Structure | None) -> Path:
         """Write an instance map (z, y, x) of one structure, or of all, and return its path."""
-        path = self._path(folder, self._format, structure)
+        # A PNG holds at most 16 bits.
+        needs_tiff = self._format == ".png" and numbers.max() > np.iinfo(np.uint16).max
+        path = self._path(folder, ".tif" if needs_tiff else self._format, structure)
         write_labels(path, numbers, self._geometry)
         return path
 

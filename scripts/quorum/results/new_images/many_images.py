@@ -101,8 +101,8 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
     Raises:
         InputError: If it doesn't give one of the outputs.
     """
-    _require_models_for(outputs, bool(predictor.segmenter), bool(predictor.classifier))
-    classifier = predictor.classifier
+    segmenter, classifier = predictor.segmenter, predictor.classifier
+    _require_models_for(outputs, bool(segmenter and segmenter.model.has_masks), bool(classifier))
     if outputs.heat_maps and classifier and not classifier.networks.has_heat_maps:
         raise InputError(
             "this classifier's heat maps need gradients, which an exported file doesn't give",
@@ -116,7 +116,7 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
             ShownEnsemble(
                 model.name,
                 card.title or card.network,
-                kind,
+                "objects" if kind == "masks" and model.legend.object_kind else kind,
                 model.num_runs,
                 card.ranking,
                 model.describe_scale(),
@@ -202,7 +202,7 @@ def _require_models_for(outputs: Outputs, has_segmenter: bool, has_classifier: b
     if outputs.probabilities and not has_segmenter:
         raise InputError(
             "--probabilities was given, but no model segments whole images",
-            "such a model; a classifier's probabilities are always in classes.csv",
+            "such a model; the probabilities of classes and boxes are always in their tables",
             "remove --probabilities",
         )
     if outputs.heat_maps and not has_classifier:
