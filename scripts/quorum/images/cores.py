@@ -11,12 +11,14 @@ from collections.abc import Sequence
 import numpy as np
 import scipy  # loads its parts on first use
 
-from quorum.core.arrays import FloatArray, IntArray
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap, label_dtype
 from quorum.images.legend import Legend, ObjectKind
-from quorum.images.mask import Mask
+from quorum.images.mask import Mask, relative_box
+from quorum.images.resampling import resample_all, resample_labels
+from quorum.images.sample_grid import keeps_voxels
 
 LABELS_PER_CLASS = 2
 
@@ -24,23 +26,56 @@ LABELS_PER_CLASS = 2
 _CORE_DEPTH: dict[ObjectKind | None, float] = {"instances": 0.4, "boxes": 0.5}
 
 
-def paint_instances(instances: Sequence[Instance], legend: Legend, grid: Geometry) -> LabelMap:
-    """Return the borders and cores of some objects. In its table, both are the object's class.
+def labels_per_structure(kind: ObjectKind | None) -> int:
+    """Return how many labels a segmenter learns for each structure of a data set."""
+    return LABELS_PER_CLASS if kind else 1
 
-    Where objects overlap, a voxel goes to the one in which it lies deepest.
-    """
+
+def paint_instances(
+    instances: Sequence[Instance], legend: Legend, geometry: Geometry, grid: Geometry | None = None
+) -> LabelMap:
+    """Return the borders and cores of `place_instances`. In its table, both are the class."""
     names = [structure.name for structure in legend.structures]
     table = np.eye(len(names), dtype=np.uint8).repeat(LABELS_PER_CLASS, axis=0)
-    labels: IntArray = np.zeros(grid.shape, label_dtype(len(table) + 1))
-    deepest = np.zeros(grid.shape, np.float32)
-    for instance in instances:
-        mask = instance.mask
-        depth = _box_depth(mask) if legend.object_kind == "boxes" else _mask_depth(mask, grid)
-        wins = depth > deepest[mask.box]
-        deepest[mask.box][wins] = depth[wins]
-        border = LABELS_PER_CLASS * names.index(instance.structure) + 1
-        labels[mask.box][wins] = border + (depth[wins] > _CORE_DEPTH[legend.object_kind])
+    numbers, is_core = place_instances(instances, legend.object_kind, geometry, grid or geometry)
+    borders = [LABELS_PER_CLASS * names.index(each.structure) + 1 for each in instances]
+    labels = np.array([0, *borders], label_dtype(len(table) + 1))[numbers] + is_core
     return LabelMap(labels, np.pad(table, [(1, 0), (0, 0)]))
+
+
+def place_instances(
+    instances: Sequence[Instance], kind: ObjectKind | None, geometry: Geometry, grid: Geometry
+) -> tuple[IntArray, BoolArray]:
+    """Return each voxel's object, numbered from 1, and whether it is in that object's core.
+
+    Where objects overlap, a voxel goes to the one in which it lies deepest. Each object that is
+    left gets a core, however small it is, unless that would touch the core of a smaller one.
+
+    Args:
+        instances: The objects of an image.
+        kind: Whether they are masks or boxes.
+        geometry: That of their masks.
+        grid: That of the two results (z, y, x), which is parallel.
+    """
+    # Ranks count from the largest object, so that a smaller one wins each tie.
+    order = np.argsort([-each.mask.num_voxels for each in instances], kind="stable")
+    ranks: IntArray = np.zeros(geometry.shape, label_dtype(len(instances) + 1))
+    depths = np.zeros(geometry.shape, np.float32)
+    for rank, index in enumerate(order, start=1):
+        mask = instances[index].mask
+        depth = _box_depth(mask) if kind == "boxes" else _mask_depth(mask, geometry)
+        wins = (depth > 0) & (depth.astype(np.float32) >= depths[mask.box])
+        depths[mask.box][wins] = depth[wins]
+        ranks[mask.box][wins] = rank
+    if not keeps_voxels(geometry, grid):
+        ranks = resample_labels(ranks, geometry, grid)
+        depths = resample_all(depths, geometry, grid)
+
+    greatest_depths = np.zeros(len(instances) + 1, np.float32)
+    np.maximum.at(greatest_depths, ranks, depths)
+    cores = ranks * (depths > _CORE_DEPTH[kind] * greatest_depths[ranks])
+    is_core = (cores > 0) & (cores == scipy.ndimage.maximum_filter(cores, size=3))
+    return np.append(0, order + 1).astype(ranks.dtype)[ranks], is_core
 
 
 def _box_depth(box: Mask) -> FloatArray:
@@ -52,9 +87,11 @@ def _box_depth(box: Mask) -> FloatArray:
 
 def _mask_depth(mask: Mask, grid: Geometry) -> FloatArray:
     """Return each voxel's distance from the mask's outside, as a share of the greatest."""
-    margins = [int(side > 1) for side in grid.shape]
-    padded = np.pad(mask.inside, [(margin, margin) for margin in margins])
-    distance_mm = scipy.ndimage.distance_transform_edt(padded, grid.spacing_mm)
-    inner = map(slice, margins, np.add(margins, mask.inside.shape))
-    depth: FloatArray = distance_mm[*inner] / distance_mm.max()
+    # An object goes on beyond the image's edge, so it has no border there.
+    box = [
+        slice(max(side.start - 1, 0), min(side.stop + 1, length))
+        for side, length in zip(mask.box, mask.shape, strict=True)
+    ]
+    distance_mm = scipy.ndimage.distance_transform_edt(mask.within(box), grid.spacing_mm)
+    depth: FloatArray = distance_mm[relative_box(mask.box, box)] / distance_mm.max()
     return depth

@@ -6,7 +6,7 @@ from typing import Self
 
 import numpy as np
 
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.overlap import dice_of_counts
 from quorum.images.geometry import joint_box, tight_box
 
@@ -42,7 +42,7 @@ class Mask:
         box = joint_box(mask.box for mask in filled)
         inside = np.zeros([side.stop - side.start for side in box], bool)
         for mask in filled:
-            inside[_relative(mask.box, box)] |= mask.inside
+            inside[relative_box(mask.box, box)] |= mask.inside
         return cls(shape, box, inside)
 
     @property
@@ -91,7 +91,7 @@ class Mask:
             for side, other in zip(self.box, box, strict=True)
         ]
         if all(side.start < side.stop for side in shared):
-            array[_relative(shared, box)] = self.inside[_relative(shared, self.box)]
+            array[relative_box(shared, box)] = self.inside[relative_box(shared, self.box)]
         return array
 
     def num_shared(self, other: "Mask") -> int:
@@ -111,7 +111,42 @@ class Mask:
         return self.num_shared(other) / max(min(self.num_voxels, other.num_voxels), 1)
 
 
-def _relative(inner: Sequence[slice], outer: Sequence[slice]) -> tuple[slice, ...]:
+def pack_masks(masks: Sequence[Mask]) -> tuple[IntArray, BoolArray]:
+    """Return masks as two arrays for a file.
+
+    Returns:
+        Their boxes (mask, zyx, start and stop), and the voxels in these, one box after the other.
+        If all masks fill their boxes, there are no voxels.
+    """
+    boxes = [[(side.start, side.stop) for side in mask.box] for mask in masks]
+    voxels = np.zeros(0, bool)
+    if not all(mask.inside.all() for mask in masks):
+        voxels = np.concatenate([mask.inside.ravel() for mask in masks])
+    return np.array(boxes, np.int32).reshape(-1, 3, 2), voxels
+
+
+def unpack_masks(shape: tuple[int, ...], boxes: IntArray, voxels: BoolArray) -> list[Mask]:
+    """Return the masks of `pack_masks`, on a grid of this shape.
+
+    Raises:
+        ValueError: If the boxes don't fit the grid or the voxels.
+    """
+    starts, stops = boxes.astype(np.int64).transpose(2, 0, 1)
+    if not ((starts >= 0) & (starts < stops) & (stops <= shape)).all():
+        raise ValueError("an object is empty, or lies outside its image")
+    slices = [tuple(map(slice, *box.T.tolist())) for box in boxes]
+    if not voxels.size:
+        return [Mask.filled(shape, box) for box in slices]
+    sides = stops - starts
+    parts = np.split(voxels, sides.prod(axis=1).cumsum()[:-1])
+    return [
+        Mask(shape, box, part.reshape(size))
+        for box, part, size in zip(slices, parts, sides, strict=True)
+    ]
+
+
+def relative_box(inner: Sequence[slice], outer: Sequence[slice]) -> tuple[slice, ...]:
+    """Return a box as counted from the corner of another."""
     return tuple(
         slice(side.start - origin.start, side.stop - origin.start)
         for side, origin in zip(inner, outer, strict=True)

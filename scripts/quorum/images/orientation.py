@@ -73,15 +73,21 @@ class Orientation:
         unflipped = flip_array(array, self.flips)
         return np.moveaxis(unflipped, [-3, -2, -1], [axis - 3 for axis in self.order])
 
+    def apply_to_mask(self, mask: Mask) -> Mask:
+        """Return a reoriented mask."""
+        shape = tuple(mask.shape[axis] for axis in self.order)
+        sides = [mask.box[axis] for axis in self.order]
+        box = tuple(
+            slice(length - side.stop, length - side.start) if is_flipped else side
+            for side, length, is_flipped in zip(sides, shape, self.flips, strict=True)
+        )
+        return Mask(shape, box, self.apply(mask.inside))
+
     def undo_mask(self, mask: Mask) -> Mask:
         """Return a reoriented mask with the stored axes."""
-        box = [
-            slice(length - side.stop, length - side.start) if is_flipped else side
-            for side, length, is_flipped in zip(mask.box, mask.shape, self.flips, strict=True)
-        ]
         axes = np.argsort(self.order).tolist()
-        shape = tuple(mask.shape[axis] for axis in axes)
-        return Mask(shape, tuple(box[axis] for axis in axes), self.undo(mask.inside))
+        inverse = Orientation(tuple(axes), tuple(self.flips[axis] for axis in axes))
+        return inverse.apply_to_mask(mask)
 
     def apply_to_geometry(self, geometry: Geometry) -> Geometry:
         """Return the geometry of the reoriented arrays. Every voxel keeps its LPS position."""

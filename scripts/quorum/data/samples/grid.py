@@ -5,11 +5,14 @@ from dataclasses import replace
 
 import numpy as np
 
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, reader_dtype
 from quorum.data.samples.fields import SampleField, box_field
 from quorum.data.samples.sample import Sample
+from quorum.images.cores import paint_instances
 from quorum.images.geometry import Geometry, tight_box
+from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend
 from quorum.images.mask import Mask
 from quorum.images.orientation import Orientation
 from quorum.images.resampling import resample_all
@@ -39,6 +42,10 @@ def reorient(
         elif field.name in labels and field.is_boxes:
             labels[field.name] = orientation.apply_to_boxes(labels[field.name], sample.shape_vox)
     masks = sample.masks
+    instances = {
+        reader: [replace(each, mask=orientation.apply_to_mask(each.mask)) for each in objects]
+        for reader, objects in sample.instances.items()
+    }
     return replace(
         sample,
         image=orientation.apply(sample.image),
@@ -47,6 +54,7 @@ def reorient(
         ignored=None if sample.ignored is None else orientation.apply(sample.ignored),
         geometry=orientation.apply_to_geometry(sample.grid),
         labels=labels,
+        instances=instances,
     )
 
 
@@ -90,6 +98,25 @@ def to_grid(
         geometry=grid,
         labels=labels,
     )
+
+
+def with_cores(stored: Sample, native: Sample, legend: Legend) -> Sample:
+    """Return a resampled sample whose masks are the majority's objects, as borders and cores.
+
+    All of its readers count as having drawn these.
+
+    Args:
+        stored: The result of `to_grid`.
+        native: The sample before that, with its `instances`.
+        legend: It has an `object_kind`.
+    """
+    assert legend.object_kind
+    majority = majority_instances(list(native.instances.values()), legend.object_kind)
+    painted = paint_instances(majority, legend, native.grid, stored.grid)
+    # `LabelMap.without` would renumber the values.
+    values = painted.values if stored.ignored is None else painted.values * ~stored.ignored
+    table = painted.table.astype(reader_dtype(len(legend.readers))) * native.reader_bits
+    return replace(stored, masks=LabelMap(values, table), instances={})
 
 
 def foreground_locations(masks: LabelMap | None) -> FloatArray:

@@ -1,26 +1,30 @@
 """A whole image's masks on the grid of their files, where models are scored, as in nnU-Net.
 
-A shard keeps them in the group `native_masks/<row>` if resampling has changed the sample's voxels.
+A shard keeps them in the group `native_masks/<row>` if resampling has changed the sample's voxels,
+or if readers marked objects.
 """
 
 import functools
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 import h5py
 import numpy as np
 
-from quorum.agreement.consensus import consensus_table, staple_table
+from quorum.agreement.consensus import consensus_table, reader_indices, staple_table
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
 from quorum.data.samples.sample import Sample
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap
+from quorum.images.mask import pack_masks, unpack_masks
 
 NATIVE_MASKS = "native_masks"
 """The name of the group. Shards of whole images have had it since version 1.2."""
 
+_OBJECTS = "objects"
 _AXES = ("z_mm", "y_mm", "x_mm")
 # Shards are untrusted. This limits one array.
 _MAX_BYTES = 4 << 30
@@ -51,7 +55,7 @@ class NativeMasks:
         return LabelMap(self.masks.values, table.astype(np.uint8))
 
 
-def write_native_masks(group: h5py.Group, sample: Sample) -> None:
+def write_native_masks(group: h5py.Group, sample: Sample, structures: Sequence[str]) -> None:
     """Store the masks and the geometry of a sample that hasn't been resampled in an empty group."""
     assert sample.masks is not None
     geometry = sample.grid
@@ -66,6 +70,13 @@ def write_native_masks(group: h5py.Group, sample: Sample) -> None:
         coverage &= ~sample.ignored
     if not coverage.all():
         _write_volume(group, "coverage", coverage.view(np.uint8))
+    for reader, instances in sample.instances.items():
+        boxes, voxels = pack_masks([each.mask for each in instances])
+        objects = group.create_group(f"{_OBJECTS}/{reader}")
+        numbers = [structures.index(each.structure) for each in instances]
+        objects["structure"] = np.array(numbers, np.int32)
+        objects["box"] = boxes
+        objects.create_dataset("voxels", data=voxels, compression="gzip")
 
 
 def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
@@ -98,11 +109,13 @@ def read_native_geometry(group: h5py.Group, direction: FloatArray) -> Geometry:
     return Geometry((z, y, x), np.reshape(group.attrs["origin_lps_mm"], 3), direction)
 
 
-def read_native_masks(group: h5py.Group, geometry: Geometry, drawn_by: ReaderBits) -> NativeMasks:
+def read_native_masks(
+    group: h5py.Group, geometry: Geometry, drawn_by: ReaderBits, structures: Sequence[str]
+) -> NativeMasks:
     """Return a group's masks, given its `read_native_geometry` and its sample's `drawn_by`.
 
     Raises:
-        ValueError: If the group is damaged.
+        KeyError, ValueError: If the group is damaged.
     """
     values = _read(group, "label_map")
     table = _read(group, "label_table")
@@ -113,7 +126,24 @@ def read_native_masks(group: h5py.Group, geometry: Geometry, drawn_by: ReaderBit
     coverage: BoolArray = np.ones(geometry.shape, bool)
     if "coverage" in group:
         coverage = _read(group, "coverage").reshape(geometry.shape) > 0
-    return NativeMasks(LabelMap(values, table), coverage, geometry, drawn_by)
+    instances = {}
+    if _OBJECTS in group:
+        by_reader = _member(group, _OBJECTS, h5py.Group)
+        for reader in reader_indices(drawn_by[0]):
+            objects = _member(by_reader, str(reader), h5py.Group)
+            instances[reader] = _read_instances(objects, geometry.shape, structures)
+    return NativeMasks(LabelMap(values, table), coverage, geometry, drawn_by, instances)
+
+
+def _read_instances(
+    group: h5py.Group, shape: tuple[int, ...], structures: Sequence[str]
+) -> list[Instance]:
+    boxes = _read(group, "box").astype(int).reshape(-1, 3, 2)
+    masks = unpack_masks(shape, boxes, _read(group, "voxels").astype(bool).ravel())
+    # Unlike a list, this has no negative indices, and raises a KeyError.
+    names = dict(enumerate(structures))
+    numbers = _read(group, "structure").ravel().tolist()
+    return [Instance(mask, names[number]) for mask, number in zip(masks, numbers, strict=True)]
 
 
 def _write_volume(group: h5py.Group, name: str, values: Array) -> None:

@@ -6,7 +6,7 @@ Data sets import this module in dry runs, so it imports nothing slow.
 from __future__ import annotations
 
 import functools
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias, TypeVar, cast
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from quorum.core.arrays import Array, BoolArray, ReaderBits
     from quorum.images.geometry import Geometry
+    from quorum.images.instances import Instance
     from quorum.images.label_map import LabelMap
     from quorum.images.sparse_masks import SparseMasks
 
@@ -151,6 +152,8 @@ class Sample:
     """The channels that lost the values of their files, by rounding or clipping."""
     repairs: str | None = None
     """What was repaired in its series, such as gaps or duplicate slices."""
+    instances: Mapping[int, Sequence[Instance]] = field(default_factory=dict)
+    """If the legend has an `object_kind`: the objects of each reader, counted from 0."""
 
     def __post_init__(self) -> None:
         if not self.reader_bits:

@@ -164,7 +164,8 @@ class ShardWriter:
             self._append_array(sample, self.fields[name], array)
         if native and _needs_native_masks(native, sample):
             row = len(self._columns["sample_id"])
-            write_native_masks(self._file[NATIVE_MASKS].create_group(str(row)), native)
+            group = self._file[NATIVE_MASKS].create_group(str(row))
+            write_native_masks(group, native, self.structures)
         values = {
             **self._column_values(sample, geometry),
             **self._mask_values(masks),
@@ -377,10 +378,11 @@ class _ErrorKeepingFile(io.FileIO):
 
 
 def _needs_native_masks(native: Sample, stored: Sample) -> bool:
-    """Return whether an image can be scored, and its sample has other voxels than its files."""
+    """Return whether an image can be scored, and its files have objects or other voxels."""
     if native.masks is None or not native.num_readers or native.is_sparse:
         return False
-    return (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
+    is_resampled = (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
+    return is_resampled or bool(native.instances)
 
 
 def _mismatch_error(sample: Sample, actual: str, expected: object) -> InputError:

@@ -351,7 +351,7 @@ class SampleSet:
         drawn_by = self.drawn_by[index]
         with self._native_group(index) as group:
             if group is not None:
-                return read_native_masks(group, geometry, drawn_by)
+                return read_native_masks(group, geometry, drawn_by, self.structures)
         return NativeMasks(self.label_map(index), self.coverage(index) > 0, geometry, drawn_by)
 
     def native_geometry(self, index: int) -> Geometry:

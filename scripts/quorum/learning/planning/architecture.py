@@ -404,7 +404,7 @@ def _prediction_window(data: Fingerprint, divisors: Shape, *, is_2d: bool) -> Sh
     """
     whole_vox = (1, *data.large_vox[1:]) if is_2d else data.large_vox
     max_voxels = _MAX_PREDICTED_PIXELS if is_2d else _MAX_PREDICTED_VOXELS
-    max_voxels = min(max_voxels, _MAX_PREDICTED_VALUES // data.num_structures)
+    max_voxels = min(max_voxels, _MAX_PREDICTED_VALUES // data.num_labels)
     return next_multiples(np.rint(widest_crop(whole_vox, data.spacing_mm, max_voxels)), divisors)
 
 

@@ -82,7 +82,7 @@ class Draft:
     def cost_of(self, network: NetworkConfig, crop_vox: Shape) -> NetworkCost:
         """Return what a network takes for one crop (z, y, x) of this data."""
         num_inputs = count_inputs(self.settings.inputs, self.data.num_channels)
-        num_outputs = self.data.num_structures if self.settings.task.predicts_masks else 1
+        num_outputs = self.data.num_labels if self.settings.task.predicts_masks else 1
         cost = count_cost(network, self.settings.task.input_vox(crop_vox), num_inputs, num_outputs)
         return cost._replace(
             outputs_per_label=num_outputs if self.settings.activation == "softmax" else 1,

@@ -1,6 +1,7 @@
 """The fingerprint of a data set: what the planner knows of its training cases."""
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from itertools import combinations
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias, TypeVar
@@ -11,9 +12,10 @@ from numpy.typing import ArrayLike
 from quorum.config.types import Axis, Shape, Spacing
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
+from quorum.images.cores import LABELS_PER_CLASS, labels_per_structure
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, Plane
-from quorum.images.lesions import equivalent_diameter_mm, find_lesions
+from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, ObjectKind, Plane
+from quorum.images.lesions import equivalent_diameter_mm, find_lesions, split_components
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
 from quorum.images.settings import MIN_LESION_MM
@@ -152,6 +154,13 @@ class Fingerprint(Settings):
     """Those that the measured cases have."""
     has_absent_structures: bool = False
     """Whether at least `MIN_CASES_OF_EACH_KIND` cases lack a structure that as many have."""
+    object_kind: ObjectKind | None = None
+    """If readers marked objects one by one. The structures are then their classes."""
+
+    @property
+    def num_labels(self) -> int:
+        """How many labels a segmenter learns: one per structure, or two per class of objects."""
+        return self.num_structures * labels_per_structure(self.object_kind)
 
     @property
     def is_2d(self) -> bool:
@@ -160,9 +169,12 @@ class Fingerprint(Settings):
 
     @property
     def has_several_lesions(self) -> bool:
-        """Whether a case with any lesion of a structure usually has more than one."""
+        """Whether a case with any lesion of a structure usually has more than one.
+
+        What the planner does for such lesions was only tried on plain masks, and not on objects.
+        """
         counts = (each.lesions.num_per_case for each in self.structures if each.lesions)
-        return max(counts, default=0) >= _MIN_SEVERAL_LESIONS
+        return not self.object_kind and max(counts, default=0) >= _MIN_SEVERAL_LESIONS
 
 
 class _Measurement(NamedTuple):
@@ -195,6 +207,7 @@ def extract_fingerprint(
     labelled_patients = set(samples.patient_id[fully_labelled])
     units = {channel.unit for channel in samples.legend.channels}
     planes = samples.legend.planes or (AXIAL,)
+    object_kind = samples.legend.object_kind
     common_lesion_vox = largest_lesion_vox = None
     if not samples.is_whole and samples.legend.lesions:
         lesions_vox = [
@@ -221,8 +234,11 @@ def extract_fingerprint(
         left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
         has_exclusive_labels=samples.has_exclusive_labels,
-        structures=measure_structures(masks, samples.structures, samples.legend.lesions),
+        structures=measure_structures(
+            masks, samples.structures, samples.legend.lesions, object_kind
+        ),
         has_absent_structures=bool(segmented and has_both_kinds(samples, segmented).any()),
+        object_kind=object_kind,
     )
 
 
@@ -249,6 +265,7 @@ def measure_structures(
     cases: Iterable[tuple[LabelMap, Sequence[float]]],
     names: Sequence[str],
     lesions: Collection[str] = (),
+    object_kind: ObjectKind | None = None,
 ) -> tuple[StructureFingerprint, ...]:
     """Return the fingerprint of each structure that any case has, by its first reader's masks.
 
@@ -256,6 +273,7 @@ def measure_structures(
         cases: Each case's masks, with their spacing along z, y and x [mm].
         names: The structures of the label maps; empty for a single one without a name.
         lesions: Those of the names that are lesions.
+        object_kind: If there is one, the masks are those of `paint_instances`.
     """
     measurements: dict[str, list[_Measurement]] = {
         name: [] for name in names or [UNNAMED_STRUCTURE]
@@ -263,10 +281,15 @@ def measure_structures(
     for label_map, spacing_mm in cases:
         for structure, name in enumerate(measurements):
             reader_bits = int(np.bitwise_or.reduce(label_map.table[:, structure]))
-            if reader_bits:
+            if label_map.counts @ (label_map.table[:, structure] > 0):
                 first_reader = (reader_bits & -reader_bits).bit_length() - 1
                 mask = label_map.mask(structure, first_reader)
-                measurements[name].append(_measure(mask, np.array(spacing_mm)))
+                measured = _measure(mask, np.array(spacing_mm))
+                if object_kind:
+                    is_core = label_map.values[mask.box] == LABELS_PER_CLASS * (structure + 1)
+                    cores = replace(mask, inside=is_core)
+                    measured = _with_objects(measured, mask, cores, np.array(spacing_mm))
+                measurements[name].append(measured)
     return tuple(
         _summarize(name, rows, is_lesion=name in lesions)
         for name, rows in measurements.items()
@@ -322,25 +345,44 @@ def _are_mirrored(boxes_mm: FloatArray, leftwards: FloatArray) -> bool:
 def _completed_masks(samples: "SampleSet", index: int) -> LabelMap:
     """Return a sample's masks. Sparse ones are completed, or they would seem thin and broken."""
     label_map = samples.label_map(index)
-    if not samples.is_sparse[index]:
+    if not samples.is_sparse[index] or samples.legend.object_kind:
         return label_map
     return SparseMasks(label_map, samples.coverage(index) == 0).completed(samples.spacing_zyx_mm)
 
 
 def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
-    inside = mask.inside
-    num_voxels = np.count_nonzero(inside)
-    num_runs = np.array([_count_runs(inside, axis) for axis in range(3)])
     lesions, specks = find_lesions(mask, spacing_mm)
     largest = (lesions or specks)[0]
     diameters_mm = [equivalent_diameter_mm(lesion, spacing_mm) for lesion in lesions]
     return _Measurement(
-        extent_mm=inside.shape * spacing_mm,
-        thickness_mm=num_voxels / num_runs * spacing_mm,
+        extent_mm=mask.inside.shape * spacing_mm,
+        thickness_mm=_thickness_vox(mask) * spacing_mm,
         is_connected=largest.num_voxels >= _MIN_SHARE_OF_LARGEST * mask.num_voxels,
         offset=(mask.center_vox + 0.5) / mask.shape - 0.5,
         lesion_diameters_mm=diameters_mm,
     )
+
+
+def _with_objects(
+    measured: _Measurement, union: Mask, cores: Mask, spacing_mm: FloatArray
+) -> _Measurement:
+    """Return the measurement of a class with the sizes that must survive resampling.
+
+    Those are its objects' or, if they touch, those of their borders and cores. None is a speck.
+    """
+    parts = split_components(union)
+    separate_cores = split_components(cores)
+    if len(separate_cores) > len(parts):
+        parts = separate_cores
+        thickness_vox = np.minimum(_thickness_vox(cores), _thickness_vox(union.without(cores)))
+        measured = measured._replace(thickness_mm=thickness_vox * spacing_mm)
+    diameters_mm = [equivalent_diameter_mm(part, spacing_mm) for part in parts]
+    return measured._replace(lesion_diameters_mm=diameters_mm)
+
+
+def _thickness_vox(mask: Mask) -> FloatArray:
+    """Return the mean length of a straight path through a mask, along z, y and x."""
+    return mask.num_voxels / np.array([_count_runs(mask.inside, axis) for axis in range(3)])
 
 
 def _count_runs(inside: BoolArray, axis: int) -> int:

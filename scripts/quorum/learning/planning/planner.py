@@ -235,6 +235,10 @@ def _choose_outputs(draft: Draft) -> None:
     """Choose how the outputs become probabilities, and what they learn."""
     data = draft.data
     settings = draft.settings
+    if data.object_kind:
+        draft.choose({"activation": "softmax"}, "each voxel belongs to at most one object")
+        draft.choose({"target": "majority"}, "it learns the objects that most readers marked")
+        return
     if data.num_structures == 1:
         draft.choose({"activation": "sigmoid"}, "there is one structure")
     elif data.has_exclusive_labels and not settings.network.num_sampled_masks:

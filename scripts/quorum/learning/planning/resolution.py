@@ -12,7 +12,7 @@ from quorum.config.training import GPU_BUDGET
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.data.samples.context import ReadContext
-from quorum.data.samples.grid import reorient
+from quorum.data.samples.grid import reorient, with_cores
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import never_trained_parts
@@ -86,7 +86,9 @@ def plan_resolution(
         return chosen._replace(reason=f"{chosen.reason}, as far as is known before the download")
     segmented = [sample for sample in training if not sample.is_unsegmented]
     masks = _read_masks(source, spread_out(segmented, _NUM_READ_CASES))
-    structures = measure_structures(masks, source.structure_names(), source.legend().lesions)
+    legend = source.legend()
+    names = source.structure_names()
+    structures = measure_structures(masks, names, legend.lesions, legend.object_kind)
     return choose_resolution(
         training_sizes, structures or None, budget, has_linear_probe=has_linear_probe
     )
@@ -199,15 +201,17 @@ def _read_masks(
     source: SourceConfig, listed: Sequence[ListedSample]
 ) -> Iterator[tuple[LabelMap, Sequence[float]]]:
     """Yield the masks of samples with their spacing, one at a time."""
-    planes = source.legend().planes
+    legend = source.legend()
     for entry in listed:
         try:
             sample = source.read_sample(entry, ReadContext())
         except Dropped:
             # The rule make_samples counts it, with its reason.
             continue
-        sample = reorient(sample, find_orientation(sample.grid, planes))
-        if sparse_masks := sample.sparse_masks:
+        sample = reorient(sample, find_orientation(sample.grid, legend.planes))
+        if sample.instances:
+            sample = with_cores(sample, sample, legend)
+        if not legend.object_kind and (sparse_masks := sample.sparse_masks):
             yield sparse_masks.completed(sample.spacing_mm), sample.spacing_mm
         elif sample.masks is not None:
             yield sample.masks, sample.spacing_mm

@@ -19,6 +19,7 @@ from quorum.core.arrays import MAX_NAMED_READERS
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
+from quorum.images.cores import labels_per_structure
 from quorum.images.legend import Legend
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.scale import WholeImageSizes
@@ -109,6 +110,12 @@ class RunSpec(Settings):
     def settings(self) -> TrainingConfig:
         """The experiment's settings."""
         return self.experiment.settings
+
+    @property
+    def num_labels(self) -> int:
+        """How many labels a segmenter learns: one per structure, or two per class of objects."""
+        # A nodule is a single structure without a name.
+        return max(len(self.structures), 1) * labels_per_structure(self.legend.object_kind)
 
     @property
     def is_final_probe(self) -> bool:

@@ -29,7 +29,7 @@ def load_segmenter(models: Sequence[TrainedModel]) -> Segmenter:
     """Return some runs of an experiment that segments whole images, on this machine's device."""
     description = describe_segmenter(models)
     graphs = [SegmenterGraph(model, description, choose_device()) for model in models]
-    batch_size = crops_per_batch(description.crop_vox, len(description.structures))
+    batch_size = crops_per_batch(description.crop_vox, models[0].run.num_labels)
     return Segmenter(description, TorchNetworks(graphs, batch_size))
 
 
@@ -91,7 +91,7 @@ class SegmenterGraph(RunGraph):
         self.network = model.load_network(device)
 
     def forward(self, crops: Tensor) -> Tensor:
-        """Return the probabilities (batch, structure, z, y, x)."""
+        """Return the `structure_probabilities` (batch, label, z, y, x)."""
         return structure_probabilities(self.network(self.network_inputs(crops)), self.run)
 
 

@@ -21,7 +21,7 @@ from a reader's centre; whole images have none.
     objects/<row>      record (objects,)         only if some structures are lesions: each one's
                                                  column of `structure`, confidence, is_dropped and
                                                  box, in the order of their numbers
-    object_voxels/<row>  bool (voxels,)          their masks in these boxes, one after the other
+    object_voxels/<row>  bool (voxels,)          their masks, as in `pack_masks`
     samples        uint8    (n, draws, z, y, x)  only for probabilistic models: sampled masks,
                                                  0 or 1, from the first click
 
@@ -46,7 +46,7 @@ from quorum.core.hdf5 import open_hdf5
 from quorum.core.tables import Row
 from quorum.data.samples.shards import NODULE, WHOLE_BOX, SampleSet
 from quorum.images.label_map import LabelMap
-from quorum.images.mask import Mask
+from quorum.images.mask import pack_masks, unpack_masks
 from quorum.inference.objects import PredictedObject
 
 SCHEMA = "quorum-predictions"
@@ -244,19 +244,12 @@ class PredictionsWriter:
 
     def put_objects(self, row: int, objects: Sequence[PredictedObject]) -> None:
         """Store a whole image's lesions, including the dropped ones, in their numbers' order."""
+        boxes, voxels = pack_masks([each.mask for each in objects])
         records = [
-            (
-                self._structures.index(each.structure),
-                each.confidence,
-                each.is_dropped,
-                [(side.start, side.stop) for side in each.mask.box],
-            )
-            for each in objects
+            (self._structures.index(each.structure), each.confidence, each.is_dropped, box)
+            for each, box in zip(objects, boxes, strict=True)
         ]
         self._file[f"objects/{row}"] = np.array(records, _OBJECT)
-        voxels = np.concatenate(
-            [np.zeros(0, bool), *(each.mask.inside.ravel() for each in objects)]
-        )
         self._file.create_dataset(f"object_voxels/{row}", data=voxels, compression="gzip")
 
     def put_agreement(self, row: int, column: int, dice_between_runs: float) -> None:
@@ -399,12 +392,10 @@ class Predictions:
         shape = tuple(self.size_vox[row].tolist())
         objects = []
         with self._reading(), open_predictions(self.path) as file:
-            records = file[f"objects/{row}"][()].tolist()
-            voxels = file[f"object_voxels/{row}"][()]
-            for number, (column, confidence, is_dropped, box) in enumerate(records, start=1):
-                sides = box[:, 1] - box[:, 0]
-                inside, voxels = np.split(voxels, [sides.prod()])
-                mask = Mask(shape, tuple(map(slice, *box.T.tolist())), inside.reshape(sides))
+            records = file[f"objects/{row}"][()]
+            masks = unpack_masks(shape, records["box"], file[f"object_voxels/{row}"][()])
+            for number, (column, confidence, is_dropped, _) in enumerate(records.tolist(), start=1):
+                mask = masks[number - 1]
                 structure = self.structure[column]
                 objects.append(PredictedObject(mask, structure, confidence, is_dropped, number))
         return objects

@@ -26,6 +26,7 @@ from quorum.data.samples.grid import (
     reorient,
     structure_window,
     to_grid,
+    with_cores,
 )
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.pseudonyms import dropped_row
@@ -186,6 +187,8 @@ def _fill_shard(
             if sparse_masks := stored.sparse_masks:
                 with_dots = sparse_masks.with_far_background(stored.spacing_mm)
                 stored = replace(stored, ignored=with_dots.is_unlabelled)
+            if native.instances:
+                stored = with_cores(stored, native, writer.legend)
             locations = foreground_locations(stored.masks)
             stored = replace(stored, labels={FOREGROUND_LOCATIONS.name: locations, **stored.labels})
         masks, grid = writer.add(stored, in_files)

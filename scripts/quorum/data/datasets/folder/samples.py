@@ -113,6 +113,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
     for file in masks.unusable:
         LOG.warning("warning: a mask of %s counts as unlabelled: %s", case.name, file.reason)
     present = {reader for by_reader in masks.by_structure.values() for reader in by_reader}
+    present.update(masks.instances)
     sample = _image_sample(case, image)
     channels = zip(case.legend.channels, image.values, sample.image, strict=True)
     is_segmented = label_map.values > 0
@@ -121,7 +122,9 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         masks=label_map,
         num_readers=len(present),
         reader_bits=bits_of(present),
-        drawn_by=tuple(map(bits_of, masks.by_structure.values())),
+        # Whoever marked a case's objects looked for all classes.
+        drawn_by=() if masks.instances else tuple(map(bits_of, masks.by_structure.values())),
+        instances={case.legend.readers.index(name): each for name, each in masks.instances.items()},
         ignored=masks.ignored,
         is_sparse=masks.is_sparse,
         lost_channels=tuple(

@@ -135,10 +135,8 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         return selected
 
     def num_outputs(self) -> int:
-        """Return one channel per structure, or per structure and reader."""
-        # A nodule is a single structure without a name.
-        num_structures = max(len(self.run.structures), 1)
-        return num_structures * num_heads(self.settings.target, self.run.num_readers)
+        """Return one channel per label, or per label and reader."""
+        return self.run.num_labels * num_heads(self.settings.target, self.run.num_readers)
 
     def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
         """Return the run's network, whose outputs are each structure's logits.
@@ -154,6 +152,12 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
     def make_batch(self, store: Store, spec: BatchSpec) -> AnySegmentationBatch:
         """Return the crops of a batch, with the targets of all structures."""
         crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
+        if self.run.legend.object_kind:
+            # The label map's values are the borders and cores, in the order of the outputs.
+            classes = crops.labels.values[:, None].long()
+            is_labelled = torch.ones(len(classes), self.run.num_labels, dtype=torch.bool)
+            labels = ClassLabels(classes, crops.is_valid[:, None].float(), is_labelled)
+            return CategoricalBatch(crops.inputs, labels)
         # Targets are made for the few rows of the label tables, and then looked up for the voxels.
         table = crops.labels.table
         batch_size, num_values, num_structures = table.shape

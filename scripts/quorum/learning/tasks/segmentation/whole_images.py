@@ -168,15 +168,15 @@ def crops_per_batch(crop_vox: Sequence[int], num_structures: int) -> int:
 def structure_probabilities(logits: Tensor, run: RunSpec) -> Tensor:
     """Return each structure's probability, the mean of its heads: (batch, structure, z, y, x).
 
-    The logits are (batch, structure * head, z, y, x). A softmax overwrites them.
+    The logits are (batch, structure * head, z, y, x). A softmax overwrites them. A class of objects
+    has two probabilities; see `quorum.images.cores`.
     """
-    num_structures = len(run.structures)
     if run.settings.activation == "softmax":
-        return softmax_probabilities(logits.float(), num_structures)
+        return softmax_probabilities(logits.float(), run.num_labels)
     probabilities = torch.sigmoid(logits.float())
-    if probabilities.shape[1] == num_structures:
+    if probabilities.shape[1] == run.num_labels:
         return probabilities
-    by_head: Tensor = probabilities.unflatten(1, (num_structures, -1))
+    by_head: Tensor = probabilities.unflatten(1, (run.num_labels, -1))
     return by_head.mean(2)
 
 
@@ -219,10 +219,13 @@ def _sample_dice(
     drawn_by = sample.drawn_by[0].expand(num_structures)
     staple = sample.columns[STAPLE_TABLE][0].numpy() if STAPLE_TABLE in sample.columns else None
     consensus = torch.from_numpy(consensus_table(table, drawn_by.numpy(), staple, run.consensus))
+    if run.legend.object_kind:
+        # Borders and cores are compared separately, so that merging two objects lowers the score.
+        consensus = torch.eye(len(table), run.num_labels + 1, dtype=torch.bool)[:, 1:]
 
-    num_shared = torch.zeros(num_structures, len(thresholds))
+    num_shared = torch.zeros(consensus.shape[1], len(thresholds))
     num_total = torch.zeros_like(num_shared)
-    batch_size = crops_per_batch(crop_vox, num_structures)
+    batch_size = crops_per_batch(crop_vox, run.num_labels)
     for first in range(0, len(starts), batch_size):
         batch_starts = starts[first : first + batch_size]
         spec = fixed_spec([0] * len(batch_starts), batch_starts)
@@ -236,7 +239,8 @@ def _sample_dice(
             predicted = _predicted_masks(probability, threshold, run) & is_valid
             num_total[:, column] += _count_by_structure(predicted)
             num_shared[:, column] += _count_by_structure(predicted & reference)
-    dice = dice_of_counts(num_shared.numpy(), num_total.numpy(), if_empty=torch.nan)
+    counts = torch.stack([num_shared, num_total]).unflatten(1, (num_structures, -1)).sum(2)
+    dice = dice_of_counts(*counts.numpy(), if_empty=torch.nan)
     return torch.where(drawn_by[:, None] != 0, torch.from_numpy(dice).float(), torch.nan)
 
 
