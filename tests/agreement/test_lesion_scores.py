@@ -10,7 +10,7 @@ from quorum.agreement.lesion_scores.summary import FALSE_POSITIVES, SENSITIVITY,
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel
 from quorum.images.mask import Mask
-from quorum.inference.lesion_errors import ScoredImage, worst_errors
+from quorum.inference.lesion_errors import ScoredImage, mask_outlines, worst_errors
 from quorum.inference.objects import PredictedObject
 
 GRID = Geometry.regular((24, 24, 100), (1, 1, 1))
@@ -143,7 +143,9 @@ def test_a_close_up_shows_its_own_error():
     rows, _ = LesionScorer({"ann": reference}, GRID).score(mask)
     values = reference.to_array()[None].astype(np.float32)
     channels = (Channel("t1", "relative"),)
-    image = ScoredImage("p1", lambda box: values[:, *box], channels, GRID, reference, mask)
+    image = ScoredImage(
+        "p1", lambda box: values[:, *box], channels, GRID, mask_outlines(reference, mask)
+    )
     miss, false_positive = (image.close_up(row, "mm").picture for row in worst_errors(rows))
     assert ("reference" in miss, "prediction" in miss) == (True, False)
     assert ("reference" in false_positive, "prediction" in false_positive) == (False, True)

@@ -1,4 +1,4 @@
-"""Pictures of missed lesions and of false positives, for a study and for `quorum evaluate`."""
+"""Pictures of misses and of false positives, for a study and for `quorum evaluate`."""
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -6,18 +6,20 @@ from dataclasses import dataclass
 import numpy as np
 from markupsafe import Markup
 
-from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, MISSED
+from quorum.agreement.lesion_scores.instances import IGNORED, Match
+from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, FOUND, MISSED
 from quorum.core.arrays import Array
 from quorum.folders.cases import Case
 from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.images.display import choose_display
 from quorum.images.geometry import Geometry
-from quorum.images.legend import HU, Channel, Legend, Structure
+from quorum.images.legend import HU, Channel, Legend, ObjectKind
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
 from quorum.inference.postprocessing import describe_confidence
 from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record
+from quorum.pages.pictures import structure_color
 from quorum.pages.templating import render_fragment
 
 MAX_ERRORS = 8
@@ -27,31 +29,32 @@ MAX_ERRORS = 8
 _SIDE_DIAMETERS = 3
 _MIN_SIDE_VOX = 32
 
+_YELLOW, _BLUE, _RED = map(structure_color, range(3))
+_COLOR_BY_OUTCOME = {IGNORED: "#ffffff", FOUND: _YELLOW, MISSED: _BLUE, FALSE_POSITIVE: _RED}
+
 
 @dataclass(frozen=True, eq=False)
 class ScoredImage:
-    """An image with the two masks of one structure, all on one grid.
+    """An image with its reference and its prediction, all on one grid.
 
     Attributes:
         title: What its pictures' tooltips start with.
         read: Returns the image in a box (z, y, x): (channel, z, y, x).
         channels: What these are.
         geometry: The grid.
-        reference: The readers' mask.
-        prediction: The model's.
+        outlines: From `mask_outlines` or `match_outlines`.
     """
 
     title: str
     read: Callable[[tuple[slice, ...]], Array]
     channels: tuple[Channel, ...]
     geometry: Geometry
-    reference: Mask
-    prediction: Mask
+    outlines: Sequence[Outline]
 
     def draw_whole(self) -> list[Markup]:
         """Return the planes that show most of the masks."""
         box = tuple(slice(0, length) for length in self.geometry.shape)
-        return draw_planes(self._case, self.read(box), self.geometry, self._outlines(box))
+        return draw_planes(self._case, self.read(box), self.geometry, self.outlines)
 
     def close_up(self, error: Record, unit: str) -> CloseUp:
         """Return one of the `worst_errors` with its surroundings, given the unit of lengths."""
@@ -81,7 +84,7 @@ class ScoredImage:
         box = tuple(slice(*ends) for ends in ranges)
 
         image = self.read(box)
-        outlines = self._outlines(box)
+        outlines = self._outlines_in(box)
         # The display is chosen by the first slice along z, so this slice has to be that one.
         display = choose_display(
             np.moveaxis(image, 1 + normal, 1),
@@ -94,16 +97,44 @@ class ScoredImage:
 
     @property
     def _case(self) -> Case:
-        # In this order, they are yellow and blue.
-        legend = Legend(self.channels, (Structure("prediction"), Structure("reference")))
-        return Case(self.title, self.title, legend=legend)
+        return Case(self.title, self.title, legend=Legend(self.channels))
 
-    def _outlines(self, box: tuple[slice, ...]) -> list[Outline]:
-        masks = {"prediction": self.prediction, "reference": self.reference}
-        return [
-            Outline(name, name, Mask.of(mask.within(box)), name == "reference", has_halo=True)
-            for name, mask in masks.items()
-        ]
+    def _outlines_in(self, box: tuple[slice, ...]) -> list[Outline]:
+        shown = Mask.filled(self.geometry.shape, box)
+        near = (each for each in self.outlines if shown.num_shared(each.mask))
+        return [each._replace(mask=Mask.of(each.mask.within(box))) for each in near]
+
+
+def mask_outlines(reference: Mask, prediction: Mask) -> list[Outline]:
+    """Return the outlines of the readers' mask of a structure, and of the model's."""
+    return [
+        Outline("prediction", "prediction", prediction, has_halo=True, color=_YELLOW),
+        Outline("reference", "reference", reference, is_reference=True, has_halo=True, color=_BLUE),
+    ]
+
+
+def match_outlines(matches: Sequence[Match], kind: ObjectKind) -> list[Outline]:
+    """Return an outline for each instance or box, coloured by its outcome; the errors on top."""
+    outlines = []
+    for outcome, color in _COLOR_BY_OUTCOME.items():
+        is_missed = outcome == MISSED
+        for match in matches:
+            shown = match.reference if is_missed else match.prediction
+            if shown and match.outcome == outcome:
+                label = f"{match.structure}: {outcome.replace('_', ' ')}"
+                outline = Outline(outcome, label, shown.mask, is_missed, kind=kind, color=color)
+                outlines.append(outline._replace(has_halo=outcome != FOUND))
+    return outlines
+
+
+def describe_colors(kind: ObjectKind | None) -> str:
+    """Return the sentence that explains `match_outlines` or, without a kind, `mask_outlines`."""
+    if kind is None:
+        return "The reference is blue and dashed, and the prediction is yellow."
+    return (
+        "Correct predictions are yellow, and false positives red. Missed objects are blue and "
+        "dashed. A prediction that counts neither way is white."
+    )
 
 
 def worst_errors(lesions: Iterable[Record]) -> list[Record]:
@@ -118,10 +149,16 @@ def worst_errors(lesions: Iterable[Record]) -> list[Record]:
     return misses[:MAX_ERRORS] + false_positives[:MAX_ERRORS]
 
 
-def error_gallery(close_ups: Sequence[tuple[str, CloseUp]], scope: str = "") -> Markup:
+def error_gallery(
+    close_ups: Sequence[tuple[str, CloseUp]], scope: str = "", kind: ObjectKind | None = None
+) -> Markup:
     """Return close-ups as HTML, each with its image's name. `scope` says where they were sought."""
     if not close_ups:
         return Markup()
     return render_fragment(
-        "lesion_errors.html.j2", close_ups=close_ups, limit=MAX_ERRORS, scope=scope
+        "lesion_errors.html.j2",
+        close_ups=close_ups,
+        limit=MAX_ERRORS,
+        scope=scope,
+        colors=describe_colors(kind),
     )

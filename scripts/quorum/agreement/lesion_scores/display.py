@@ -19,21 +19,20 @@ _RULES = {
     ),
     "instances": (
         "Objects are matched one to one within their class, at an IoU above {iou:g}. The panoptic "
-        "quality is F1 times the matches’ mean IoU. Both pool the objects of all images, and are "
-        "then averaged over the classes. A diameter is that of a ball or disc of the same size."
+        "quality is F1 times the matches’ mean IoU. A diameter is that of a ball or disc of "
+        "the same size."
     ),
     "boxes": (
         "Boxes are matched one to one within their class, the most confident first. An object is "
         "found at an IoU of at least {iou:g}, also in the FROC curve. AP50 is the average "
         "precision at an IoU of 0.5, and AP its mean from 0.5 to 0.95, as in COCO. The FROC score "
-        "is the mean sensitivity at ⅛, ¼, ½, 1, 2, 4 and 8 false positives per image. These rank "
-        "the boxes of all images, including the dropped ones, and are then averaged over the "
-        "classes. A diameter is that of a ball or disc as large as the box."
+        "is the mean sensitivity at ⅛, ¼, ½, 1, 2, 4 and 8 false positives per image. These "
+        "include the dropped boxes. A diameter is that of a ball or disc as large as the box."
     ),
 }
 _COMMON_RULES = (
     "The FROC curve varies the confidence that a prediction needs. The error of the count is the "
-    "model’s number of {noun}s in an image minus the reference’s, as a mean over the images."
+    "model’s number of {noun}s in an image minus the reference’s, averaged over the images."
 )
 
 _NOT_COUNTED = {
@@ -42,14 +41,26 @@ _NOT_COUNTED = {
     "num_predicted_specks": "predicted specks",
     "num_ignored": "predictions on ignored voxels, or on marks that don’t count",
 }
-# Larger errors of the count share a bar.
+# Larger errors of the count share a bar. Among instances or boxes they are common, and get dots.
 _MAX_COUNT_ERROR = 5
 
 
 def describe_rules(scores: LesionScores) -> str:
     """Return how the scores are made, for the reader of a page."""
     iou = scores.min_iou if scores.kind else None
-    return f"{_RULES[scores.kind]} {_COMMON_RULES}".format(iou=iou, noun=scores.noun)
+    rules = [_RULES[scores.kind], *describe_pooling(scores), _COMMON_RULES]
+    return " ".join(rules).format(iou=iou, noun=scores.noun)
+
+
+def describe_pooling(scores: LesionScores) -> list[str]:
+    """Return a sentence on what the scores of instances or boxes are taken over; else nothing."""
+    if scores.kind is None:
+        return []
+    names = "The APs and the FROC score" if scores.kind == "boxes" else "Panoptic quality and F1"
+    text = f"{names} pool the objects of all images"
+    if scores.counts["structure"].nunique() > 1:
+        text += ", and are then averaged over the classes"
+    return [f"{text}."]
 
 
 def describe_counts(
@@ -147,6 +158,16 @@ def _draw_froc(scores: LesionScores, name: str) -> Figure:
 def _draw_count_errors(scores: LesionScores, name: str) -> Figure:
     images = scores.images
     errors = images["num_predicted"] - images["num_lesions"]
+    title = f"Error of the count of {scores.noun}s"
+    if scores.kind and errors.abs().max() > _MAX_COUNT_ERROR:
+        return charts.scatter(
+            name,
+            title,
+            map(charts.Point, images["num_lesions"], errors, images["sample_id"]),
+            x_label="objects in an image’s reference",
+            y_label="the model’s count minus that",
+            levels={"the right number": 0},
+        )
     counts = errors.clip(-_MAX_COUNT_ERROR, _MAX_COUNT_ERROR).value_counts() / scores.num_seeds
     bars = []
     for error in range(min(*counts.index, -1), max(*counts.index, 1) + 1):
@@ -157,7 +178,7 @@ def _draw_count_errors(scores: LesionScores, name: str) -> Figure:
             format_count(count, "image") if count % 1 == 0 else f"{format_number(count, 1)} images"
         )
         bars.append(charts.Bar(label, count, text))
-    return charts.bars(name, f"Error of the count of {scores.noun}s", bars)
+    return charts.bars(name, title, bars)
 
 
 def _size_range(low: float, high: float) -> str:

@@ -35,7 +35,7 @@ COCO_IOUS_PERCENT = tuple(range(50, 100, 5))
 VOLUME_IOU_PERCENT = 10
 
 IGNORED = "ignored"
-"""The outcome of a prediction that counts neither way."""
+"""The outcome of a kept prediction that counts neither way."""
 OF_MINORITY = "of_minority"
 """That of an object which fewer than half of the readers marked."""
 
@@ -122,6 +122,8 @@ class InstanceScorer:
                 reference, iou = required[partners[index]], ious[index][partners[index]]
                 outcome = MISSED if each.is_dropped else FOUND
             elif index in ignored:
+                if each.is_dropped:
+                    continue
                 outcome = IGNORED
             hit_at = [percent for percent in hits if index in hits[percent]]
             matches.append(Match(outcome, each.structure, reference, each, iou, hit_at))
@@ -134,11 +136,7 @@ class InstanceScorer:
         rows = []
         for structure in self.structures:
             of_class = [each for each in matches if each.structure == structure]
-            outcomes = Counter(
-                each.outcome
-                for each in of_class
-                if each.reference or not (each.prediction and each.prediction.is_dropped)
-            )
+            outcomes = Counter(each.outcome for each in of_class)
             counts = LesionCounts(
                 num_lesions=outcomes[FOUND] + outcomes[MISSED],
                 num_found=outcomes[FOUND],

@@ -17,7 +17,7 @@ from quorum.folders.parsers.findings import NO_FINDING, split_findings
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, StructureRule
 from quorum.folders.tables.class_names import find_disease
 from quorum.folders.tables.labels import rename_line
-from quorum.images.legend import UNNAMED_STRUCTURE, Structure
+from quorum.images.legend import UNNAMED_STRUCTURE, ObjectKind, Structure
 from quorum.inference.description import ClassifierDescription, SegmenterDescription
 from quorum.inference.masks import structure_legend
 
@@ -112,6 +112,30 @@ def match_lesions(
         for name, match in structures.items()
         if {*match.references} <= {*folder.legend.lesions} or {*match.outputs} <= {*of_model}
     )
+
+
+def match_object_kind(folder: FolderDescription, model: SegmenterDescription) -> ObjectKind | None:
+    """Return as what a model's objects are scored: as boxes, if either side has only these.
+
+    A model of plain masks gets None. It is scored against the union of a folder's instances.
+
+    Raises:
+        InputError: If only one side has separate objects, and the other can't do without.
+    """
+    of_folder, of_model = folder.legend.object_kind, model.legend.object_kind
+    if of_model is None and of_folder == "boxes":
+        raise InputError(
+            f"{folder.root} has boxes, but the model predicts plain masks",
+            "masks to compare these with",
+            "choose a folder with masks, or a model of boxes or instances",
+        )
+    if of_model and of_folder is None:
+        raise InputError(
+            f"the model predicts {of_model}, but the masks in {folder.root} are read as structures",
+            "separate objects",
+            f"if each number or file is one object, add `instances: true` to its {SETTINGS_FILE}",
+        )
+    return of_folder if of_model == "instances" else of_model
 
 
 def _match_user_rules(

@@ -11,13 +11,16 @@ from markupsafe import Markup
 
 from quorum.agreement.lesion_scores.display import (
     describe_counts,
+    describe_pooling,
     describe_rules,
     describe_scores,
     draw_charts,
 )
 from quorum.agreement.lesion_scores.summary import (
+    FALSE_POSITIVES,
     LESION_MEASURES,
     MAIN_LESION_MEASURES,
+    MAIN_OBJECT_MEASURES,
     LesionScores,
 )
 from quorum.agreement.measures import MEASURES
@@ -42,7 +45,7 @@ from quorum.inference.external_test.thresholds import (
     format_thresholds,
     measure_thresholds,
 )
-from quorum.inference.lesion_errors import error_gallery, worst_errors
+from quorum.inference.lesion_errors import describe_colors, error_gallery, worst_errors
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.results import CaseResult
@@ -124,8 +127,8 @@ class ExternalTestPage(ReviewPage):
         return None if table is None or table.empty else table
 
     @functools.cached_property
-    def _lesions(self) -> dict[str, LesionScores]:
-        return lesion_scores(self.cases).by_structure()
+    def _lesions(self) -> LesionScores:
+        return lesion_scores(self.cases)
 
     def console_lines(self) -> list[str]:
         """Return a sentence and a table of the main measures for each model."""
@@ -135,11 +138,15 @@ class ExternalTestPage(ReviewPage):
             is_first_label = rows["of"] == rows["of"].iloc[0]
             is_overall = is_first_label & rows["measure"].isin(_OVERALL_MEASURES)
             main = rows[is_overall | rows["measure"].isin(_MAIN_MEASURES)]
+            if (kind := self._lesions.kind) and _is_of_segmenter(rows):
+                main = rows[rows["measure"].isin(MAIN_OBJECT_MEASURES[kind])]
             patients = format_count(self._num_patients(rows), "patient")
             sentence = f"The {title} was tested on {patients}"
             lacks_interval = bool(main["low"].isna().any())
             lines += ["", *result_lines(sentence, self._table(main), lacks_interval=lacks_interval)]
-        lines += [describe_scores(scores, name) for name, scores in self._lesions.items()]
+        lines += describe_pooling(self._lesions)
+        by_structure = self._lesions.by_structure()
+        lines += [describe_scores(scores, name) for name, scores in by_structure.items()]
         if self.thresholds is not None:
             lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines
@@ -168,9 +175,12 @@ class ExternalTestPage(ReviewPage):
                     describe_scores(scores, name),
                     draw_charts(scores, f"lesions{number}", name, self._unit),
                 )
-                for number, (name, scores) in enumerate(self._lesions.items())
+                for number, (name, scores) in enumerate(self._lesions.by_structure().items())
             ],
-            lesion_rules=next(map(describe_rules, self._lesions.values()), ""),
+            lesion_rules=describe_rules(self._lesions),
+            noun=self._lesions.noun,
+            object_kind=self._lesions.kind,
+            colors=describe_colors(self._lesions.kind),
             gallery=self._gallery(),
             flatters=_FLATTERS,
             why_no_interval=why_no_interval(),
@@ -199,9 +209,8 @@ class ExternalTestPage(ReviewPage):
             (f"{row['image']}, {row['structure']}", row["close_up"]) for row in worst_errors(errors)
         ]
         has_all = len(self.cases) <= self._max_pictured
-        return error_gallery(
-            close_ups, "" if has_all else f", from the {self._max_pictured} worst cases"
-        )
+        scope = "" if has_all else f", from the {self._max_pictured} worst cases"
+        return error_gallery(close_ups, scope, self._lesions.kind)
 
     def _threshold_lines(self, thresholds: pd.DataFrame) -> list[str]:
         if thresholds["class"].nunique() > 1:
@@ -213,8 +222,9 @@ class ExternalTestPage(ReviewPage):
 
     def _num_patients(self, rows: pd.DataFrame) -> int:
         """Return how many patients one model's rows are from. A Dice leaves out the healthy."""
-        table = STRUCTURE_SCORES if rows["measure"].eq("dice").any() else CLASS_SCORES
-        return len({row["patient_id"] for case in self.cases for row in case.rows.get(table, ())})
+        tables = (STRUCTURE_SCORES, LESION_COUNTS) if _is_of_segmenter(rows) else (CLASS_SCORES,)
+        scores = (row for case in self.cases for name in tables for row in case.rows.get(name, ()))
+        return len({row["patient_id"] for row in scores})
 
     def _by_model(self) -> list[tuple[str, pd.DataFrame]]:
         titles = {card.experiment: card.title or card.network for card in self._predictor.cards}
@@ -258,18 +268,14 @@ class ExternalTestPage(ReviewPage):
             ]
             lines.append(f"reference: {self._category_of[case.name] or findings or 'no finding'}")
             lines.append(f"prediction: {', '.join(predicted) or 'no finding'}")
+        if self._lesions.kind:
+            return lines + _describe_counts(case, self._lesions.noun)
         if structures := case.rows.get(STRUCTURE_SCORES):
             worst = worst_structure(structures)
             dice = "correctly absent" if math.isnan(worst["dice"]) else f"Dice {worst['dice']:.2f}"
             place = f" at point {worst['point']} of {len(structures)}" if "point" in worst else ""
             lines.append(f"{worst['structure']}{place}: {dice}")
-            counts: list[Record] = case.rows.get(LESION_COUNTS, [])
-            lines += [
-                f"{row['structure']}: "
-                + describe_counts(row["num_found"], row["num_lesions"], row["num_false_positives"])
-                for row in counts
-                if row["left_out"] is None
-            ]
+            lines += _describe_counts(case, self._lesions.noun)
             segmented = case.rows.get("segmented_images", ())
             lines += [
                 describe_dropped(shown.name, shown.removed, shown.confidence)
@@ -277,6 +283,22 @@ class ExternalTestPage(ReviewPage):
                 if row["is_dropped"]
             ]
         return lines
+
+
+def _is_of_segmenter(summary: pd.DataFrame) -> bool:
+    return bool(summary["measure"].isin(["dice", FALSE_POSITIVES]).any())
+
+
+def _describe_counts(case: CaseResult, noun: str) -> list[str]:
+    """Return a line per structure; of several, only for those with anything to count."""
+    counts: list[Record] = case.rows.get(LESION_COUNTS, [])
+    counts = [row for row in counts if row["left_out"] is None]
+    return [
+        f"{row['structure']}: "
+        + describe_counts(row["num_found"], row["num_lesions"], row["num_false_positives"], noun)
+        for row in counts
+        if len(counts) == 1 or row["num_lesions"] or row["num_false_positives"]
+    ]
 
 
 def _share_of_errors(counts: Record) -> float:

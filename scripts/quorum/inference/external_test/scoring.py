@@ -1,14 +1,16 @@
 """Compare each prediction with the folder's reference, as soon as it is made."""
 
 import math
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import cache, lru_cache, partial
 from pathlib import Path
+from typing import NamedTuple, TypeVar
 
 import numpy as np
 
 from quorum.agreement.consensus import consensus_mask, single_reader
+from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.agreement.lesion_scores.scoring import ImageScores, LesionScorer
 from quorum.agreement.measures import STORED_MEASURES, MaskPair, diagonal_mm
 from quorum.agreement.structure import StructureMasks
@@ -17,12 +19,15 @@ from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
+from quorum.folders.preview.planes import Outline
 from quorum.folders.voxels.reading import CaseImage, CaseMasks, read_channels, read_masks
+from quorum.images.instances import Instance
+from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
 from quorum.inference.batch import PredictCase, ReadCase
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.external_test.matching import StructureMatch
-from quorum.inference.lesion_errors import ScoredImage, worst_errors
+from quorum.inference.lesion_errors import ScoredImage, mask_outlines, match_outlines, worst_errors
 from quorum.inference.results import CasePredictions, Prediction
 from quorum.pages.formatting import Record
 
@@ -32,6 +37,16 @@ LESION_SCORES = "evaluated_lesions"
 LESION_COUNTS = "evaluated_lesion_counts"
 MODEL = "model"
 """The model's name among the masks that are compared."""
+
+_Object = TypeVar("_Object", bound=Instance)
+
+
+class _ScoredMasks(NamedTuple):
+    """An image's rows by their table, and what its picture and a structure's close-ups show."""
+
+    rows: dict[str, list[Row]]
+    whole: Callable[[], ScoredImage]
+    of_structure: Callable[[str], ScoredImage]
 
 
 @dataclass(frozen=True)
@@ -46,6 +61,7 @@ class Scorer:
         consensus: How the readers' masks are combined; see `consensus_mask`.
         lesions: Those of the `structures` that are also scored lesion by lesion.
         unit: That of lengths.
+        object_kind: From `match_object_kind`. With one, objects are scored in place of lesions.
     """
 
     read_image: ReadCase
@@ -55,6 +71,7 @@ class Scorer:
     consensus: str | float
     lesions: tuple[str, ...]
     unit: str
+    object_kind: ObjectKind | None
 
     def read_case(self, case: Case, root: Path) -> PredictCase:
         """Read an image with its reference, and return what predicts and scores it.
@@ -97,6 +114,8 @@ class Scorer:
         readers = case.legend.readers
         if (number := single_reader(self.consensus)) and len(readers) > 1:
             readers = readers[number - 1 : number]
+        if self.object_kind:
+            return [reader for reader in readers if reader in masks.instances]
         parts = [masks.by_structure.get(part, {}) for part in self.structures[name].references]
         return [reader for reader in readers if all(reader in part for part in parts)]
 
@@ -107,8 +126,6 @@ class Scorer:
         match = self.structures[name]
         shape = masks.geometry.shape
         outputs = [predicted.contours[output]() for output in match.outputs]
-        if outputs[0].shape != shape:
-            raise Dropped("other grid", "its masks are on another series than the model's first")
         parts = [masks.by_structure[part] for part in match.references]
         readers = {
             reader: Mask.merge(shape, (part[reader] for part in parts))
@@ -126,37 +143,64 @@ class Scorer:
         self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
     ) -> ImageScores:
         readings, mask = self._masks(case, masks, predicted, name)
-        legend = case.legend
-        first_readings = legend.first_readings(map(legend.readers.index, readings))
-        readers = {reader: readings[reader] for reader in map(legend.reader_name, first_readings)}
+        readers = {reader: readings[reader] for reader in _first_readings(case, readings)}
         outputs = self.structures[name].outputs
         objects = [each for each in predicted.objects if each.structure in outputs]
         scorer = LesionScorer(readers, masks.geometry, _coverage(masks))
         return scorer.score_model(mask, objects, {"structure": name})
 
-    def _with_pictures(
-        self,
-        results: CasePredictions,
-        case: Case,
-        root: Path,
-        structure: Callable[[str], StructureMasks],
-        rows: Mapping[str, Sequence[Record]],
-    ) -> CasePredictions:
-        """Return results whose pictures show the worst structure, and the worst lesions."""
+    def _structure_rows(self, case: Case, masks: CaseMasks, predicted: Prediction) -> list[Row]:
+        structure = partial(self._structure, case, masks, predicted)
+        return [
+            {"structure": name, **measure_masks(structure(name), self.consensus)}
+            for name in self.structures
+            if self._readers(case, masks, name)
+        ]
+
+    def _score_structures(
+        self, case: Case, root: Path, masks: CaseMasks, predicted: Prediction
+    ) -> _ScoredMasks:
+        """Score masks and their lesions. The picture shows the worst structure."""
+        rows = {STRUCTURE_SCORES: self._structure_rows(case, masks, predicted)}
+        for name in self.lesions:
+            if self._readers(case, masks, name):
+                lesions, counts = self._score_lesions(case, masks, predicted, name)
+                rows.setdefault(LESION_SCORES, []).extend(lesions)
+                rows.setdefault(LESION_COUNTS, []).extend(counts)
         read_image = cache(partial(read_channels, case, root))
 
         @lru_cache(maxsize=1)
         def shown(name: str) -> ScoredImage:
-            return scored_image(case, read_image(), structure(name), self.consensus)
+            structure = self._structure(case, masks, predicted, name)
+            return scored_image(case, read_image(), structure, self.consensus)
 
         worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
-        errors = worst_errors(rows.get(LESION_SCORES, ()))
-        return results._replace(
-            draw=lambda: shown(worst).draw_whole(),
-            draw_close_ups=lambda: [
-                shown(row["structure"]).close_up(row, self.unit) for row in errors
-            ],
-        )
+        return _ScoredMasks(rows, partial(shown, worst), shown)
+
+    def _score_objects(
+        self, case: Case, root: Path, masks: CaseMasks, predicted: Prediction, kind: ObjectKind
+    ) -> _ScoredMasks:
+        """Score instances or boxes. The picture shows all classes."""
+        references = {name: match.references for name, match in self.structures.items()}
+        outputs = {name: match.outputs for name, match in self.structures.items()}
+        readings = self._readers(case, masks, next(iter(self.structures)))
+        readers = {
+            reader: _as_scored(masks.instances[reader], references, kind)
+            for reader in _first_readings(case, readings)
+        }
+        objects = _as_scored(predicted.objects, outputs, kind)
+        scorer = InstanceScorer(readers, kind, list(outputs), masks.geometry, _coverage(masks))
+        lesions, counts = scorer.score_model(objects, {})
+        rows = {LESION_SCORES: lesions, LESION_COUNTS: counts}
+        if kind == "instances":
+            rows[STRUCTURE_SCORES] = self._structure_rows(case, masks, predicted)
+
+        @cache
+        def shown() -> ScoredImage:
+            outlines = match_outlines(scorer.match(objects), kind)
+            return _with_outlines(case, read_channels(case, root), outlines)
+
+        return _ScoredMasks(rows, shown, lambda _: shown())
 
     def _score(
         self,
@@ -172,18 +216,23 @@ class Scorer:
             rows[CLASS_SCORES] = _class_rows(by_table["classified_images"], true_classes)
         if masks:
             predicted = by_table["segmented_images"]
-            structure = partial(self._structure, case, masks, predicted)
-            rows[STRUCTURE_SCORES] = [
-                {"structure": name, **measure_masks(structure(name), self.consensus)}
-                for name in self.structures
-                if self._readers(case, masks, name)
-            ]
-            for name in self.lesions:
-                if self._readers(case, masks, name):
-                    lesions, counts = self._score_lesions(case, masks, predicted, name)
-                    rows.setdefault(LESION_SCORES, []).extend(lesions)
-                    rows.setdefault(LESION_COUNTS, []).extend(counts)
-            results = self._with_pictures(results, case, root, structure, rows)
+            any_contour, *_ = predicted.contours.values()
+            if any_contour().shape != masks.geometry.shape:
+                raise Dropped(
+                    "other grid", "its masks are on another series than the model's first"
+                )
+            if self.object_kind:
+                scored = self._score_objects(case, root, masks, predicted, self.object_kind)
+            else:
+                scored = self._score_structures(case, root, masks, predicted)
+            rows |= scored.rows
+            results = results._replace(
+                draw=lambda: scored.whole().draw_whole(),
+                draw_close_ups=lambda: [
+                    scored.of_structure(row["structure"]).close_up(row, self.unit)
+                    for row in worst_errors(scored.rows.get(LESION_SCORES, ()))
+                ],
+            )
 
         site = case.labels.get("site") or None
         key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
@@ -202,6 +251,23 @@ def length_unit(folder: FolderDescription) -> str:
 def worst_structure(rows: Sequence[Record]) -> Record:
     """Return the row of `STRUCTURE_SCORES` with the lowest Dice."""
     return min(rows, key=lambda row: (math.isnan(row["dice"]), row["dice"]))
+
+
+def _first_readings(case: Case, readings: Iterable[str]) -> list[str]:
+    legend = case.legend
+    return list(map(legend.reader_name, legend.first_readings(map(legend.readers.index, readings))))
+
+
+def _as_scored(
+    objects: Iterable[_Object], classes: Mapping[str, Sequence[str]], kind: ObjectKind
+) -> list[_Object]:
+    """Return objects under the names that their classes are scored by; for boxes, as boxes."""
+    scored = []
+    for each in objects:
+        mask = Mask.filled(each.mask.shape, each.mask.box) if kind == "boxes" else each.mask
+        names = (name for name, members in classes.items() if each.structure in members)
+        scored += [replace(each, mask=mask, structure=name) for name in names]
+    return scored
 
 
 def _coverage(masks: CaseMasks) -> BoolArray | None:
@@ -253,11 +319,11 @@ def scored_image(
         Mask.of(paste(inside, structure.start, structure.geometry.shape))
         for inside in (_reference(structure, consensus), structure.models[MODEL].mask)
     )
+    return _with_outlines(case, image, mask_outlines(reference, prediction))
+
+
+def _with_outlines(case: Case, image: CaseImage, outlines: Sequence[Outline]) -> ScoredImage:
+    channels = case.legend.channels
     return ScoredImage(
-        case.name,
-        lambda box: image.values[:, *box],
-        case.legend.channels,
-        image.geometry,
-        reference,
-        prediction,
+        case.name, lambda box: image.values[:, *box], channels, image.geometry, outlines
     )

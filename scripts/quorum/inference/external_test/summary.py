@@ -10,6 +10,7 @@ from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, presence_outcomes
 from quorum.agreement.tables import BOOTSTRAP, mean_over_cases
+from quorum.core.bootstrap import CohortEstimate
 from quorum.core.intervals import proportion
 from quorum.core.tables import Row, make_table
 from quorum.inference import diagnostic_measures
@@ -50,7 +51,7 @@ def summarize(results: Sequence[CaseResult], predictor: TestedModels) -> pd.Data
     lesions = lesion_scores(in_order)
     rows = []
     for model, card in zip(predictor.models, predictor.cards, strict=True):
-        table = STRUCTURE_SCORES
+        table = LESION_COUNTS if lesions.kind == "boxes" else STRUCTURE_SCORES
         measure: Callable[[pd.DataFrame], list[Row]] = partial(_measure_structures, lesions=lesions)
         if isinstance(model, ClassifierDescription):
             table = CLASS_SCORES
@@ -60,7 +61,10 @@ def summarize(results: Sequence[CaseResult], predictor: TestedModels) -> pd.Data
             continue
         if table == STRUCTURE_SCORES:
             scores = _separate_absent_structures(scores)
-        model_rows = _with_internal(measure(scores), card)
+        model_rows = measure(scores)
+        # Instances that are scored as boxes can't be compared with their study.
+        if table == CLASS_SCORES or lesions.kind == model.legend.object_kind:
+            model_rows = _with_internal(model_rows, card)
         sites = scores["site"].fillna("unknown")
         if sites.nunique() > 1:
             for site, site_scores in scores.groupby(sites):
@@ -111,15 +115,22 @@ def _measure_structures(scores: pd.DataFrame, *, lesions: LesionScores) -> list[
         subsets = {ALL_CLASSES: scores, **subsets}
     summary: list[Row] = []
     for name, rows in subsets.items():
-        means = {measure.name: mean_over_cases(rows, measure.name) for measure in STORED_MEASURES}
-        for measure in PRESENCE_MEASURES:
-            if name != ALL_CLASSES and rows[measure].notna().any():
-                means[measure] = proportion(rows[measure], rows["patient_id"])
-        its_lesions = lesions.where("structure", [name]).where("sample_id", rows["case"])
-        if len(its_lesions.counts):
-            means |= its_lesions.measures()
+        of_masks = {} if lesions.kind == "boxes" else _measure_masks(rows, name)
+        # Classes of objects have a mean, but lesions of several structures don't.
+        structures = rows["structure"] if lesions.kind else [name]
+        its_lesions = lesions.where("structure", structures).where("sample_id", rows["case"])
+        of_lesions = its_lesions.measures() if len(its_lesions.counts) else {}
+        means = of_lesions | of_masks if lesions.kind else of_masks | of_lesions
         summary += [{"of": name, "measure": key, **mean.as_row()} for key, mean in means.items()]
     return summary
+
+
+def _measure_masks(rows: pd.DataFrame, name: str) -> dict[str, CohortEstimate]:
+    means = {measure.name: mean_over_cases(rows, measure.name) for measure in STORED_MEASURES}
+    for measure in PRESENCE_MEASURES:
+        if name != ALL_CLASSES and rows[measure].notna().any():
+            means[measure] = proportion(rows[measure], rows["patient_id"])
+    return means
 
 
 def _with_internal(rows: Sequence[Row], card: ModelCard) -> list[Row]:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from quorum.agreement.consensus import single_reader
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.folders.cases import Case
@@ -15,7 +16,12 @@ from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.card import ModelCard
 from quorum.inference.classes import Threshold
-from quorum.inference.external_test.matching import match_classes, match_lesions, match_structures
+from quorum.inference.external_test.matching import (
+    match_classes,
+    match_lesions,
+    match_object_kind,
+    match_structures,
+)
 from quorum.inference.external_test.merged_classes import with_merged_classes
 from quorum.inference.external_test.scoring import Scorer, length_unit
 from quorum.inference.external_test.summary import TestedModels
@@ -128,6 +134,7 @@ def prepare_test(
     _require_clinical_data(predictor, folder)
     classifier = predictor.classifier.model if predictor.classifier else None
     segmenter = predictor.segmenter.model if predictor.segmenter else None
+    object_kind = match_object_kind(folder, segmenter) if segmenter else None
     structures = match_structures(folder, segmenter) if segmenter else {}
     lesions = match_lesions(folder, segmenter, structures) if segmenter else ()
     predictor = _with_confidences(
@@ -142,15 +149,27 @@ def prepare_test(
         consensus=predictor.cards[0].consensus or "majority",
         lesions=lesions,
         unit=length_unit(folder),
+        object_kind=object_kind,
     )
     cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
     warnings += _caveats(merged, scorer, folder)
     notes = [*_describe_matches(scorer, folder), *([_SEARCH_LIMITS] if models.ensembles else [])]
     notes += _describe_decisions(predictor, folder)
+    if object_kind and segmenter and segmenter.legend.object_kind != folder.legend.object_kind:
+        whose = "folder's" if folder.legend.object_kind == "instances" else "model's"
+        notes.append(f"the {whose} instances are scored as their bounding boxes")
     batch = loaded.batch(cases, folder.root)
     matches = sha256_text(
-        ascii((scorer.classes, scorer.structures, lesions, folder.settings.merged_classes))
+        ascii(
+            (
+                scorer.classes,
+                scorer.structures,
+                lesions,
+                object_kind,
+                folder.settings.merged_classes,
+            )
+        )
     )
     batch = replace(batch, read=scorer.read_case, recipe={**batch.recipe, "other labels": matches})
     return ExternalTest(predictor, batch, warnings, notes)
@@ -163,6 +182,7 @@ def _prepare_test_at_points(
 
     _require_clinical_data(predictor, folder)
     model = predictor.model
+    match_object_kind(folder, model)
     matches = list(match_structures(folder, model).values())
     if not matches:
         what = f"none of the structures in {folder.root} is matched with {model.structures[0]}"
@@ -339,4 +359,6 @@ def _describe_matches(scorer: Scorer, folder: FolderDescription) -> Iterator[str
     if pairs:
         yield f"the folder's labels are matched with the model's: {', '.join(pairs)}"
     if scorer.structures and len(readers := folder.legend.readers) > 1:
-        yield f"the reference is the consensus `{scorer.consensus}` of {joined(readers)}"
+        is_majority = scorer.object_kind and not single_reader(scorer.consensus)
+        consensus = "majority" if is_majority else scorer.consensus
+        yield f"the reference is the consensus `{consensus}` of {joined(readers)}"

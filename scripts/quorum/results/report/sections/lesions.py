@@ -7,7 +7,7 @@ from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, MISSED
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES
 from quorum.core.arrays import Array
 from quorum.images.resampling import grid_weights, interpolate
-from quorum.inference.lesion_errors import ScoredImage, error_gallery, worst_errors
+from quorum.inference.lesion_errors import ScoredImage, error_gallery, mask_outlines, worst_errors
 from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record, python_rows, python_value
 from quorum.results.report import SECTIONS
@@ -98,6 +98,8 @@ class Lesions(Section):
             read,
             samples.legend.channels,
             native.geometry,
-            reference=native.consensus_map(self.inputs.study.consensus).mask(number),
-            prediction=run.label_map(sample_id).mask(number),
+            mask_outlines(
+                reference=native.consensus_map(self.inputs.study.consensus).mask(number),
+                prediction=run.label_map(sample_id).mask(number),
+            ),
         )
