@@ -419,5 +419,5 @@ def test_an_age_does_not_make_up_for_a_mask(tmp_path):
 @pytest.mark.parametrize("others", [{}, {"age": ["50", "60"]}])
 def test_boxes_alone_are_refused(tmp_path, others):
     save_labelled(tmp_path, {"boxes": ["1 2 5 6", ""], **others})
-    with pytest.raises(InputError, match="doesn't learn from boxes"):
+    with pytest.raises(InputError, match="xmin, ymin"):
         describe_folder(tmp_path)

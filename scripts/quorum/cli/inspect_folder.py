@@ -36,8 +36,8 @@ def inspect_folder(
 ) -> None:
     """Show how a folder of images and masks is understood, before anything is trained on it.
 
-    The page has the description, each structure's counts and sizes, and images under their masks,
-    the unusual cases first.
+    The page has the description, each structure's counts and sizes, and images under their masks
+    or boxes, the unusual cases first.
 
     Args:
         folder: The images and masks.

@@ -20,7 +20,9 @@ from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
 
 CaseLabel: TypeAlias = str | int | float
-Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT"]
+Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT", "boxes"]
+BoxVox: TypeAlias = tuple[tuple[int, int], ...]
+"""The start and the stop of a box along z, y and x."""
 
 ONLY_READER = "reader"
 """The name of a reader whom the files don't name."""
@@ -51,6 +53,8 @@ class MaskSource:
     """Whether it is a model's. That may have labels of no structure, and can't ignore voxels."""
     is_numbered: bool = False
     """Whether each of its labels, outlines or segments is an object of its own."""
+    boxes: tuple[BoxVox, ...] = ()
+    """With the coding `boxes`: its boxes. It has no `path` if the lack of a file says "none"."""
 
     @property
     def reading(self) -> str:
@@ -62,6 +66,11 @@ class MaskSource:
     def is_dicom(self) -> bool:
         """Whether it is in a SEG or RTSTRUCT file."""
         return self.coding in ("SEG", "RTSTRUCT")
+
+    @property
+    def is_label_file(self) -> bool:
+        """Whether it is in a label map, or in outlines that are drawn as one."""
+        return self.coding in ("labels", "colours")
 
 
 class UnusableMask(NamedTuple):
@@ -119,7 +128,7 @@ class Case:
     @property
     def mask_files(self) -> list[str]:
         """The files of its masks, each once."""
-        return list(dict.fromkeys(mask.path for mask in self.masks))
+        return list(dict.fromkeys(mask.path for mask in self.masks if mask.path))
 
     def target(self, names: Sequence[str]) -> list[float]:
         """Return for each class or finding 1 if the case has it, 0 if not, and nan if unknown."""

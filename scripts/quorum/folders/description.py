@@ -19,17 +19,18 @@ from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
 from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations, case_table
+from quorum.folders.files.formats.boxes import BoxFiles
 from quorum.folders.files.grouping import to_cases
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import checks
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
-from quorum.folders.masks import channels, readers, segments, structures
+from quorum.folders.masks import boxes, channels, readers, segments, structures
 from quorum.folders.masks.lesion_structures import LesionStructures, find_lesion_structures
 from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
-from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.parsers.declarations import Declaration, read_declaration
 from quorum.folders.parsers.findings import class_warnings
 from quorum.folders.parsers.outlines import has_outlines
 from quorum.folders.parsers.patterns import reusable_patterns
@@ -42,7 +43,7 @@ from quorum.folders.settings import (
     read_settings,
 )
 from quorum.folders.voxels.duplicates import find_duplicates
-from quorum.folders.voxels.reading import CaseMasks, grid_file, read_masks
+from quorum.folders.voxels.reading import CaseMasks, grid_file, read_grid, read_masks
 from quorum.folders.voxels.survey import (
     CaseSurvey,
     ImageSurveyor,
@@ -94,6 +95,8 @@ class FolderDescription:
     `ignore`, `missing`, `spacing`, and `channel <name>`."""
     models: Mapping[str, tuple[Fact, ...]] = field(default_factory=dict)
     """The readers that `add_reader` added, each with how its masks were read."""
+    object_counts: Mapping[str, int] = field(default_factory=dict)
+    """The number of each class's instances or boxes, once `measure_masks` has read them all."""
 
     @property
     def channels(self) -> tuple[Channel, ...]:
@@ -257,6 +260,10 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
     table = draft.table
     cases = draft.described_cases()
     read = checks.cached_reader(cases, draft.read_masks)
+    if table.has_boxes:
+        return draft.finish(
+            [*_header_warnings(draft.surveys.values()), *checks.shared_patients(table)]
+        )
     warnings = [
         *checks.unread_masks(table, query.root),
         *checks.empty_readers(cases, read),
@@ -349,7 +356,7 @@ class _Draft:
         self.unused_segments: Counter[str] = Counter()
         self.is_missing_absent = True
 
-        declared = read_declaration(query.root)
+        declared = Declaration() if self.table.has_boxes else read_declaration(query.root)
         self.rules = self.settings.structures or dict(declared.structures)
         self.class_order = declared.class_order if self.rules == declared.structures else ()
         self.legend = Legend(
@@ -375,6 +382,8 @@ class _Draft:
     def decide(self, threads: int, *, seeks_skipped_slices: bool) -> None:
         self.survey(threads, seeks_skipped_slices=seeks_skipped_slices)
         self.decide_channels()
+        if self.table.has_boxes:
+            self.read_boxes()
         self.decide_masks()
         self.decide_grid_channel(threads)
         self.decide_spacing()
@@ -433,6 +442,30 @@ class _Draft:
             identical_channels=channels.find_identical(training, len(origin_of)),
         )
         self.origins |= {f"channel {channel.name}": origin for channel, origin in origin_of.items()}
+
+    def read_boxes(self) -> None:
+        root = self.query.root
+        files = BoxFiles(self.query)
+        placer = boxes.BoxPlacer()
+        relative = {str(root / row.path): row.path for row in self.table.with_role("mask")}
+
+        def place(case: Case) -> Case:
+            image = self.images.survey(case)
+            geometry = read_grid(case, image.scans, image.headers).geometry
+            for path in case.mask_files:
+                try:
+                    placer.place(files.read(relative[path]), path, case, geometry)
+                except Dropped as fault:
+                    case = case.without_file(path, fault)
+            case.require_a_usable_mask()
+            return case
+
+        self._refine(place)
+        if self.settings.missing == "absent":
+            self.cases = boxes.add_negatives(self.cases)
+        self.cases = placer.assign(self.cases)
+        self.table.table_facts += placer.facts()
+        self.legend = replace(self.legend, object_kind="boxes")
 
     def decide_masks(self) -> None:
         if not any(case.masks for case in self.cases):
@@ -605,6 +638,8 @@ class _Draft:
         may_be_partial = not (
             self.legend.object_kind or all(has_outlines(source.path) for source in named)
         )
+        # Among boxes, each file speaks of all classes, so only whole files can be missing.
+        may_be_partial |= self.table.has_boxes
         missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
         self.is_missing_absent = missing == "absent"
         self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"

@@ -21,7 +21,8 @@ from quorum.core.walking import UNREADABLE, UnusedFile, is_hidden, unreadable_am
 from quorum.folders.cases import CaseLabel, Coding
 from quorum.folders.facts import Fact
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths
-from quorum.folders.parsers.outlines import file_of, has_outlines
+from quorum.folders.parsers import boxes
+from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.parsers.spreadsheets import Spreadsheet, find_spreadsheets
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
@@ -30,6 +31,7 @@ from quorum.images.suffixes import IMAGE_SUFFIXES
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
+ANNOTATION_SUFFIXES = (".json", *boxes.SUFFIXES)
 
 Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
 
@@ -37,7 +39,7 @@ Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
 _STUDY_MARKER = "source.json"
 # DICOM files can have any name, so it is easier to say which files aren't DICOM.
 _NOT_DICOM = re.compile(
-    r"\.(?:json(?:#[^/]+)?|xml|txt|[ct]sv|xlsx?|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$",
+    r"\.(?:(?:json|[ct]sv|xlsx?)(?:#[^/]+)?|xml|txt|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$",
     re.IGNORECASE,
 )
 _NUM_NAMED_OUTSIDE = 4
@@ -192,6 +194,13 @@ class FileTable:
     """The labels that are 1, 0 or nan for unknown, each with how its cells were read."""
     label_facts: list[Fact] = field(default_factory=list)
     """What was merged, left out or doubted among the classes."""
+    unused_boxes: str = ""
+    """The format of its boxes, if they aren't used because the folder has other labels."""
+
+    @property
+    def has_boxes(self) -> bool:
+        """Whether its masks are boxes."""
+        return any(row.coding == "boxes" for row in self.rows)
 
     def with_role(self, role: Role) -> list[FileRow]:
         """Return the rows that have a role."""
@@ -249,8 +258,9 @@ def match_patterns(
     compiled.sort(key=lambda pair: pair[0].specificity, reverse=True)
     rows = []
     remaining = [*query.image_paths, *_dicom_candidates(query)]
-    if any(role == "mask" and pattern.text.lower().endswith(".json") for pattern, role in compiled):
-        remaining += filter(has_outlines, query.paths)
+    for suffix in ANNOTATION_SUFFIXES:
+        if any(role == "mask" and each.text.lower().endswith(suffix) for each, role in compiled):
+            remaining += (path for path in query.paths if path.lower().endswith(suffix))
     for pattern, role in compiled:
         unmatched = []
         # macOS writes letters and their accents apart.

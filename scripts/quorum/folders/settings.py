@@ -12,6 +12,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, PositiveFloat
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
+from quorum.folders.parsers.boxes import BoxUnits
 from quorum.folders.parsers.patterns import PatternEntry, compile_regex, parse_pattern
 from quorum.images.legend import colour_label
 
@@ -109,6 +110,12 @@ class FolderSettings(Settings):
 
     The structures are then the objects' classes. If masks look numbered, Quorum asks for this.
     """
+    boxes: bool | None = None
+    """Whether to learn the folder's boxes. By default they are, unless it has masks or classes."""
+    box_anchor: Literal["corner", "centre"] | None = None
+    """What x and y are in a spreadsheet that has the boxes' widths and heights."""
+    box_units: BoxUnits | None = None
+    """The units in a spreadsheet of boxes. Fractions and percent refer to the image's size."""
     lesions: _Names | None = None
     """The structures that are lesions, which are counted, scored, kept or dropped one by one.
 
@@ -132,7 +139,8 @@ class FolderSettings(Settings):
     missing: Literal["absent", "not_drawn"] | None = None
     """What it means if a reader's masks of a case lack a structure.
 
-    By default, a missing label is `absent`, and a missing segment or file is `not_drawn`.
+    By default, a missing label is `absent`, and a missing segment or file is `not_drawn`. Among
+    boxes, `absent` makes the images without a file or row negatives.
     """
     empty_slices: Literal["background", "not_drawn"] | None = None
     """What the empty slices between labelled ones mean, if masks are on every few slices only.

@@ -12,7 +12,7 @@ from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
 from quorum.folders.description import FolderDescription
 from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
-from quorum.folders.files.grouping import FOR_PREDICTION
+from quorum.folders.files.grouping import FOR_PREDICTION, NO_BOXES
 from quorum.folders.files.listing import NOT_AN_IMAGE
 from quorum.folders.issues.checks import without_example
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
@@ -27,6 +27,9 @@ from quorum.images.orientation import plane_name, slice_axis
 
 _USER_KEYS = {
     "files",
+    "boxes",
+    "box_anchor",
+    "box_units",
     "patient",
     "spacing_mm",
     "joins_copies",
@@ -92,6 +95,11 @@ def list_facts(
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
     facts += _unused_facts(description)
+    if description.files.unused_boxes and description.settings.boxes is None:
+        text = (
+            f"the boxes in {description.files.unused_boxes} aren't used, as there are other labels"
+        )
+        facts.append(Fact("warning", text, "to learn the boxes instead, add `boxes: true`"))
     if description.unreadable:
         warning = Fact("warning", unreadable_warning(description.unreadable), ACCESS_ADVICE)
         facts.append(discreet(warning))
@@ -149,9 +157,10 @@ def to_yaml(description: FolderDescription) -> str:
             rule = (settings.structures or {}).get(structure.name)
             text = _quoted(rule) if isinstance(rule, str) else _labels(structure.values)
             lines.append(f"  {_quoted(structure.name)}: {text}")
-        lines.append(f"lesions: {_quoted(legend.lesions)}")
-        lines.append(f"background: {_labels(legend.background)}")
-        lines.append(f"ignore: {_labels(legend.ignored)}")
+        if legend.object_kind != "boxes":
+            lines.append(f"lesions: {_quoted(legend.lesions)}")
+            lines.append(f"background: {_labels(legend.background)}")
+            lines.append(f"ignore: {_labels(legend.ignored)}")
         lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
     return "\n".join(lines) + "\n"
 
@@ -257,9 +266,19 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     structures = [structure for structure in description.structures if not structure.is_invented]
     facts = [
         Fact("readers", joined(people) if len(people) > 1 else "one", origins["readers"]),
-        Fact("structures", joined(map(_structure, structures)), origins["structures"]),
-        Fact("lesions", joined(description.legend.lesions) or "none", origins["lesions"]),
     ]
+    kind = description.legend.object_kind
+    if kind:
+        classes = counted(description.object_counts) or joined(description.legend.lesions)
+        origin = description.files.origin if kind == "boxes" else origins["structures"]
+        facts.append(
+            Fact(kind, classes, f"{origin}; of all readers" if len(people) > 1 else origin)
+        )
+    else:
+        facts.append(Fact("structures", joined(map(_structure, structures)), origins["structures"]))
+        facts.append(
+            Fact("lesions", joined(description.legend.lesions) or "none", origins["lesions"])
+        )
     if repeats:
         names = sorted({repeat for _, repeat in repeats.values()})
         facts.insert(1, Fact("repeats", joined(names), origins["readers"]))
@@ -270,7 +289,8 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     meaning = (
         "absent" if description.is_missing_absent else "unlabelled, neither learned nor scored"
     )
-    facts.append(Fact("missing structures", meaning, origins["missing"]))
+    missing = Fact("missing structures", meaning, origins["missing"])
+    facts.append(_negatives(description) if kind == "boxes" else missing)
     files = {
         path: file for survey in description.surveys.values() for path, file in survey.masks.items()
     }
@@ -281,6 +301,23 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     if unused := description.unused_segments:
         facts.append(Fact("unused segments", joined(unused), "to use them, list `structures`"))
     return facts
+
+
+def _negatives(description: FolderDescription) -> Fact:
+    """Return which images without boxes count as negative."""
+    empty = [case for case in description.cases if not any(mask.boxes for mask in case.masks)]
+    num_unlisted = sum(not case.mask_files for case in empty)
+    reasons = [case.dropped.reason for case in description.excluded if case.dropped]
+    counts = {
+        "negative, with an empty file or row": len(empty) - num_unlisted,
+        "negative, without a file or row": num_unlisted,
+        "left out, without a file or row": reasons.count(NO_BOXES),
+    }
+    text = "; ".join(f"{count} {meaning}" for meaning, count in counts.items() if count)
+    advice = "an empty file or row is a negative; with `missing: absent`, so is a missing one"
+    if description.is_missing_absent:
+        advice = "to leave out those without a file or row, set `missing: not_drawn`"
+    return Fact("images without boxes", text or "none", advice)
 
 
 def _structure(structure: Structure) -> str:

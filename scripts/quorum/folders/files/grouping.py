@@ -25,6 +25,7 @@ CASE_FIELDS = ("case", "patient", "category", "part", "site")
 FOR_PREDICTION = "kept for prediction"
 NO_MASK = "no mask"
 NO_LABEL = "no label"
+NO_BOXES = "unlabelled"
 
 RowsByCase: TypeAlias = dict[str, list[FileRow]]
 _Identity: TypeAlias = tuple[str, ...]
@@ -63,16 +64,27 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
     needs_images = query.needs_images is not False and bool(usual)
     has_labels = bool(table.findings) or any(row.category for row in table.rows)
     lacking = NO_LABEL if has_labels and not table.with_role("mask") else NO_MASK
+    has_boxes = table.has_boxes
+    needs_images |= has_boxes
+    boxed_parts = {published_part(row.part) for row in table.rows if row.coding == "boxes"}
     for rows in rows_by_case.values():
         first = rows[0]
         channels = _channels(rows)
         # Without classes or findings, an experiment may name any other column as its label.
         is_labelled = _is_labelled(first, table.findings) if has_labels else _has_own_column(first)
         has_target = is_labelled or any(row.role == "mask" for row in rows)
+        part = published_part(first.part)
+        if has_boxes and not any(row.role == "mask" for row in rows):
+            # A test set without any boxes isn't a set of negatives.
+            has_target = query.settings.missing == "absent" and (
+                part != "test" or part in boxed_parts
+            )
         dropped = None
-        if not has_target and published_part(first.part) == "test":
+        if not has_target and part == "test":
             for row in rows:
                 row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
+        elif not has_target and has_boxes:
+            dropped = DropReason(NO_BOXES, f"no file or row of boxes belongs to {first.path}")
         elif not has_target:
             dropped = DropReason(lacking, f"no mask or class belongs to {first.path}")
         elif needs_images and not channels:
@@ -138,7 +150,8 @@ def unlabelled_cases(table: FileTable, query: FolderQuery) -> list[Case]:
     rows = [
         replace(row, role="image", reason="", detail="")
         for row in table.rows
-        if row.reason == FOR_PREDICTION or (row.role, row.reason) == ("image", NO_MASK)
+        if row.reason == FOR_PREDICTION
+        or (row.role == "image" and row.reason in (NO_MASK, NO_BOXES))
     ]
     return to_cases(replace(table, rows=rows), query)
 

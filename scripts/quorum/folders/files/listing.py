@@ -5,6 +5,7 @@ from collections.abc import Callable
 from quorum.core.errors import InputError
 from quorum.core.walking import ACCESS_ADVICE
 from quorum.folders.file_table import (
+    ANNOTATION_SUFFIXES,
     TABLE_NAME,
     FileRow,
     FileTable,
@@ -23,6 +24,7 @@ from quorum.folders.files.formats import (
     nnunet,
     patient_table,
 )
+from quorum.folders.files.formats.boxes import BoxFiles
 from quorum.folders.names import UNSUPPORTED_SUFFIXES
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.settings import UnclearRolesError
@@ -56,25 +58,30 @@ def find_roles(query: FolderQuery) -> FileTable:
         raise InputError(
             f"there is no folder {query.root}", "a folder of images", "correct the path"
         )
-    has_patterns = query.settings.images or query.settings.masks
+    boxes = BoxFiles(query)
     if table := files_csv.list_files(query):
-        if has_patterns:
+        if query.settings.images or query.settings.masks:
             raise InputError(
                 f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}",
                 "either patterns or a table",
                 "remove the table, or the settings images and masks",
             )
-        return table
-    if has_patterns:
-        rows = match_patterns(query, query.settings)
-        has_dicom = any(not row.path.lower().endswith((*IMAGE_SUFFIXES, ".json")) for row in rows)
-        return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
-    for list_format in FORMATS:
-        if table := list_format(query):
-            if query.settings.field_of_view:
-                _add_fields_of_view(table, query)
-            return table
-    raise _no_layout_error(query)
+        return boxes.recognise(table)
+    if query.settings.masks:
+        return boxes.recognise(_list_without_boxes(query))
+    choice = query.settings.boxes
+    boxed = boxes.list_files()
+    if boxed and (choice or (choice is None and not boxes.has_other_labels(boxed))):
+        return boxed
+    if choice:
+        raise InputError(
+            f"{query.root} has no boxes that belong to its images",
+            "Pascal VOC, YOLO, COCO, or a CSV with the columns image, xmin, ymin, xmax and ymax",
+            "name the images as their files are named, or remove the setting `boxes`",
+        )
+    table = _list_without_boxes(query)
+    table.unused_boxes = boxed.origin if boxed else ""
+    return table
 
 
 def list_files(query: FolderQuery) -> FileTable:
@@ -86,7 +93,7 @@ def list_files(query: FolderQuery) -> FileTable:
     table = find_roles(query)
     if table.has_dicom:
         dicom.read_headers(table, query)
-    if query.needs_images and not table.with_role("image"):
+    if (query.needs_images or table.has_boxes) and not table.with_role("image"):
         raise InputError(
             f"{query.root} has masks, but no images ({table.origin})",
             "images to learn from",
@@ -104,6 +111,20 @@ def list_files(query: FolderQuery) -> FileTable:
         if path not in listed
     ]
     return table
+
+
+def _list_without_boxes(query: FolderQuery) -> FileTable:
+    if query.settings.images or query.settings.masks:
+        rows = match_patterns(query, query.settings)
+        suffixes = (*IMAGE_SUFFIXES, *ANNOTATION_SUFFIXES)
+        has_dicom = any(not row.path.lower().endswith(suffixes) for row in rows)
+        return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
+    for list_format in FORMATS:
+        if table := list_format(query):
+            if query.settings.field_of_view:
+                _add_fields_of_view(table, query)
+            return table
+    raise _no_layout_error(query)
 
 
 def _add_fields_of_view(table: FileTable, query: FolderQuery) -> None:

@@ -246,7 +246,7 @@ def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
     if foreign := find_foreign_format(root, paths):
         known, path = foreign
         yield f"{path} wasn't read, because it is in {known.name}"
-    elif path := next(filter(_ANNOTATION_FILE.search, paths), ""):
+    elif not table.unused_boxes and (path := next(filter(_ANNOTATION_FILE.search, paths), "")):
         yield f"some unused files look like annotations, such as {path}"
 
 

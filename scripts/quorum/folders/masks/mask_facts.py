@@ -25,7 +25,8 @@ def preprocessing_facts(
         yield Fact("masks on other grids", counted(placements), "placed by their world coordinates")
     unusable = (file for case in cases for file in case.unusable if file.reader in readers)
     if faults := {file.path: file.reason for file in unusable}:
-        yield Fact("unusable masks", counted(Counter(faults.values())), "they count as missing")
+        kind = "files of boxes" if cases[0].legend.object_kind == "boxes" else "masks"
+        yield Fact(f"unusable {kind}", counted(Counter(faults.values())), "they count as missing")
 
 
 def conflict_warnings(images: Mapping[str, str], masks: Mapping[str, MaskValues]) -> list[str]:

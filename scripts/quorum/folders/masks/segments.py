@@ -128,7 +128,7 @@ def fill_absent(case: Case, structures: Sequence[Structure]) -> Case:
     present = {(source.reader, source.structure) for source in case.masks}
     source_by_reader = {source.reader: source for source in case.masks}
     empty_masks = tuple(
-        replace(source, structure=structure.name, values=())
+        replace(source, structure=structure.name, values=(), boxes=())
         for reader, source in source_by_reader.items()
         for structure in structures
         if (reader, structure.name) not in present

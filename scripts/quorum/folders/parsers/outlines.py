@@ -29,7 +29,9 @@ from quorum.images.volume_files import check_size
 IGNORED = -1
 """The label of labelme's `__ignore__`."""
 
-_PATH = re.compile(r"(?P<file>.*\.json)(?:#(?P<image>[^/]{1,255}))?", re.IGNORECASE | re.DOTALL)
+_PATH = re.compile(
+    r"(?P<file>.*\.(?:json|[ct]sv|xlsx))(?:#[^/]{1,255})?", re.IGNORECASE | re.DOTALL
+)
 _RESERVED_LABELS = {"_background_": 0, "__ignore__": IGNORED}
 # As in labelme's export.
 _LINE_WIDTH_PX = 10
@@ -72,15 +74,17 @@ class CocoFile:
     """By the image's id, and the category's name."""
     boxed_categories: set[str]
     """The names of the categories that only have boxes or points."""
+    boxes: dict[str, list[tuple[str, Block]]]
+    """By the image's id: all annotations, each with its category's name."""
 
 
 def has_outlines(path: str) -> bool:
     """Return whether a mask's path is that of a JSON file, or of an image in one."""
-    return bool(_PATH.fullmatch(path))
+    return file_of(path).lower().endswith(".json")
 
 
 def file_of(path: str) -> str:
-    """Return a mask's path without the id of a COCO image."""
+    """Return a mask's path without the id of a COCO image, or the line of a spreadsheet."""
     match = _PATH.fullmatch(path)
     return match["file"] if match else path
 
@@ -120,11 +124,13 @@ def _parse_coco(path: Path, _version: int) -> CocoFile:
     named = [(name_of[entry["category_id"]], entry) for entry in shapes]
     outlined = {name for name, annotation in named if annotation.get("segmentation")}
     annotations: dict[str, dict[str, list[Block]]] = defaultdict(dict)
+    boxes = defaultdict(list)
     for name, annotation in named:
+        boxes[str(annotation["image_id"])].append((name, annotation))
         if name in outlined:
             annotations[str(annotation["image_id"])].setdefault(name, []).append(annotation)
     images = {str(image["id"]): image for image in content["images"]}
-    return CocoFile(images, dict(annotations), {name for name, _ in named} - outlined)
+    return CocoFile(images, dict(annotations), {name for name, _ in named} - outlined, dict(boxes))
 
 
 def _draw_coco(file: CocoFile, image_id: str) -> Outlines:

@@ -3,7 +3,7 @@
 import math
 import statistics
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from itertools import chain, combinations
@@ -15,8 +15,8 @@ from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import progress
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
-from quorum.folders.voxels.reading import read_masks
-from quorum.images.mask import Mask
+from quorum.folders.voxels.reading import CaseMasks, read_masks
+from quorum.images.legend import ObjectKind
 
 # ASSUME: something is unusual if at most a quarter of the cases have it, and a size if it is three
 # times above or below the median and outside Tukey's far fences (choice).
@@ -33,12 +33,16 @@ class MaskStatistics(NamedTuple):
     """A structure in one case.
 
     Attributes:
-        size: The readers' mean volume [mm³] or area [mm²]; without a spacing, in pixels.
+        size: The readers' mean volume [mm³] or area [mm²]; without a spacing, in pixels. For
+            objects, it is the median of their sizes.
         lowest_dice: That of the two readers who differ most; 1 for a single reader.
+        object_sizes: The volume or area of each reader's instances, or the longest side of their
+            boxes [mm].
     """
 
     size: float
-    lowest_dice: float
+    lowest_dice: float = 1.0
+    object_sizes: Sequence[float] = ()
 
 
 StatisticsByStructure: TypeAlias = Mapping[str, Mapping[str, MaskStatistics]]
@@ -55,10 +59,8 @@ def measure_masks(
             masks = read_masks(case, description.root)
         except Dropped as dropped:
             return replace(case, dropped=DropReason(dropped.reason, dropped.detail)), {}
-        axes = zip(masks.geometry.shape, masks.geometry.spacing_mm, strict=True)
-        voxel_size = math.prod(step_mm for length, step_mm in axes if length > 1)
         sizes = {
-            name: _mask_statistics(by_reader, voxel_size)
+            name: _mask_statistics(masks, name, case.legend.object_kind)
             for name, by_reader in masks.by_structure.items()
             if by_reader
         }
@@ -77,7 +79,11 @@ def measure_masks(
                 statistics_of[structure][case.name] = mask_statistics
     surveys = {case.name: description.surveys[case.name] for case in usable}
     measured = replace(description, cases=tuple(usable), excluded=tuple(excluded), surveys=surveys)
-    return measured, statistics_of
+    counts = {
+        structure: sum(len(mask.object_sizes) for mask in by_case.values())
+        for structure, by_case in statistics_of.items()
+    }
+    return replace(measured, object_counts=counts), statistics_of
 
 
 def find_outliers(
@@ -94,17 +100,29 @@ def find_outliers(
     return dict(sorted(remarks.items(), key=lambda item: -len(item[1])))
 
 
-def _mask_statistics(masks: Mapping[str, Mask], voxel_size: float) -> MaskStatistics:
-    pairs = combinations(masks.values(), 2)
+def _mask_statistics(masks: CaseMasks, structure: str, kind: ObjectKind | None) -> MaskStatistics:
+    steps_mm = np.where(np.greater(masks.geometry.shape, 1), masks.geometry.spacing_mm, np.nan)
+    voxel_size = float(np.nanprod(steps_mm))
+    if kind:
+        sizes = [
+            np.nanmax(steps_mm * mask.inside.shape)
+            if kind == "boxes"
+            else mask.num_voxels * voxel_size
+            for instances in masks.instances.values()
+            for mask in (each.mask for each in instances if each.structure == structure)
+        ]
+        return MaskStatistics(statistics.median(sizes or [0]), object_sizes=sizes)
+    by_reader = masks.by_structure[structure]
+    pairs = combinations(by_reader.values(), 2)
     dice = [mask.dice(other) for mask, other in pairs if mask.num_voxels or other.num_voxels]
-    size = statistics.fmean(mask.num_voxels for mask in masks.values()) * voxel_size
+    size = statistics.fmean(mask.num_voxels for mask in by_reader.values()) * voxel_size
     return MaskStatistics(size, min(dice, default=1.0))
 
 
 def _unusual_images(description: FolderDescription) -> _Remarks:
     for case in description.cases:
         details = dict.fromkeys(file.detail for file in case.unusable)
-        yield from ((case.name, f"an unusable mask: {detail}") for detail in details)
+        yield from ((case.name, f"an unusable file: {detail}") for detail in details)
     for first, *others in description.duplicates:
         yield first, f"the same image as {others[0]}"
         yield from ((other, f"the same image as {first}") for other in others)
@@ -122,7 +140,7 @@ def _unusual_masks(
 ) -> _Remarks:
     groups = {
         f"{structure} is unlabelled": [name for name in names if name not in by_case],
-        f"{structure} is empty": [name for name, mask in by_case.items() if not mask.size],
+        f"no {structure}": [name for name, mask in by_case.items() if not mask.size],
         f"one of the few with {structure}": [name for name, mask in by_case.items() if mask.size],
     }
     for remark, group in groups.items():

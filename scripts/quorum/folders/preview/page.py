@@ -12,7 +12,7 @@ from quorum.core.logs import progress
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
 from quorum.folders.preview.outliers import MaskStatistics, StatisticsByStructure
-from quorum.folders.preview.planes import contour_colors, draw_case
+from quorum.folders.preview.planes import contour_colors, draw_case, has_own_colors
 from quorum.folders.summary import list_facts
 from quorum.pages.templating import open_templates, read_style
 
@@ -25,6 +25,7 @@ class _StructureRow(NamedTuple):
     num_present: int
     num_empty: int
     num_unlabelled: int
+    num_objects: int
     sizes: list[str]
     """The smallest, the median and the largest."""
 
@@ -57,6 +58,9 @@ def render_page(
     unit = "voxels" if is_3d else "pixels"
     if description.has_spacing:
         unit = "ml" if is_3d else "mm²"
+    kind = description.legend.object_kind
+    if kind == "boxes":
+        unit = "mm" if description.has_spacing else unit
     template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
     return template.render(
         style=read_style() + read_style("gallery.css"),
@@ -68,7 +72,10 @@ def render_page(
         ],
         unit=unit,
         is_3d=is_3d,
-        colors=contour_colors(description.legend),
+        kind=kind,
+        colors={}
+        if has_own_colors(description.legend) and len(description.readers) == 1
+        else contour_colors(description.legend),
         unusual_cases=show(unusual[:max_cases]),
         more_unusual_cases=[(_title(cases[name]), outliers[name]) for name in unusual[max_cases:]],
         ordinary_cases=show([ordinary[index] for index in evenly_spread]),
@@ -80,13 +87,19 @@ def _row(
     name: str, by_case: Mapping[str, MaskStatistics], num_cases: int, unit: str
 ) -> _StructureRow:
     divisor = _MM3_PER_ML if unit == "ml" else 1
-    sizes = [mask.size / divisor for mask in by_case.values() if mask.size]
+    sizes = [mask.size for mask in by_case.values() if mask.size]
+    object_sizes = [size for mask in by_case.values() for size in mask.object_sizes]
     texts = ["–"] * 3
     if sizes:
-        quantiles = np.percentile(sizes, [0, 50, 100])
+        quantiles = np.percentile(object_sizes or sizes, [0, 50, 100]) / divisor
         texts = [f"{size:,.0f}" if size >= 100 else f"{size:.3g}" for size in quantiles]
     return _StructureRow(
-        name, len(sizes), len(by_case) - len(sizes), num_cases - len(by_case), texts
+        name,
+        len(sizes),
+        len(by_case) - len(sizes),
+        num_cases - len(by_case),
+        len(object_sizes),
+        texts,
     )
 
 

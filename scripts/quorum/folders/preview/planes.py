@@ -58,17 +58,21 @@ def object_outlines(
     these, the instances have different colours, so that neighbours can be told apart.
     """
     is_by_reader = bool(reader) and _is_by_reader(legend)
-    has_own_colors = legend.object_kind == "instances" and len(legend.structures) == 1
     return [
         Outline(
             name=reader if is_by_reader else instance.structure,
             label=f"{instance.structure}, {reader}" if reader else instance.structure,
             mask=instance.mask,
             kind=legend.object_kind,
-            color=structure_color(number) if has_own_colors and not is_by_reader else "",
+            color=structure_color(number) if has_own_colors(legend) and not is_by_reader else "",
         )
         for number, instance in enumerate(instances)
     ]
+
+
+def has_own_colors(legend: Legend) -> bool:
+    """Return whether colours tell instances apart, because there is only one class."""
+    return legend.object_kind == "instances" and len(legend.structures) == 1
 
 
 def contour_colors(legend: Legend) -> dict[str, str]:

@@ -38,7 +38,7 @@ Columns: TypeAlias = Mapping[str, Sequence[str]]
 
 # These may hold 0 and 1 too, but aren't findings.
 _BOOKKEEPING_COLUMNS = ("k?fold", "(is)?(train|val|valid|test)", "id", *COUNTER_COLUMNS)
-_NO_BOXES = "Quorum doesn't learn from boxes"
+_NO_BOXES = "boxes that are in a single column aren't read"
 _TARGETS = {"positive": 1.0, "negative": 0.0, "unknown": math.nan}
 # ASSUME: a class may be a typing error if a class that is five times as frequent has nearly the
 # same letters (choice).
@@ -128,8 +128,8 @@ def _only_class_column(columns: Columns, table: FileTable) -> str | None:
     if boxes and len(find_columns(columns, CLINICAL_COLUMNS)) == len(columns):
         raise InputError(
             f"the folder's only labels are in the column {boxes[0]}, but {_NO_BOXES}",
-            "masks, classes or findings",
-            "save the boxes as masks, or add a column class",
+            "a row per box, with a column per coordinate",
+            "split it into columns such as xmin, ymin, xmax and ymax",
         )
     if boxes:
         table.label_facts.append(Fact("warning", _NO_BOXES, f"the column {boxes[0]}"))

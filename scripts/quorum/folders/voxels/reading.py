@@ -246,11 +246,13 @@ def read_masks(
     shape = grid.geometry.shape
     parts: dict[tuple[str, str], list[Mask]] = defaultdict(list)
     ignored_parts = []
-    for path in case.mask_files:
+    for path in dict.fromkeys(source.path for source in case.masks):
         sources = [source for source in case.masks if source.path == path]
         try:
             if sources[0].is_dicom:
                 masks = _read_dicom_file(sources, scans[0])
+            elif sources[0].coding == "boxes":
+                masks = [_box_masks(source, shape) for source in sources]
             else:
                 masks, ignored_part = _read_label_file(sources, case.legend, grid)
                 ignored_parts.append(ignored_part)
@@ -340,6 +342,10 @@ def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan) -> list[list[Mas
     numbers = {number for source in sources for number in source.values or ()}
     segments = read_segments(Path(sources[0].path), scan, numbers)
     return [[segments[number] for number in source.values or ()] for source in sources]
+
+
+def _box_masks(source: MaskSource, shape: tuple[int, ...]) -> list[Mask]:
+    return [Mask.filled(shape, [slice(*ends) for ends in box]) for box in source.boxes]
 
 
 def _outside(field_of_view: str, grid: CaseGrid) -> Mask:

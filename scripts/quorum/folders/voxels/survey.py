@@ -291,7 +291,7 @@ class MaskSurveyor:
         paths_of = defaultdict(list)
         for case in cases:
             for source in case.masks:
-                if not source.is_dicom:
+                if source.is_label_file:
                     paths_of[source.reader or ONLY_READER].append(source.path)
 
         # Unlike a reader's, a model's files may be unsure everywhere.
@@ -336,7 +336,7 @@ class MaskSurveyor:
     def _read(self, case: Case, grid: CaseGrid) -> SurveyedMasks:
         files = {}
         soft = {}
-        sources = {source.path: source for source in case.masks if not source.is_dicom}
+        sources = {source.path: source for source in case.masks if source.is_label_file}
         for path, source in sources.items():
             try:
                 file = read_labels(source, self.known)

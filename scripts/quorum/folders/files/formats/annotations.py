@@ -45,13 +45,10 @@ FOREIGN_FORMATS = (
     ),
     ForeignFormat("MIT LabelMe's XML", (".xml",), r"<annotation>.*<(?:pt|nrows)>", _TO_COCO),
     ForeignFormat(
-        "Pascal VOC's boxes",
-        (".xml",),
-        r"<annotation\b.*<bndbox>",
-        "export outlines as COCO, or list the boxes in a CSV",
-    ),
-    ForeignFormat(
-        "YOLO's text format", (".txt",), r"\A\d+(?: +[01]\.\d+(?:e-\d+)?){4,}\s", _TO_COCO
+        "YOLO's format for polygons or oriented boxes",
+        (".txt",),
+        r"\A\d+(?: +[01]\.\d+(?:e-\d+)?){6,}\s",
+        _TO_COCO,
     ),
     ForeignFormat(
         "the VGG Image Annotator's format",
@@ -109,12 +106,6 @@ FOREIGN_FORMATS = (
     ForeignFormat(
         "COCO's panoptic format", (".json",), r'"segments_info"', "export COCO's instances instead"
     ),
-    ForeignFormat(
-        "COCO without outlines",
-        (".json",),
-        r'\A(?!.*"segmentation"\s*:\s*(?:\[\s*\[|\{)).*"category_id".*"bbox"',
-        "export polygons or masks, or list the boxes in a CSV",
-    ),
 )
 
 
@@ -129,7 +120,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     named = find_outlines(query)
     if not named:
         return None
-    index = _ImageIndex(query.image_paths)
+    index = ImageIndex(query.image_paths)
     path_of = {mask: index.find(name, file_of(mask)) for mask, name in named.items()}
     image_of = {mask: path_of[mask] or name for mask, name in named.items()}
     images = dict.fromkeys(image_of.values())
@@ -140,14 +131,11 @@ def list_files(query: FolderQuery) -> FileTable | None:
     for mask, image in image_of.items():
         stem = Path(image).stem
         case = stem if stems[stem] == 1 else str(PurePosixPath(image).with_suffix(""))
-        file = PurePosixPath(file_of(mask))
-        # A labelme file is named after its image, which says nothing of its part or reader.
-        file_name = file.stem.replace(stem, "") if str(file) == mask else file.stem
-        words = re.findall(r"[^\W_]+", f"{file.parent} {file_name}")
-        part = _part(str(Path(image).parent)) or _part(" ".join(words))
+        words = words_of(mask, stem)
+        part = part_in(str(Path(image).parent)) or part_in(" ".join(words))
         if path_of[mask]:
             rows.setdefault(image, FileRow(image, "image", case, part=part))
-        reader = " ".join(word for word in words if not _part(word)) if has_readers else ""
+        reader = " ".join(word for word in words if not part_in(word)) if has_readers else ""
         rows[mask] = FileRow(mask, "mask", case, reader=reader, merge=not has_readers)
     formats = {"labelme" if file_of(mask) == mask else "COCO" for mask in named}
     return FileTable(list(rows.values()), " and ".join(sorted(formats)))
@@ -159,19 +147,41 @@ def find_outlines(query: FolderQuery) -> dict[str, str]:
     Raises:
         InputError: If a COCO file is damaged.
     """
-    paths = [path for path in query.paths if path.lower().endswith(".json")]
-    heads = (_head(query.root / path) for path in _sample_paths(paths))
-    if not any(_LABELME.search(head) or _COCO.search(head) for head in heads):
-        return {}
-    names = {}
-    for path in paths:
-        head = _head(query.root / path)
-        if _LABELME.search(head):
-            names[path] = _labelme_image(query.root / path)
-        elif _COCO.search(head) and (file := _read_outlined_coco(query.root / path)):
-            for number, image in file.images.items():
-                names[f"{path}#{number}"] = str(image.get("file_name"))
+    names = {path: _labelme_image(query.root / path) for path in _json_files(query, _LABELME)}
+    for path, file in find_coco_files(query).items():
+        if not file.annotations:
+            continue
+        if file.boxed_categories:
+            boxed = ", ".join(sorted(file.boxed_categories))
+            LOG.warning("warning: %s has no outlines of %s, so these aren't used", path, boxed)
+        for number, image in file.images.items():
+            names[f"{path}#{number}"] = str(image.get("file_name"))
     return {mask: name.replace("\\", "/") for mask, name in names.items()}
+
+
+def find_coco_files(query: FolderQuery) -> dict[str, CocoFile]:
+    """Return a folder's COCO files by their paths; raises an `InputError` for a damaged one."""
+    files = {}
+    for path in _json_files(query, _COCO):
+        if _LABELME.search(read_head(query.root / path)):
+            continue
+        if {"images", "annotations", "categories"} <= read_json_object(query.root / path).keys():
+            with reading(query.root / path, "COCO's format", "export it again", MALFORMED):
+                files[path] = read_coco(query.root / path)
+    return files
+
+
+def words_of(mask: str, stem: str) -> list[str]:
+    """Return the words in an annotation's path that may name its part or its reader."""
+    file = PurePosixPath(file_of(mask))
+    # A file for one image is named after that, which says nothing of either.
+    file_name = file.stem.replace(stem, "") if str(file) == mask else file.stem
+    return re.findall(r"[^\W_]+", f"{file.parent} {file_name}")
+
+
+def stem_of(path: str) -> str:
+    """Return a file's name without the extension of an image or of DICOM, if it has one."""
+    return image_stem(Path(path)) or re.sub(r"(?i)\.(?:dcm|dicom)$", "", Path(path).name)
 
 
 def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat, str] | None:
@@ -182,7 +192,7 @@ def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat
         if path.lower().endswith(suffixes):
             by_suffix[path.rpartition(".")[2]].append(path)
     heads = {
-        path: _head(root / path) for group in by_suffix.values() for path in _sample_paths(group)
+        path: read_head(root / path) for group in by_suffix.values() for path in sample_paths(group)
     }
     for known in FOREIGN_FORMATS:
         for path, head in heads.items():
@@ -197,18 +207,18 @@ def refuse_foreign_format(query: FolderQuery) -> None:
         known, path = foreign
         raise InputError(
             f"{query.root / path} is in {known.name}, which Quorum doesn't read",
-            "masks as images, COCO, labelme, SEG or RTSTRUCT",
+            "masks as images, COCO, labelme, SEG or RTSTRUCT; or boxes in VOC, YOLO, COCO or a CSV",
             f"{known.fix}; or, if the folder has masks too, name them with --images and --masks",
         )
 
 
-class _ImageIndex:
+class ImageIndex:
     """Finds the images that annotation files name, often by their paths on another machine."""
 
     def __init__(self, paths: Iterable[str]) -> None:
         self._by_stem = defaultdict(list)
         for path in paths:
-            self._by_stem[image_stem(Path(path))].append(PurePosixPath(path))
+            self._by_stem[stem_of(path)].append(PurePosixPath(path))
 
     def find(self, name: str, annotation_path: str) -> str | None:
         """Return the image whose path fits best; None if there is none, or two fit equally."""
@@ -218,14 +228,15 @@ class _ImageIndex:
         def fit(image: PurePosixPath) -> tuple[int, ...]:
             return (
                 str(image) == os.path.normpath(annotation.parent / named),
-                _num_shared(image.parts[::-1], named.parts[::-1]),
+                num_shared(image.parts[::-1], named.parts[::-1]),
                 # instances_train.json annotates the images in train.
                 any(f"_{folder}" in f"_{annotation.stem}" for folder in image.parent.parts),
-                _num_shared(image.parts, annotation.parts),
+                num_shared(image.parts, annotation.parts),
                 image.stem == annotation.stem,
             )
 
-        candidates = self._by_stem.get(named.stem) or self._by_stem.get(annotation.stem, [])
+        stems = (stem_of(name), named.stem, annotation.stem)
+        candidates = next(filter(None, map(self._by_stem.get, stems)), [])
         ranked = sorted(candidates, key=fit, reverse=True)
         is_clear = len(ranked) == 1 or (len(ranked) > 1 and fit(ranked[0]) > fit(ranked[1]))
         return str(ranked[0]) if is_clear else None
@@ -241,7 +252,7 @@ def _share_categories(root: Path, image_of: Mapping[str, str]) -> bool:
     return max(Counter((image, name) for image, names in pairs for name in names).values()) > 1
 
 
-def _part(path: str) -> str:
+def part_in(path: str) -> str:
     """Return the part of the split that a path names, as train and instances_val2017.json do."""
     return next(filter(PART_NAME.fullmatch, re.findall("[a-z]+", path.lower())), "")
 
@@ -254,24 +265,24 @@ def _labelme_image(path: Path) -> str:
         return path.name
 
 
-def _read_outlined_coco(path: Path) -> CocoFile | None:
-    if not {"images", "annotations", "categories"} <= read_json_object(path).keys():
-        return None
-    with reading(path, "COCO's format", "export it again", MALFORMED):
-        file = read_coco(path)
-    if file.annotations and file.boxed_categories:
-        names = ", ".join(sorted(file.boxed_categories))
-        LOG.warning("warning: %s has no outlines of %s, so these aren't used", path.name, names)
-    return file if file.annotations else None
+def _json_files(query: FolderQuery, signature: re.Pattern[str]) -> list[str]:
+    """Return the JSON files that start with a signature, if any of a few does."""
+
+    def matches(path: str) -> bool:
+        return bool(signature.search(read_head(query.root / path)))
+
+    paths = [path for path in query.paths if path.lower().endswith(".json")]
+    return list(filter(matches, paths)) if any(map(matches, sample_paths(paths))) else []
 
 
-def _sample_paths(paths: Sequence[str]) -> list[str]:
+def sample_paths(paths: Sequence[str]) -> list[str]:
     """Return a few of many files: the highest in the folder, and others from all over it."""
     highest = sorted(paths, key=lambda path: path.count("/"))[:_NUM_OPENED_FILES]
     return list(dict.fromkeys([*highest, *paths[:: len(paths) // _NUM_OPENED_FILES + 1]]))
 
 
-def _head(path: Path) -> str:
+def read_head(path: Path) -> str:
+    """Return how a file starts; nothing if it can't be opened."""
     try:
         with open(path, "rb") as stream:
             return stream.read(_HEAD_BYTES).decode(errors="replace")
@@ -279,7 +290,7 @@ def _head(path: Path) -> str:
         return ""
 
 
-def _num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
+def num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
     """Return how many parts two paths start with alike."""
     pairs = enumerate(zip(parts, others, strict=False))
     return next((k for k, (part, other) in pairs if part != other), min(len(parts), len(others)))

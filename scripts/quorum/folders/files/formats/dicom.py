@@ -169,6 +169,11 @@ def has_classes(root: Path) -> bool:
     return all(len(ids) > 1 for ids in ids_by_folder)
 
 
+def has_masks(root: Path) -> bool:
+    """Return whether there are SEG or RTSTRUCT files, judged by the first examinations."""
+    return _first_examinations(root) is None
+
+
 def _identify(path: Path) -> Dataset | None:
     """Return the ids and the modality in a DICOM file's header; None for any other file."""
     try:

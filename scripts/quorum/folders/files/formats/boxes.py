@@ -1,0 +1,261 @@
+"""Images with boxes, in Pascal VOC's, YOLO's or COCO's files, or in a spreadsheet."""
+
+import functools
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+from quorum.core.errors import Dropped, reading
+from quorum.core.files import read_text
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
+from quorum.folders.files import layouts
+from quorum.folders.files.file_tree import are_masks
+from quorum.folders.files.formats import annotations, dicom
+from quorum.folders.files.formats.annotations import ImageIndex, part_in, read_head, sample_paths
+from quorum.folders.names import group_similar_paths, image_stem
+from quorum.folders.parsers import boxes
+from quorum.folders.parsers.declarations import MALFORMED
+from quorum.folders.parsers.outlines import CocoFile, file_of, has_outlines
+from quorum.folders.parsers.spreadsheets import sniff_csv
+from quorum.folders.tables.box_table import BoxTable
+from quorum.folders.tables.labels import label_columns
+
+_VOC = re.compile(r"<annotation\b.*<bndbox>", re.DOTALL)
+_YOLO = re.compile(r"\A\W*(?=.*\.\d)[\d.]+(?:[ \t]+-?[01][\d.e+-]*){4}[ \t\r]*$", re.MULTILINE)
+_YOLO_CLASSES = ("classes.txt", ".names", "_darknet.labels")
+_YAML_NAMES = re.compile(r"^names\s*:", re.MULTILINE)
+# Pascal VOC's other folders of lists belong to other tasks.
+_PART_LIST = re.compile(
+    r"(?:.*ImageSets/Main/|(?!.*ImageSets/)(?:.*/)?)(train|trainval|val|valid|test)\.txt"
+)
+_MAX_LIST_MB = 64
+# So many files are searched for a first box. Most images may have none.
+_NUM_SEARCHED_FILES = 300
+_NUM_CHECKED_GROUPS = 8
+
+
+class _Entry(NamedTuple):
+    """The row of a reader's boxes in one image, and that image if it is there."""
+
+    row: FileRow
+    image: FileRow | None
+
+
+class BoxFiles:
+    """The boxes in a folder.
+
+    A reader's boxes in one image have a path: that of their file, followed in COCO by the image's
+    id, and in a spreadsheet by their first line, as in `boxes.csv#12`.
+    """
+
+    def __init__(self, query: FolderQuery) -> None:
+        self._query = query
+
+    def list_files(self) -> FileTable | None:
+        """Return all images, and as their masks the boxes of the format that covers the most.
+
+        Raises:
+            InputError: If a spreadsheet or another file about all images is damaged.
+        """
+        formats = {
+            "Pascal VOC": self._file_entries(".xml", _VOC),
+            "COCO": list(self._coco_entries()),
+            "YOLO": self._file_entries(".txt", _YOLO),
+            f"your table {' and '.join(self._tables)}": list(self._table_entries()),
+        }
+        origin = max(formats, key=lambda name: len(_files_per_image(formats[name])))
+        entries = formats.pop(origin)
+        num_files = _files_per_image(entries)
+        if not num_files:
+            return None
+        has_readers = max(num_files.values()) > 1
+        rows = [_joined_to_image(entry, has_readers=has_readers) for entry in entries]
+        unused = {file_of(entry.row.path) for others in formats.values() for entry in others}
+        rows += [FileRow(path, "unused", reason="boxes in a second format") for path in unused]
+        return FileTable(
+            [*self._images.values(), *rows],
+            origin,
+            patterns=self._query.settings if self._query.settings.images else None,
+            has_dicom=any(map(may_be_dicom, self._images)),
+            listed_in=[table.file.name for table in self._tables.values()],
+        )
+
+    def has_other_labels(self, table: FileTable) -> bool:
+        """Return whether the folder has masks too or, beside a spreadsheet of boxes, classes."""
+        query, settings = self._query, self._query.settings
+        masks = table.with_role("mask")
+        boxed = {row.case for row in masks}
+        spare = (path for path, row in self._images.items() if row.case not in boxed)
+        groups = group_similar_paths(path for path in spare if image_stem(Path(path)))
+        if any(are_masks(query.root, paths) for paths in groups[:_NUM_CHECKED_GROUPS]):
+            return True
+        if annotations.find_outlines(query) or (table.has_dicom and dicom.has_masks(query.root)):
+            return True
+        if settings.findings or any(row.category for row in self._images.values()):
+            return True
+        if file_of(masks[0].path) not in self._tables:
+            return False
+        others = (file.read() for file in query.spreadsheets if file.name not in table.listed_in)
+        return (
+            all(sheet.has_image_classes for sheet in self._tables.values())
+            or any(label_columns(cells.to_dict("list"), settings) for cells in others)
+            or (table.has_dicom and dicom.has_classes(query.root))
+            or bool(layouts.list_masks_or_classes(replace(query, needs_images=True)))
+        )
+
+    def recognise(self, table: FileTable) -> FileTable:
+        """Give the coding `boxes` to those masks in a user's table of files that are boxes."""
+        for row in table.with_role("mask"):
+            file = file_of(row.path)
+            is_boxes = file != row.path or file.lower().endswith(boxes.SUFFIXES)
+            if file in self._coco_files if has_outlines(file) else is_boxes:
+                row.coding = "boxes"
+        return table
+
+    def read(self, path: str) -> boxes.ImageBoxes:
+        """Return the boxes that have a path.
+
+        Raises:
+            Dropped: If their file is damaged.
+            InputError: If a spreadsheet's coordinates are unclear, or YOLO's classes are damaged.
+        """
+        file = file_of(path)
+        key = path.removeprefix(f"{file}#")
+        try:
+            if file != path and not has_outlines(path):
+                return self._tables[file].read(key)
+            if file != path:
+                return boxes.read_coco_boxes(self._coco_files[file], key)
+            if path.lower().endswith(".xml"):
+                return boxes.read_voc(self._query.root / path)
+            return boxes.read_yolo(self._query.root / path, self._yolo_names(path))
+        except (OSError, *MALFORMED) as error:
+            raise Dropped("unreadable", f"{path} can't be read as boxes ({error})") from error
+
+    @functools.cached_property
+    def _tables(self) -> dict[str, BoxTable]:
+        query = self._query
+        nested = [path for path in query.paths if "/" in path and path.lower().endswith(".csv")]
+        files = [(file.path.name, file) for file in query.spreadsheets]
+        files += [
+            (path, file) for path in sample_paths(nested) if (file := sniff_csv(query.root / path))
+        ]
+        return {path: table for path, file in files if (table := BoxTable.of(file, query.settings))}
+
+    @functools.cached_property
+    def _coco_files(self) -> dict[str, CocoFile]:
+        files = annotations.find_coco_files(self._query).items()
+        uses_all = self._query.settings.boxes
+        chosen = {path: file for path, file in files if uses_all or not file.annotations}
+        return chosen if any(file.boxes for file in chosen.values()) else {}
+
+    @functools.cached_property
+    def _yolo_declarations(self) -> dict[str, boxes.YoloDeclaration]:
+        root, paths = self._query.root, self._query.paths
+        yamls = sample_paths([path for path in paths if path.endswith((".yaml", ".yml"))])
+        declaring = [path for path in yamls if _YAML_NAMES.search(read_head(root / path))]
+        declaring += [path for path in paths if path.endswith(_YOLO_CLASSES)]
+        return {path: boxes.read_yolo_declaration(root / path) for path in declaring}
+
+    def _yolo_names(self, path: str) -> Mapping[int, str]:
+        """Return the names that are nearest to a file: labelImg numbers each folder's anew."""
+
+        def nearness(other: str) -> tuple[int, int]:
+            return annotations.num_shared(path.split("/"), other.split("/")), -other.count("/")
+
+        nearest = max(self._yolo_declarations, key=nearness, default=None)
+        return self._yolo_declarations[nearest].names if nearest else {}
+
+    @functools.cached_property
+    def _images(self) -> dict[str, FileRow]:
+        """By their paths. A folder of DICOM slices is one image if a 3D table names it."""
+        query = self._query
+        if query.settings.images:
+            return {row.path: row for row in match_patterns(query, query.settings)}
+        dicoms = [path for path in query.paths if path.lower().endswith((".dcm", ".dicom"))]
+        stem_of = {path: annotations.stem_of(path) for path in (*query.image_paths, *dicoms)}
+        counts = Counter(stem_of.values())
+        tables = (table for table in self._tables.values() if len(table.axes) == 3)
+        volumes = {name for table in tables for name in table.cells[table.image_column]}
+        rows = {}
+        for path, stem in stem_of.items():
+            folder = PurePosixPath(path).parent
+            series = [name for name in folder.parts if name in volumes and may_be_dicom(path)]
+            case = series[-1] if series else stem if counts[stem] == 1 else path
+            rows[path] = FileRow(path, "image", case, part=part_in(str(folder)))
+        index = ImageIndex(rows)
+        for name, part, origin in self._listed_parts(list(rows)):
+            if image := index.find(name, origin):
+                rows[image].part = part
+        return rows
+
+    def _listed_parts(self, images: Sequence[str]) -> Iterator[tuple[str, str, str]]:
+        """Yield an image's name, its part, and the file that says so. The test set comes last."""
+        root = self._query.root
+        lists = {
+            path: match[1] for path in self._query.paths if (match := _PART_LIST.fullmatch(path))
+        }
+        for path, part in sorted(lists.items(), key=lambda item: item[1] == "test"):
+            with reading(root / path, "a list of images", "correct it"):
+                lines = read_text(root / path, _MAX_LIST_MB, "utf-8-sig").splitlines()
+            yield from ((line.strip().replace("\\", "/"), part, path) for line in lines)
+        for path, declaration in self._yolo_declarations.items():
+            for folder in declaration.test_folders:
+                yield from ((image, "test", path) for image in images if folder in f"/{image}")
+
+    @functools.cached_property
+    def _index(self) -> ImageIndex:
+        return ImageIndex(self._images)
+
+    @functools.cached_property
+    def _cases(self) -> dict[str, FileRow]:
+        return {row.case or row.patient: row for row in self._images.values()}
+
+    def _entry(self, path: str, image_name: str, **fields: str) -> _Entry:
+        name = image_name.replace("\\", "/")
+        image = self._images.get(self._index.find(name, file_of(path)) or "")
+        row = FileRow(path, "mask", name, coding="boxes", **fields)  # type: ignore[arg-type]
+        return _Entry(row, image or self._cases.get(PurePosixPath(name).name))
+
+    def _file_entries(self, suffix: str, signature: re.Pattern[str]) -> list[_Entry]:
+        """Return the files that have boxes or are named like an image, if any has boxes."""
+
+        def has_boxes(path: str) -> bool:
+            return bool(signature.search(read_head(self._query.root / path)))
+
+        paths = [path for path in self._query.paths if path.lower().endswith(suffix)]
+        if not any(map(has_boxes, paths[:: len(paths) // _NUM_SEARCHED_FILES + 1])):
+            return []
+        entries = (self._entry(path, path[: -len(suffix)]) for path in paths)
+        return [entry for entry in entries if entry.image or has_boxes(entry.row.path)]
+
+    def _coco_entries(self) -> Iterator[_Entry]:
+        for path, file in self._coco_files.items():
+            for number, image in file.images.items():
+                yield self._entry(f"{path}#{number}", str(image.get("file_name")))
+
+    def _table_entries(self) -> Iterator[_Entry]:
+        for path, table in self._tables.items():
+            for line, name, fields in table.list_groups():
+                yield self._entry(f"{path}#{line}", name, **fields)
+
+
+def _files_per_image(entries: Sequence[_Entry]) -> Counter[str]:
+    return Counter(entry.image.path for entry in entries if entry.image)
+
+
+def _joined_to_image(entry: _Entry, *, has_readers: bool) -> FileRow:
+    """Return the row of some boxes in their image's case. The image gets what they say of it."""
+    row, image = entry
+    words = annotations.words_of(row.path, annotations.stem_of(row.case))
+    if has_readers and not row.reader:
+        row.reader = " ".join(word for word in words if not part_in(word))
+    if image is None:
+        return row
+    image.part = row.part or image.part or part_in(" ".join(words))
+    image.patient = image.patient or row.patient
+    image.site = image.site or row.site
+    return replace(image, path=row.path, role="mask", reader=row.reader, channel="", coding="boxes")

@@ -1,0 +1,140 @@
+"""Put the boxes of all cases on their images' grids, and count those that don't fit."""
+
+import itertools
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TypeAlias
+
+import numpy as np
+from PIL import ExifTags, Image
+
+from quorum.core.arrays import FloatArray
+from quorum.core.errors import Dropped
+from quorum.folders.cases import BoxVox, Case, MaskSource
+from quorum.folders.facts import Fact, joined
+from quorum.folders.masks.readers import change_masks
+from quorum.folders.parsers.boxes import BoxUnits, ImageBoxes
+from quorum.images.geometry import Geometry
+from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.suffixes import LOSSY_SUFFIXES
+
+_BoxesByClass: TypeAlias = dict[str, list[BoxVox]]
+
+# Tools that count from 1, or round fractions, reach this far beyond an image.
+_MAX_OVERHANG_VOX = 1.5
+_MAX_COORDINATE = 1e9
+
+
+class BoxPlacer:
+    """Rounds boxes to the edges of voxels, file by file, and then gives them to their cases."""
+
+    def __init__(self) -> None:
+        self._placed: dict[str, _BoxesByClass] = {}
+        self._cases_by_issue: dict[tuple[str, str], list[str]] = defaultdict(list)
+
+    def place(self, file: ImageBoxes, path: str, case: Case, geometry: Geometry) -> None:
+        """Keep those boxes of a mask's path that are in the image of its case.
+
+        Raises:
+            Dropped: If they were drawn on another image, or none of them is usable.
+        """
+        _require_same_image(file, Path(path).name, geometry)
+        placed: _BoxesByClass = defaultdict(list)
+        for name, corners in file.boxes:
+            if not (name and (np.abs(corners) < _MAX_COORDINATE).all()):
+                raise Dropped("incomplete box", f"a box in {path} lacks its class or a coordinate")
+            edges = _to_edges(corners, file.units, geometry)
+            inside = np.clip(edges, 0, geometry.shape)
+            start = np.minimum(np.rint(inside[0]), np.subtract(geometry.shape, 1))
+            stop = np.maximum(np.rint(inside[1]), start + 1)
+            box = tuple(zip(map(int, start), map(int, stop), strict=True))
+            sides_vox = edges[1] - edges[0]
+            if sides_vox.min() <= 0 or sides_vox[1:].max() < 1:
+                self._cases_by_issue["boxes without an area", "they are left out"].append(case.name)
+            elif (inside[0] == inside[1]).any():
+                self._cases_by_issue["boxes outside their image", "they are left out"].append(
+                    case.name
+                )
+            elif box in placed.get(name, ()):
+                self._cases_by_issue["duplicate boxes", "each counts once"].append(case.name)
+            else:
+                placed[name].append(box)
+                if np.abs(edges - inside).max() > _MAX_OVERHANG_VOX:
+                    self._cases_by_issue[
+                        "boxes partly outside their image", "they are cropped"
+                    ].append(case.name)
+        if file.boxes and not placed:
+            raise Dropped("no usable box", f"all boxes in {path} are empty or outside the image")
+        if placed and _is_rotated(case.images[0]):
+            effect = "their boxes are taken to fit the upright image: check the pictures"
+            self._cases_by_issue["images rotated by EXIF", effect].append(case.name)
+        self._placed[path] = placed
+
+    def assign(self, cases: Sequence[Case]) -> list[Case]:
+        """Return the cases with a source for each reader and class, also one without boxes."""
+        names = sorted({name for placed in self._placed.values() for name in placed})
+
+        def split(source: MaskSource) -> Iterator[MaskSource]:
+            placed = self._placed.get(source.path, {})
+            for name in names or [UNNAMED_STRUCTURE]:
+                yield replace(source, structure=name, boxes=tuple(placed.get(name, ())))
+
+        return change_masks(cases, split)
+
+    def facts(self) -> Iterator[Fact]:
+        """Yield a warning for each kind of issue, with its count and its cases."""
+        for (issue, effect), names in self._cases_by_issue.items():
+            text = f"{issue}: {len(names)}, such as in {joined(dict.fromkeys(names))}"
+            yield Fact("warning", text, effect)
+
+
+def add_negatives(cases: Sequence[Case]) -> list[Case]:
+    """Return the cases with a source without a path for each reader who has no file of them."""
+    readers = dict.fromkeys(source.reader for case in cases for source in case.masks)
+    results = []
+    for case in cases:
+        present = {source.reading for source in case.masks} | {
+            file.reader for file in case.unusable
+        }
+        empty = (MaskSource("", reader, coding="boxes") for reader in readers)
+        lacking = (source for source in empty if source.reading not in present)
+        results.append(replace(case, masks=(*case.masks, *lacking)))
+    return results
+
+
+def _require_same_image(file: ImageBoxes, name: str, geometry: Geometry) -> None:
+    depth, height, width = geometry.shape
+    if file.size_px and all(file.size_px) and file.size_px != (width, height):
+        stated = " x ".join(f"{side:g}" for side in file.size_px)
+        cause = "rotated, perhaps by its EXIF tag" if file.size_px == (height, width) else "resized"
+        detail = f"{name} is for {stated} pixels, but its image has {width} x {height}"
+        raise Dropped("other size", f"{detail}: it was {cause}")
+    if depth > 1 and any(box.corners.shape[1] < 3 for box in file.boxes):
+        raise Dropped("2D boxes", f"{name} has 2D boxes, but its image has {depth} slices")
+
+
+def _to_edges(corners: FloatArray, units: BoxUnits, geometry: Geometry) -> FloatArray:
+    """Return corners (2, xy or xyz) as a start and a stop (2, zyx), in voxels from the edge."""
+    num_axes = corners.shape[1]
+    edges = np.array([[0.0] * 3, [1.0] * 3])
+    if units in ("lps_mm", "ras_mm"):
+        signs = (-1, -1, 1) if units == "ras_mm" else (1, 1, 1)
+        ranges = [*corners.T, [geometry.origin_lps_mm[2]]][:3]
+        points = [
+            geometry.lps_to_index(np.multiply(signs, xyz)) for xyz in itertools.product(*ranges)
+        ]
+        given = np.array([np.min(points, axis=0), np.max(points, axis=0)])[:, -num_axes:] + 0.5
+    else:
+        shape = np.array(geometry.shape[-num_axes:])
+        given = corners[:, ::-1] * {"fractions": shape, "percent": shape / 100}.get(units, 1)
+    edges[:, -num_axes:] = given
+    return edges
+
+
+def _is_rotated(path: str) -> bool:
+    if not path.lower().endswith(LOSSY_SUFFIXES):
+        return False
+    with Image.open(path) as image:
+        return image.getexif().get(ExifTags.Base.Orientation) in range(2, 9)

@@ -1,0 +1,122 @@
+"""Read the boxes of one image from a file of Pascal VOC, YOLO or COCO.
+
+globox isn't used for this: it reads files of any size, expands XML's entities, and fails for a
+whole file if one box is reversed. Unlike these readers, it has no 3D boxes, class names or splits.
+The readers raise an `OSError` or one of `MALFORMED` for a damaged file.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Literal, NamedTuple, TypeAlias
+from xml.etree import ElementTree
+
+import numpy as np
+import yaml
+
+from quorum.core.arrays import FloatArray
+from quorum.core.errors import reading
+from quorum.core.files import read_text
+from quorum.core.yaml_files import load_yaml
+from quorum.folders.parsers.declarations import MALFORMED
+from quorum.folders.parsers.outlines import CocoFile
+
+BoxUnits: TypeAlias = Literal["pixels", "voxels", "fractions", "percent", "lps_mm", "ras_mm"]
+
+SUFFIXES = (".xml", ".txt")
+"""Those of the formats with a file per image."""
+
+_MAX_FILE_MB = 16
+_VOC_CORNERS = (("xmin", "ymin"), ("xmax", "ymax"))
+
+
+class Box(NamedTuple):
+    """A box as its file has it: its class, and two opposite corners (2, xy or xyz)."""
+
+    name: str
+    corners: FloatArray
+
+
+class ImageBoxes(NamedTuple):
+    """A reader's boxes in one image, with the image's width and height if the file states them."""
+
+    boxes: list[Box]
+    units: BoxUnits = "pixels"
+    size_px: tuple[float, ...] = ()
+
+
+class YoloDeclaration(NamedTuple):
+    """The classes' names by their numbers, and how the folders of test images end: `/holdout/`."""
+
+    names: dict[int, str]
+    test_folders: list[str]
+
+
+def read_voc(path: Path) -> ImageBoxes:
+    """Return the boxes in an XML file of Pascal VOC. A box is xmax - xmin wide."""
+    # The text is decoded first, so that no other encoding can hide a document type.
+    text = read_text(path, _MAX_FILE_MB, "utf-8-sig")
+    if "<!DOCTYPE" in text:
+        raise ValueError("it declares a document type, which could define entities")
+    try:
+        root = ElementTree.fromstring(text)
+    except ElementTree.ParseError as error:
+        raise ValueError(str(error)) from error
+    if root.tag != "annotation":
+        raise ValueError("it isn't in Pascal VOC's format")
+    boxes = []
+    for item in root.findall("object"):
+        corners = [[item.findtext(f"bndbox/{tag}", "") for tag in tags] for tags in _VOC_CORNERS]
+        boxes.append(Box(item.findtext("name", "").strip(), np.array(corners, float)))
+    size_px = tuple(float(root.findtext(f"size/{side}") or 0) for side in ("width", "height"))
+    return ImageBoxes(boxes, size_px=size_px)
+
+
+def read_yolo(path: Path, names: Mapping[int, str]) -> ImageBoxes:
+    """Return the boxes in a text file of YOLO, given the classes' names if there are any."""
+    boxes = []
+    for line in filter(str.strip, read_text(path, _MAX_FILE_MB, "utf-8-sig").splitlines()):
+        number, *values = map(float, line.split())
+        if len(values) != 4:
+            raise ValueError("a line has a polygon, an oriented box or a score, and not a box")
+        if names and number not in names:
+            raise ValueError(f"the class {number:g} has no name")
+        center, size = np.reshape(values, (2, 2))
+        name = names.get(int(number), f"class {number:g}")
+        boxes.append(Box(name, np.array([center - size / 2, center + size / 2])))
+    return ImageBoxes(boxes, "fractions")
+
+
+def read_coco_boxes(file: CocoFile, image_id: str) -> ImageBoxes:
+    """Return the boxes of one image in a COCO file."""
+    boxes = []
+    for name, annotation in file.boxes.get(image_id, ()):
+        if annotation.get("iscrowd"):
+            raise ValueError("a box holds a crowd, and not one object")
+        start, size = np.array(annotation["bbox"], float).reshape(2, 2)
+        boxes.append(Box(name, np.array([start, start + size])))
+    image = file.images[image_id]
+    return ImageBoxes(boxes, size_px=tuple(float(image.get(k) or 0) for k in ("width", "height")))
+
+
+def read_yolo_declaration(path: Path) -> YoloDeclaration:
+    """Return what YOLO's data.yaml says, or a list of classes such as classes.txt.
+
+    Raises:
+        InputError: If it is damaged.
+    """
+    with reading(path, "YOLO's classes", "correct it", (OSError, yaml.YAMLError, *MALFORMED)):
+        if path.suffix in (".yaml", ".yml"):
+            content = load_yaml(path)
+        else:
+            content = {"names": read_text(path, _MAX_FILE_MB, "utf-8-sig").strip().splitlines()}
+        names = content["names"]
+        pairs = names.items() if isinstance(names, dict) else enumerate(names)
+        test = content.get("test") or []
+        # Without a test set, many files name another part's folder there.
+        if test in (content.get("train"), content.get("val")):
+            test = []
+        folders = [test] if isinstance(test, str) else test
+        return YoloDeclaration(
+            names={int(number): str(name).strip() for number, name in pairs},
+            test_folders=[f"/{folder.strip('./')}/" for folder in folders],
+        )
