@@ -90,6 +90,7 @@ rule compare_mask_folder:
             num_shards=CONFIG.list_masks.num_shards,
             ties=CONFIG.compare_mask_folder.ties,
             tolerance_mm=CONFIG.compare_mask_folder.tolerance_mm,
+            min_lesion_mm=CONFIG.compare_mask_folder.min_lesion_mm,
         ),
     shell:
         "python {params.script:q}"

@@ -45,6 +45,12 @@ absolute_volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: 
 volume_error_share: {dtype: number, unit: null, nullable: true, meaning: Volume error divided by the reference's volume; missing if that is empty}
 # Of `quorum compare`.
 pair_measures: [common_measures, surface_dice, added_path_length_mm]
+matched_objects: [num_objects_a, num_objects_b, num_matched, num_other_class, f1]
+num_objects_a: {dtype: integer, meaning: "objects of this class that the first marked"}
+num_objects_b: {dtype: integer, meaning: "those that the second marked"}
+num_matched: {dtype: integer, meaning: "one-to-one matches between these, with an IoU of at least 0.1"}
+num_other_class: {dtype: integer, meaning: "objects that both marked, but only one of them as this class; they aren't among the matches"}
+f1: {dtype: number, nullable: true, meaning: "twice the matches over the objects of both; missing without objects"}
 lesion_outcomes: [num_lesions_found, num_lesions_missed, num_lesions_extra]
 intervals: ["*_low", "*_high"]
 "*_low": {dtype: number, nullable: true, meaning: "lower end of that column's 95 % bootstrap interval over patients; missing below 10 patients"}

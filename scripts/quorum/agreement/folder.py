@@ -8,12 +8,15 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TypeVar
 
 import pandas as pd
 from pydantic import TypeAdapter
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
+from quorum.agreement.lesion_scores.scoring import covered_part
 from quorum.agreement.measuring import measure_structure
+from quorum.agreement.objects import CaseObjects
 from quorum.agreement.settings import MeasuringConfig, ReaderNames
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
@@ -33,6 +36,10 @@ from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import list_facts
 from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.folders.voxels.writing import MaskWriter, NewMask
+from quorum.images.instances import majority_instances
+from quorum.images.lesions import number_masks
+
+_Marked = TypeVar("_Marked")
 
 
 @dataclass(frozen=True)
@@ -102,7 +109,9 @@ class ComparedFolder:
             letters=letters,
             has_spacing=description.has_spacing,
             lesions=FolderLesions(
-                description.legend.lesions, description.settings.lesions is not None
+                description.legend.lesions,
+                description.settings.lesions is not None,
+                description.legend.object_kind,
             ),
             facts=tuple(map(str, facts)),
         )
@@ -140,25 +149,49 @@ class ComparedFolder:
         return as_tables(rows)
 
     def read_with_images(
-        self, wanted: Iterable[tuple[str, str]]
-    ) -> Iterator[tuple[StructureMasks, Array | None]]:
-        """Yield the masks of each (case, structure), and its image (channel, z, y, x) if any."""
+        self, names: Iterable[str]
+    ) -> Iterator[tuple[Case, CaseMasks, Array | None]]:
+        """Yield each of some cases with its masks, and its image (channel, z, y, x) if any."""
         case_by_name = {case.name: case for case in self.cases if not case.dropped}
 
         @functools.lru_cache(maxsize=1)
-        def read_case(name: str) -> tuple[CaseMasks, Array | None]:
+        def read_case(name: str) -> tuple[Case, CaseMasks, Array | None]:
             case = case_by_name[name]
             scans = open_scans(case, self.root)
             masks = read_masks(case, self.root, scans)
             try:
-                return masks, read_channels(case, self.root, scans).values if case.images else None
+                image = read_channels(case, self.root, scans).values if case.images else None
             except Dropped as dropped:
                 LOG.warning("warning: %s is shown without its image: %s", name, dropped)
-                return masks, None
+                image = None
+            return case, masks, image
 
-        for name, structure in wanted:
-            masks, image = read_case(name)
-            yield self._structure(case_by_name[name], masks, structure), image
+        return map(read_case, names)
+
+    def structure_masks(self, case: Case, masks: CaseMasks, structure: str) -> StructureMasks:
+        """Return the readers' and models' masks of one structure."""
+        by_reader = masks.by_structure[structure]
+        readings = self._readings(case, by_reader)
+        return StructureMasks(
+            readers={name: first for name, (first, *_) in readings.items()},
+            repeats={name: later for name, (_, *later) in readings.items()},
+            models={name: by_reader[name] for name in self.models if name in by_reader},
+            geometry=masks.geometry,
+            has_spacing=self.has_spacing,
+            coverage=None if masks.ignored is None else ~masks.ignored,
+        )
+
+    def objects(self, case: Case, masks: CaseMasks) -> CaseObjects:
+        """Return the objects of the models and of the first readings, without ignored voxels."""
+        coverage = None if masks.ignored is None else ~masks.ignored
+        covered = {}
+        for name, instances in masks.instances.items():
+            parts = (replace(each, mask=covered_part(each.mask, coverage)) for each in instances)
+            covered[name] = [part for part in parts if part.mask.num_voxels]
+        return CaseObjects(
+            readers={name: first for name, (first, *_) in self._readings(case, covered).items()},
+            models={name: covered[name] for name in self.models if name in covered},
+        )
 
     def _measure_case(
         self, case: Case, config: MeasuringConfig, consensus: Path | None
@@ -175,21 +208,30 @@ class ComparedFolder:
             detail = None if self.letters else file.detail
             yield "skipped", {"name": case.name, "reason": file.reason, "detail": detail}
         unit = "mm" if self.has_spacing else "pixel"
-        key = {"case": case.name, "patient_id": case.patient, "unit": unit}
+        key: Row = {"case": case.name, "patient_id": case.patient, "unit": unit}
         known = {"class": case.category, **case.labels}
         key |= {
             f"{COVARIATE_PREFIX}{name}": str(value)
             for name, value in known.items()
             if isinstance(value, str | int | float)
         }
+        kind = case.legend.object_kind
+        objects = self.objects(case, masks)
         majority = []
         staple = []
         for structure in case.legend.structures:
             if not masks.by_structure.get(structure.name, {}).keys() - self.models:
                 continue
-            compared = self._structure(case, masks, structure.name)
-            for table, rows in measure_structure(compared, config).items():
-                yield from ((table, {**row, **key, "structure": structure.name}) for row in rows)
+            key["structure"] = structure.name
+            yield from (("object_pairs", row | key) for row in objects.pair_rows(structure.name))
+            if kind == "boxes":
+                is_2d = masks.geometry.shape[0] == 1
+                yield "cases", {"num_readers": len(objects.readers), "is_2d": is_2d, **key}
+                continue
+            compared = self.structure_masks(case, masks, structure.name)
+            measured = measure_structure(compared, config, has_instances=kind == "instances")
+            for table, rows in measured.items():
+                yield from ((table, row | key) for row in rows)
             if structure.is_invented:
                 continue
             majority.append(
@@ -208,21 +250,26 @@ class ComparedFolder:
             writer.write_masks(consensus / "majority", majority, f"majority, ties {config.ties}")
             writer.write_masks(consensus / "staple", staple, "STAPLE")
             writer.write_probabilities(consensus / "soft", majority, "share of readers")
+            if kind == "instances":
+                _write_instances(consensus / "instances", objects, case, masks)
 
-    def _structure(self, case: Case, masks: CaseMasks, structure: str) -> StructureMasks:
-        by_reader = masks.by_structure[structure]
+    def _readings(self, case: Case, by_reader: Mapping[str, _Marked]) -> dict[str, list[_Marked]]:
+        """Return what each reader marked in each reading, under the name that outputs use."""
         readings = defaultdict(list)
         for name in sorted(by_reader.keys() - self.models, key=natural_order):
             reader = case.legend.repeats[name][0] if name in case.legend.repeats else name
             readings[self.letters.get(reader, reader)].append(by_reader[name])
-        return StructureMasks(
-            readers={name: readings[name][0] for name in sorted(readings, key=natural_order)},
-            repeats={name: later for name, (_, *later) in readings.items()},
-            models={name: by_reader[name] for name in self.models if name in by_reader},
-            geometry=masks.geometry,
-            has_spacing=self.has_spacing,
-            coverage=None if masks.ignored is None else ~masks.ignored,
-        )
+        return {name: readings[name] for name in sorted(readings, key=natural_order)}
+
+
+def _write_instances(folder: Path, objects: CaseObjects, case: Case, masks: CaseMasks) -> None:
+    """Write an instance map of the majority's objects for each class."""
+    suffix = masks.file_format.removeprefix(".seg") if masks.scan is None else ".nii.gz"
+    writer = MaskWriter(case.name, case.legend, masks.geometry, suffix)
+    majority = majority_instances(list(objects.readers.values()), "instances")
+    for structure in case.legend.structures:
+        of_class = [each.mask for each in majority if each.structure == structure.name]
+        writer.write_instances(folder, number_masks(of_class, masks.geometry.shape), structure)
 
 
 def _with_letters(facts: Iterable[Fact], letters: Mapping[str, str]) -> list[Fact]:

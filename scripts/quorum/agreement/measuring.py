@@ -24,8 +24,14 @@ _PATIENT_SIDES = ("right", "left", "anterior", "posterior", "inferior", "superio
 _IMAGE_SIDES = ("left", "right", "top", "bottom", "first slices", "last slices")
 
 
-def measure_structure(structure: StructureMasks, config: MeasuringConfig) -> dict[str, list[Row]]:
-    """Return rows by the table's name, without the columns that name the case and the structure."""
+def measure_structure(
+    structure: StructureMasks, config: MeasuringConfig, *, has_instances: bool
+) -> dict[str, list[Row]]:
+    """Return rows by the table's name, without the columns that name the case and the structure.
+
+    If the masks are unions of instances, their connected components don't count as lesions, and
+    there are no votes for the fifth-reader test.
+    """
     readers, models = (
         {name: grid_mask.mask for name, grid_mask in masks.items()}
         for masks in (structure.readers, structure.models)
@@ -33,16 +39,18 @@ def measure_structure(structure: StructureMasks, config: MeasuringConfig) -> dic
     votes = Votes.count(
         readers, models, structure.spacing_mm, config.min_lesion_mm, structure.coverage
     )
-    lesions = _Lesions(structure, config.min_lesion_mm)
-    return {
+    lesion_counts = {} if has_instances else _count_lesions(structure, config.min_lesion_mm)
+    rows = {
         "pairs": _pair_rows(structure, config),
         "repeats": _repeat_rows(structure, config),
-        "votes": [votes.as_row()],
-        "masks": _mask_rows(votes, _count_lesions(structure, config.min_lesion_mm)),
-        "lesions": lesions.rows(),
-        "sides": _side_rows(structure, lesions),
+        "masks": _mask_rows(votes, lesion_counts),
         "cases": [_case_row(structure, config)],
     }
+    if has_instances:
+        return rows
+    lesions = _Lesions(structure, config.min_lesion_mm)
+    sides = _side_rows(structure, lesions)
+    return rows | {"votes": [votes.as_row()], "lesions": lesions.rows(), "sides": sides}
 
 
 def _pair_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row]:
@@ -148,8 +156,8 @@ def _mask_rows(votes: Votes, lesion_counts: Mapping[str, Row]) -> list[Row]:
         is_model = index >= num_readers
         size = votes.sizes[index]
         row: Row = {"reader": name, "is_model": is_model, "volume_mm3": size * votes.voxel_mm3}
-        if name in lesion_counts:
-            row |= lesion_counts[name]
+        row |= lesion_counts.get(name, {})
+        if is_model or num_readers > 1:
             row["volume_bias"] = size / mean_size - 1 if mean_size else np.nan
         # What only a model segmented doesn't change the readers' results.
         if dice is not None and (mean_size or (is_model and size)):

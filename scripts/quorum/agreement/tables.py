@@ -16,6 +16,7 @@ from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import estimate_power
 from quorum.agreement.fifth_reader.safeguards import false_positive_structures, for_structure
 from quorum.agreement.measuring import PAIR_MEASURES
+from quorum.agreement.objects import OBJECT_COUNTS, estimate_agreement
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.subgroups import list_subgroups
@@ -25,9 +26,11 @@ from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, make_table, write_table
 from quorum.folders.names import natural_order
+from quorum.images.legend import ObjectKind
 from quorum.pages.formatting import python_rows
 
-CASE_TABLES = ("pairs", "repeats", "votes", "masks", "lesions", "sides", "cases", "skipped")
+_MASK_TABLES = ("pairs", "repeats", "votes", "masks", "lesions", "sides")
+CASE_TABLES = (*_MASK_TABLES, "object_pairs", "cases", "skipped")
 """The tables whose rows come from single cases."""
 
 BOOTSTRAP = Bootstrap(is_studentised=True)
@@ -36,6 +39,7 @@ COVARIATE_PREFIX = "covariate_"
 """In the table `cases`, it precedes the names of what else is known of a case."""
 
 _SUMMARY_TABLES = (
+    "objects",
     "structures",
     "readers",
     "subgroups",
@@ -55,6 +59,8 @@ class FolderLesions(NamedTuple):
     names: tuple[str, ...] = ()
     is_declared: bool = False
     """Whether the user listed them. A guess doesn't choose the fifth-reader test's questions."""
+    object_kind: ObjectKind | None = None
+    """If readers marked them one by one."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -68,6 +74,8 @@ class Comparison:
         lesions: Who marked each lesion, and who missed it.
         sides: The distance between readers on each side of a case's structure.
         cases: The conformity index, and the volume of each consensus.
+        object_pairs: The matches of instances or boxes, per case, class and pair of readers.
+        objects: Their F1, mean IoU and panoptic quality, with intervals over patients.
         skipped: What couldn't be compared, and why.
         readers: Means per structure and reader or model, with intervals over patients.
         structures: Means per structure, and the ICC of volumes, likewise.
@@ -76,6 +84,8 @@ class Comparison:
         sensitivity: That test without each reader, without suspicious cases, and in subgroups.
         power: The chance that a model as good as a reader passes, by the number of patients.
         ratings: Kappa, AC1, alpha and the ICC of classes and ratings.
+        object_kind: What readers marked one by one, if anything. For instances, the masks are the
+            unions of each class. For boxes, the tables of masks are empty.
     """
 
     pairs: pd.DataFrame
@@ -84,6 +94,8 @@ class Comparison:
     lesions: pd.DataFrame
     sides: pd.DataFrame
     cases: pd.DataFrame
+    object_pairs: pd.DataFrame
+    objects: pd.DataFrame
     skipped: pd.DataFrame
     readers: pd.DataFrame
     structures: pd.DataFrame
@@ -92,10 +104,14 @@ class Comparison:
     sensitivity: pd.DataFrame
     power: pd.DataFrame
     ratings: pd.DataFrame
+    object_kind: ObjectKind | None
 
     def filled_tables(self) -> dict[str, pd.DataFrame]:
-        """Return the tables that have rows, by name."""
-        return {name: table for name, table in vars(self).items() if len(table)}
+        """Return the tables that have rows, by name. Boxes lack the volumes of `cases`."""
+        tables = {name: each for name, each in vars(self).items() if isinstance(each, pd.DataFrame)}
+        if self.object_kind == "boxes":
+            del tables["cases"]
+        return {name: table for name, table in tables.items() if len(table)}
 
     def write(self, folder: Path) -> None:
         """Write each table that has rows as `<name>.csv`."""
@@ -153,7 +169,9 @@ def summarize(
     named = {*config.lesions, *(lesions.names if "auto" in config.lesions else ())}
 
     rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
-    by_structure = [_StructureTables(name, tables) for name in structures]
+    rows["objects"] += _object_summaries(tables["object_pairs"], subgroups, lesions.object_kind)
+    with_masks = tables["masks"]["structure"].unique()
+    by_structure = [_StructureTables(name, tables) for name in with_masks]
     votes = [case for structure in by_structure for case in structure.votes]
     objections = {model: false_positive_structures(votes, model) for model in models}
     for structure in by_structure:
@@ -168,7 +186,7 @@ def summarize(
         rows["ratings"] = compare_ratings(ratings, patients, BOOTSTRAP, config.scale, subgroups)
     # The votes only serve the test.
     shown = {name: table for name, table in tables.items() if name != "votes"}
-    return Comparison(**shown, **as_tables(rows))
+    return Comparison(**shown, **as_tables(rows), object_kind=lesions.object_kind)
 
 
 def mean_over_cases(rows: pd.DataFrame, column: str) -> CohortEstimate:
@@ -302,6 +320,29 @@ class _StructureTables:
             judgement = judge(cases, asked, subgroups, objection=objection)
             yield from (("fifth_reader", row | {"name": model}) for row in judgement.rows())
             yield from (("sensitivity", row | {"name": model}) for row in judgement.analysis_rows())
+
+
+def _object_summaries(
+    object_pairs: pd.DataFrame, subgroups: Mapping[str, list[str]], kind: ObjectKind | None
+) -> Iterator[Row]:
+    """Yield the rows of the table `objects`: all readers, each model, each pair, each subgroup."""
+    for structure, pairs in object_pairs.groupby("structure", sort=False):
+        of_readers = _of_readers(pairs)
+        parts: list[tuple[Row, pd.DataFrame]] = [({}, of_readers)]
+        for model, rows in pairs[pairs["is_model"]].groupby("reader_a"):
+            parts.append(({"reader_a": model}, rows))
+        for (a, b), rows in pairs.groupby(["reader_a", "reader_b"], sort=False):
+            parts.append(({"reader_a": a, "reader_b": b}, rows))
+        for label, cases in subgroups.items():
+            parts.append(({"subgroup": label}, of_readers[of_readers["case"].isin(cases)]))
+        for row, rows in parts:
+            if rows.empty:
+                continue
+            for name, estimate in estimate_agreement(rows, BOOTSTRAP).items():
+                if kind == "instances" or name != "panoptic_quality":
+                    row.update(_columns(name, estimate))
+            counts = {"num_cases": rows["case"].nunique(), **rows[OBJECT_COUNTS].sum()}
+            yield {"structure": structure, **row, **counts}
 
 
 def _means_over_cases(rows: pd.DataFrame, columns: list[str]) -> dict[str, CohortEstimate]:

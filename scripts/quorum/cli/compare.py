@@ -7,6 +7,8 @@ import tyro
 from quorum.agreement.comparing import compare
 from quorum.agreement.page.sections import (
     ALL_CASES,
+    object_sentences,
+    objects_table,
     overall_verdicts,
     rating_scales,
     ratings_table,
@@ -70,7 +72,7 @@ def compare_folder(
         **config.to_dict(),
     )
     _print_results(comparison)
-    if (comparison.cases["num_readers"] == 2).any():
+    if len(comparison.masks) and (comparison.cases["num_readers"] == 2).any():
         kind = "union" if config.ties == "inside" else "intersection"
         say(f"With --ties {config.ties}, the written majority of two readers is their {kind}.")
     say("", f"Open {out_folder / 'index.html'}")
@@ -89,6 +91,11 @@ def _parse_models(values: tuple[str, ...]) -> dict[str, Path]:
 def _print_results(comparison: Comparison) -> None:
     for sentence in overall_verdicts(comparison):
         say("", sentence, is_bold=True)
+    if sentences := object_sentences(comparison):
+        say("", sentences[0], *(f"  {sentence}" for sentence in sentences[1:]), "")
+    for row in objects_table(comparison).rows:
+        prefix = f"{row['Class']}, " if "Class" in row else ""
+        say(f"  {prefix}{row['Pair']}: {row['Objects']} objects, {row['Matched']} matched")
     sections = structure_sections(comparison)
     for section in sections:
         prefix = f"{section.name}: " if len(sections) > 1 else ""

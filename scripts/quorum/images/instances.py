@@ -23,7 +23,7 @@ from quorum.images.mask import Mask
 MIN_READERS_IOU = 0.1
 # ASSUME: above this IoU they have drawn the same outline, even if they name different classes (the
 # threshold of panoptic quality, Kirillov 2019, doi 10.1109/CVPR.2019.00963).
-_SAME_OUTLINE_IOU = 0.5
+SAME_OUTLINE_IOU = 0.5
 
 
 @dataclass(frozen=True, eq=False)
@@ -71,7 +71,7 @@ def match_instances(readers: Sequence[Sequence[Instance]]) -> list[Marks]:
             for column, iou in ious.items():
                 pair = readers[first][row], readers[second][column]
                 is_same_class = pair[0].structure == pair[1].structure
-                is_same_outline = iou > _SAME_OUTLINE_IOU
+                is_same_outline = iou > SAME_OUTLINE_IOU
                 if is_same_outline or (is_same_class and iou >= MIN_READERS_IOU):
                     # Ties go by position, so that the objects' order doesn't decide.
                     rank = (is_same_outline, is_same_class, iou, sorted(_boxes(pair).tolist()))

@@ -7,13 +7,17 @@ from typing import NamedTuple
 
 import matplotlib
 import numpy as np
+from markupsafe import Markup
 from matplotlib.colors import to_hex
 from PIL import Image
 from scipy import ndimage
 
+from quorum.agreement.objects import CaseObjects
 from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
-from quorum.images.geometry import flip_array, tight_box
+from quorum.folders.cases import Case
+from quorum.folders.preview.planes import Outline, draw_planes
+from quorum.images.geometry import Geometry, flip_array, tight_box
 from quorum.images.lesions import find_lesions, largest_missed, number_masks
 from quorum.images.mask import Mask
 from quorum.images.whole_series import axial_array, axial_geometry
@@ -99,6 +103,33 @@ def draw_panels(structure: StructureMasks, image: Array | None) -> list[Panel]:
     if len(lesions) > 1:
         planes = [scene.projection(), *planes[:2]]
     return [*planes, scene.votes(windows[0])]
+
+
+def draw_objects(
+    objects: CaseObjects,
+    structure: str,
+    case: Case,
+    image: Array | None,
+    geometry: Geometry,
+    colors: Mapping[str, str],
+) -> dict[str, list[Markup]]:
+    """Return by their titles the `draw_planes` of a class's objects, and of the unmatched ones."""
+    if image is None:
+        image = np.zeros((1, *geometry.shape), np.uint8)
+    kind = case.legend.object_kind
+    outlines = {
+        each: Outline(name, name, each.mask, name in objects.models, kind=kind, color=colors[name])
+        for name in objects.by_name
+        for each in objects.of_class(name, structure)
+    }
+    unmatched = objects.unmatched()
+    views = {
+        "all objects": list(outlines.values()),
+        "unmatched objects": [outline for each, outline in outlines.items() if each in unmatched],
+    }
+    return {
+        title: draw_planes(case, image, geometry, shown) for title, shown in views.items() if shown
+    }
 
 
 def lay_out_legend(colors: Mapping[str, str]) -> list[LegendEntry]:

@@ -13,6 +13,7 @@ from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
 from quorum.agreement.tables import Comparison
 from quorum.core.files import safe_file_name
+from quorum.images.instances import MIN_READERS_IOU
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import (
@@ -39,6 +40,12 @@ _STATISTIC_LABELS = {
     "icc_1_1": "ICC(1,1)",
     "icc_2_1": "ICC(2,1)",
 }
+_LESION_HEADINGS = {
+    "num_lesions_found": "Lesions found",
+    "num_lesions_missed": "Missed",
+    "num_lesions_extra": "False positives",
+}
+_OBJECT_MEASURES = {"f1": "F1", "mean_iou": "mean IoU", "panoptic_quality": "panoptic quality"}
 _NUM_SHOWN_LESIONS = 5
 
 
@@ -91,6 +98,8 @@ class StructureSection:
             return "All readers’ masks are empty."
         cases = format_count(summary["num_cases"], "case")
         readers = f"{summary['num_readers']} readers"
+        if self._comparison.object_kind:
+            cases += ", with each reader’s objects joined into one mask"
         return f"On {cases}, {readers} agree with {self._scores(summary)}.{within}"
 
     def model_scores(self) -> list[str]:
@@ -244,6 +253,7 @@ class StructureSection:
 
     def _reader_rows(self) -> list[dict[str, str]]:
         has_repeats = self.summary["dice_within"] is not None
+        counts = {} if self._comparison.object_kind else _LESION_HEADINGS
         return [
             {
                 "Reader": row["reader"],
@@ -254,9 +264,7 @@ class StructureSection:
                 "Cases without HD95": format_number(row["num_cases_without_distance"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
-                "Lesions found": format_number(row["num_lesions_found"], 0),
-                "Missed": format_number(row["num_lesions_missed"], 0),
-                "False positives": format_number(row["num_lesions_extra"], 0),
+                **{heading: format_number(row[column], 0) for column, heading in counts.items()},
             }
             for row in python_rows(self._rows(self._comparison.readers))
         ]
@@ -295,6 +303,48 @@ def overall_verdicts(comparison: Comparison) -> list[str]:
         return []
     tests = _by_model(comparison.fifth_reader)
     return [wording.summarize_verdicts(model, rows) for model, rows in tests.items()]
+
+
+def object_sentences(comparison: Comparison) -> list[str]:
+    """Return how objects were matched, and then how the readers and each model agree by class."""
+    kind, objects = comparison.object_kind, comparison.objects
+    if not kind:
+        return []
+    sentences = [
+        f"The {kind} were matched one to one, at an IoU of at least {MIN_READERS_IOU}. "
+        f"There is no fifth-reader verdict for {kind} yet."
+    ]
+    for row in python_rows(objects[objects["reader_b"].isna() & objects["subgroup"].isna()]):
+        subject = f"{row['reader_a']} against the readers" if row["reader_a"] else "between readers"
+        prefix = "" if row["structure"] == UNNAMED_STRUCTURE else f"{row['structure']}, "
+        scores = ", ".join(
+            f"{label} {_estimate(row, column, 3)}"
+            for column, label in _OBJECT_MEASURES.items()
+            if row[column] is not None
+        )
+        cases = format_count(row["num_cases"], "case")
+        sentences.append(f"{prefix}{subject} on {cases}: {scores or 'no objects'}")
+    return sentences
+
+
+def objects_table(comparison: Comparison) -> Table:
+    """Return the agreement on instances or boxes of each pair, and in each subgroup."""
+    objects = comparison.objects
+    measures = {name: label for name, label in _OBJECT_MEASURES.items() if objects[name].count()}
+    has_classes = objects["structure"].nunique() > 1
+    rows = [
+        {
+            **({"Class": row["structure"]} if has_classes else {}),
+            "Pair": row["subgroup"] or f"{row['reader_a']} and {row['reader_b']}",
+            "Cases": format_number(row["num_cases"]),
+            "Objects": f"{row['num_objects_a']:,} and {row['num_objects_b']:,}",
+            "Matched": format_number(row["num_matched"]),
+            **({"Other class": format_number(row["num_other_class"])} if has_classes else {}),
+            **{capitalize(label): _estimate(row, name, 3) for name, label in measures.items()},
+        }
+        for row in python_rows(objects.dropna(subset=["reader_b", "subgroup"], how="all"))
+    ]
+    return Table("objects", f"Agreement on {comparison.object_kind}", rows)
 
 
 def rating_scales(comparison: Comparison) -> dict[str, str]:

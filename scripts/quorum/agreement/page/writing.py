@@ -11,8 +11,11 @@ import pandas as pd
 
 from quorum import __version__
 from quorum.agreement.folder import ComparedFolder
+from quorum.agreement.objects import CaseObjects
 from quorum.agreement.page import COMPARISON_TEMPLATES, contours
 from quorum.agreement.page.sections import (
+    object_sentences,
+    objects_table,
     overall_verdicts,
     rating_scales,
     ratings_table,
@@ -21,6 +24,7 @@ from quorum.agreement.page.sections import (
 from quorum.agreement.page.styles import reader_colors
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.staple import PADDING_VOX
+from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import BOOTSTRAP, Comparison
 from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.files import write_text
@@ -36,8 +40,8 @@ class _CasePicture(NamedTuple):
     case: str
     structure: str
     path: str
-    dices: dict[str, float]
-    """The mean Dice between the readers, and that of each model with them."""
+    scores: dict[str, float]
+    """The mean Dice or F1 between the readers, and that of each model with them."""
 
 
 def write_page(
@@ -47,15 +51,17 @@ def write_page(
 
     The worst cases are read from `source` again, for their pictures. It is None without masks.
     """
-    masks = comparison.masks
-    readers = sorted(set(masks.loc[~masks["is_model"], "reader"]), key=natural_order)
-    models = sorted(set(masks.loc[masks["is_model"], "reader"]), key=natural_order)
+    masks, pairs = comparison.masks, comparison.object_pairs
+    names = {*masks["reader"], *pairs["reader_a"], *pairs["reader_b"]}
+    readers = sorted(names.difference(source.models if source else ()), key=natural_order)
+    models = sorted(names.difference(readers), key=natural_order)
     colors = reader_colors([*readers, *models])
     sections = structure_sections(comparison)
     figures = {section.name: section.figures(colors) for section in sections}
     ratings = ratings_table(comparison)
+    objects = objects_table(comparison)
 
-    tables = [ratings] if ratings.rows else []
+    tables = [table for table in (objects, ratings) if table.rows]
     for section in sections:
         tables += section.tables()
         for figure in figures[section.name]:
@@ -87,6 +93,9 @@ def write_page(
         "description": source.facts if source else (),
         "sections": sections,
         "figures": figures,
+        "object_kind": comparison.object_kind,
+        "object_sentences": object_sentences(comparison),
+        "objects": objects,
         "ratings": ratings,
         "pictures": list(_write_pictures(worst, source, colors, folder)) if source else [],
         "skipped": python_rows(comparison.skipped),
@@ -105,40 +114,49 @@ def _templates(*, is_html: bool) -> jinja2.Environment:
 
 
 def _rank_cases(comparison: Comparison) -> pd.DataFrame:
-    """Return the mean Dice of the readers and of each model, by case and structure.
+    """Return the mean Dice, or F1 of objects, of the readers and each model by case and structure.
 
     The worst case of every structure comes first, then the second worst of each, and so on. That is
-    the one with the most missed and false-positive lesions, and then the one with the lowest Dice.
+    the one with the most missed and false-positive lesions, and then the one with the lowest score.
     """
     keys = ["case", "structure"]
-    pairs = comparison.pairs
+    pairs, score = comparison.pairs, "dice"
+    if comparison.object_kind:
+        pairs, score = comparison.object_pairs, "f1"
     subjects = pairs["reader_a"].where(pairs["is_model"], _READERS)
-    dices = pairs.assign(subject=subjects).pivot_table("dice", keys, "subject")
+    scores = pairs.assign(subject=subjects).pivot_table(score, keys, "subject")
     of_models = comparison.masks[comparison.masks["is_model"]].set_index(keys)
     errors = (of_models["num_lesions_missed"] + of_models["num_lesions_extra"]).groupby(keys).max()
-    order = pd.DataFrame({"errors": -errors.reindex(dices.index).fillna(0).round()})
-    lowest = order.assign(dice=dices.min(axis="columns")).sort_values(["errors", "dice"])
+    order = pd.DataFrame({"errors": -errors.reindex(scores.index).fillna(0).round()})
+    lowest = order.assign(score=scores.min(axis="columns")).sort_values(["errors", "score"])
     ranks = lowest.groupby("structure").cumcount()
-    return dices.loc[ranks.sort_values(kind="stable").index]
+    return scores.loc[ranks.sort_values(kind="stable").index]
 
 
 def _write_pictures(
     worst: pd.DataFrame, source: ComparedFolder, colors: Mapping[str, str], folder: Path
 ) -> Iterator[_CasePicture]:
-    template = _templates(is_html=True).get_template("case.svg.j2")
-    views = source.read_with_images(worst.index)
-    for rank, ((case, structure), dices) in enumerate(worst.iterrows(), start=1):
-        masks, image = next(views)
-        names = [*masks.readers, *masks.models]
-        svg = template.render(
-            panels=contours.draw_panels(masks, image),
-            side=contours.PANEL_PX,
-            legend=contours.lay_out_legend({name: colors[name] for name in names}),
-            vote_colors=contours.vote_colors(len(masks.readers)),
-            colors=colors,
-            models=list(masks.models),
-            unit="mm" if masks.has_spacing else "pixels",
-        )
+    cases = source.read_with_images(name for name, _ in worst.index)
+    for rank, ((_, structure), scores) in enumerate(worst.iterrows(), start=1):
+        case, masks, image = next(cases)
+        marked: CaseObjects | StructureMasks
+        if case.legend.object_kind:
+            marked = source.objects(case, masks)
+            views = contours.draw_objects(marked, structure, case, image, masks.geometry, colors)
+            template = "objects.svg.j2"
+            values: dict[str, object] = {"views": views, "style": read_style("contours.css")}
+        else:
+            marked = source.structure_masks(case, masks, structure)
+            template = "case.svg.j2"
+            values = {
+                "panels": contours.draw_panels(marked, image),
+                "vote_colors": contours.vote_colors(len(marked.readers)),
+                "colors": colors,
+                "unit": "mm" if marked.has_spacing else "pixels",
+            }
+        shown = {name: colors[name] for name in (*marked.readers, *marked.models)}
+        legend = contours.lay_out_legend(shown)
+        values |= {"side": contours.PANEL_PX, "legend": legend, "models": list(marked.models)}
         path = f"figures/case{rank:02d}.svg"
-        write_text(folder / path, svg)
-        yield _CasePicture(case, structure, path, dices.dropna().to_dict())
+        write_text(folder / path, _templates(is_html=True).get_template(template).render(values))
+        yield _CasePicture(case.name, structure, path, scores.dropna().to_dict())

@@ -1,0 +1,97 @@
+"""How well two readers, or a model and a reader, agree on instances or boxes.
+
+Their objects are matched one to one, and then pooled over the cases. The panoptic quality is that
+of Kirillov 2019 (arXiv 1801.00868).
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import chain, combinations, product
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.bootstrap import Bootstrap, Estimate
+from quorum.core.intervals import bounded_estimate
+from quorum.core.tables import Row
+from quorum.images.instances import SAME_OUTLINE_IOU, Instance, match_instances, pairwise_iou
+
+OBJECT_COUNTS = ["num_objects_a", "num_objects_b", "num_matched", "num_other_class"]
+"""The columns that the tables `object_pairs` and `objects` share."""
+
+_TERMS = ["num_objects_a", "num_objects_b", "num_matched", "summed_iou", "summed_panoptic_iou"]
+
+
+@dataclass(frozen=True, eq=False)
+class CaseObjects:
+    """The objects of all classes in one case, by the name of their reader or model."""
+
+    readers: Mapping[str, Sequence[Instance]]
+    models: Mapping[str, Sequence[Instance]]
+
+    @property
+    def by_name(self) -> dict[str, Sequence[Instance]]:
+        """Those of the readers, and then those of the models."""
+        return {**self.readers, **self.models}
+
+    def pair_rows(self, structure: str) -> Iterator[Row]:
+        """Yield a class's rows of the table `object_pairs`, without the columns of the case."""
+        for (a, b), matches in self._matches.items():
+            num_a, num_b = (len(self.of_class(name, structure)) for name in (a, b))
+            classes = [{first.structure, second.structure} for first, second in matches]
+            ious = [
+                pairwise_iou([first], [second])[0][0]
+                for first, second in matches
+                if first.structure == second.structure == structure
+            ]
+            yield {
+                "reader_a": a,
+                "reader_b": b,
+                "is_model": a in self.models,
+                "num_objects_a": num_a,
+                "num_objects_b": num_b,
+                "num_matched": len(ious),
+                "num_other_class": sum({structure} < both for both in classes),
+                "f1": 2 * len(ious) / (num_a + num_b) if num_a + num_b else None,
+                "summed_iou": sum(ious),
+                "summed_panoptic_iou": sum(iou for iou in ious if iou > SAME_OUTLINE_IOU),
+            }
+
+    def of_class(self, name: str, structure: str) -> list[Instance]:
+        """Return a reader's or model's objects of one class."""
+        return [each for each in self.by_name[name] if each.structure == structure]
+
+    def unmatched(self) -> set[Instance]:
+        """Return the objects that lack a partner of their class in any pair."""
+        unmatched: set[Instance] = set()
+        for (a, b), matches in self._matches.items():
+            agreed = (pair for pair in matches if pair[0].structure == pair[1].structure)
+            unmatched |= {*self.by_name[a], *self.by_name[b]}.difference(chain(*agreed))
+        return unmatched
+
+    @cached_property
+    def _matches(self) -> dict[tuple[str, str], list[tuple[Instance, Instance]]]:
+        matches = {}
+        for a, b in (*combinations(self.readers, 2), *product(self.models, self.readers)):
+            groups = match_instances([self.by_name[a], self.by_name[b]])
+            matches[a, b] = [(marks[0], marks[1]) for marks in groups if len(marks) == 2]
+        return matches
+
+
+def estimate_agreement(pairs: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, Estimate]:
+    """Return `f1`, `mean_iou` and `panoptic_quality` of rows of the table `object_pairs`."""
+    by_case = pairs.groupby(["case", "patient_id"])
+    terms = by_case[_TERMS].sum()
+    patients = terms.index.get_level_values("patient_id").to_numpy(str)
+    sums = bootstrap.resample(lambda weights: weights @ terms.to_numpy(float), patients)
+    num_a, num_b, num_matched, summed_iou, summed_panoptic_iou = sums.T
+    # Further pairs of readers see the same objects again, so they don't narrow an interval.
+    num_objects = by_case[["num_objects_a", "num_objects_b"]].max().max(axis="columns")
+    groups = [patients.repeat(num_objects.to_numpy(int))]
+    with np.errstate(invalid="ignore"):
+        return {
+            "f1": bounded_estimate(2 * num_matched / (num_a + num_b), groups),
+            "mean_iou": Estimate.from_resamples(summed_iou / num_matched),
+            "panoptic_quality": bounded_estimate(2 * summed_panoptic_iou / (num_a + num_b), groups),
+        }
