@@ -34,7 +34,7 @@ def test_a_second_round_learns_from_a_predicted_mask_and_from_skipped_slices(pro
         save(data / f"masks/c{number}.nii.gz", LABELS)
 
     printed = train(project, data)
-    assert f"masks of unlabelled images: {results / 'preview_masks/index.html'}" in printed
+    assert f"predictions for unlabelled images: {results / 'preview_masks/index.html'}" in printed
     assert "once 10 images are labelled" in printed
     assert "--config 'run_folds=[0, 1, 2, 3, 4]'" in printed
     assert "every image (3)" in printed

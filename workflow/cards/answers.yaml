@@ -92,7 +92,15 @@ acquisition:
 reference:
   section: samples
   text: >-
-    {% if facts.segmentations and facts.max_readers > 1 %}
+    {% if terms.object_kind %}
+    {{ facts.max_readers|counted(terms.reader) }} marked each object ({{ facts.structures }}) with
+    {{ 'a box' if terms.object_kind == 'boxes' else 'a mask of its own' }}.
+    {% if facts.max_readers > 1 %}
+    Their objects were matched one to one. Those that at least half of an image's readers marked were
+    the reference standard, each with
+    {{ 'the median of its boxes' if terms.object_kind == 'boxes' else "the majority's outline" }}.
+    {% endif %}
+    {% elif facts.segmentations and facts.max_readers > 1 %}
     Up to {{ facts.max_readers }} {{ terms.reader }}s segmented
     {{ facts.structures ~ " in" if samples.is_whole }} each
     {{ terms.sample }}. The reference standard was their consensus `{{ study.consensus }}`
@@ -182,7 +190,7 @@ ensemble:
     {% else %}
     The test set was predicted after the analysis plan was frozen.
     {% if facts.segmentations %}
-    There, the runs of a segmentation model were averaged. Its main Dice is that of the held-out
+    There, the runs of a segmentation model were averaged. Its main score is that of the held-out
     folds.
     {% endif %}
     {% endif %}
@@ -193,7 +201,9 @@ metrics:
     {% if facts.results %}
     Main measures: {{ facts.results|map(attribute='result.measure')|join('; ') }}.
     {% endif %}
-    {% if facts.segmentations %}
+    {% if facts.object_rules %}
+    {{ facts.object_rules }}
+    {% elif facts.segmentations %}
     Masks were compared by Dice, IoU, the 95th percentile of surface distances (HD95, the larger
     direction), their pooled mean (ASSD), surface Dice and volume error, on the grid of
     {{ 'the original masks' if facts.samples.is_whole and not facts.samples.lacks_native_masks else 'training' }}.
@@ -207,7 +217,10 @@ statistics:
     95 % intervals are based on up to {{ study.compare_experiments.bootstrap_resamples|number }}
     bootstrap resamples of {{ terms.patients }}. With fewer than {{ min_patients }}, there is no
     interval.
-    {% if 'summary' in facts.tables %}
+    {% if terms.object_kind %}
+    Those of the {{ 'average precisions and the FROC score' if terms.object_kind == 'boxes' else 'panoptic quality and F1' }}
+    are beta intervals with the variance of 200 such resamples.
+    {% elif 'summary' in facts.tables %}
     Those of the segmentations' mean scores are studentised.
     {% endif %}
     {% if 'classifier_summary' in facts.tables %}
@@ -343,7 +356,13 @@ fairness:
 output:
   section: samples
   text: >-
-    {% if facts.segmentations %}
+    {% if terms.object_kind %}
+    The model outputs objects, each with a class and a confidence. To keep touching objects apart,
+    the network learned the inner and the outer part of each
+    {{ "box's inscribed ellipse" if terms.object_kind == 'boxes' else 'object' }} as two labels,
+    and a watershed grew the inner parts, unless connected components did better on training samples.
+    {{ "Each object's bounding box was reported." if terms.object_kind == 'boxes' }}
+    {% elif facts.segmentations %}
     A probability for each voxel. The mask is where it reaches a threshold.
     {% endif %}
     {{ 'A probability for each class.' if 'classifier_summary' in facts.tables }}

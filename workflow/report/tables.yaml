@@ -278,6 +278,15 @@ lesion-measures:
     measure:
     value low high: [value (95 % CI), 2]
 
+object-measures:
+  caption: Scores by object
+  columns:
+    experiment: model
+    scored_on:
+    class:
+    measure:
+    value low high: [value (95 % CI), 2]
+
 left-out:
   caption: Each input left out in turn
   columns:

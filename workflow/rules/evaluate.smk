@@ -244,6 +244,8 @@ rule compare_experiments:
         scores=RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
         distributions=RUNS.scored_runs("<results>/score_segmentations/{run}.distributions.csv"),
         calibrations=RUNS.scored_runs("<results>/score_segmentations/{run}.calibration.csv"),
+        lesions=RUNS.scored_runs("<results>/score_segmentations/{run}.lesions.csv"),
+        lesion_counts=RUNS.scored_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
         analysis_plan=config_file("config/analysis_plan.yaml"),
     output:
         summary=report(
@@ -276,6 +278,8 @@ rule compare_experiments:
         " --scores {input.scores:q}"
         " --distributions {input.distributions:q}"
         " --calibrations {input.calibrations:q}"
+        " --lesions {input.lesions:q}"
+        " --lesion-counts {input.lesion_counts:q}"
         " --analysis-plan {input.analysis_plan:q}"
         " --out-summary {output.summary:q}"
         " --out-offsets {output.offsets:q}"

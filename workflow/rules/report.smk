@@ -80,6 +80,12 @@ if SEGMENTATIONS and CONFIG.make_samples.shape_vox is None:
         *RUNS.scored_runs("<results>/score_segmentations/{run}.lesions.csv"),
         *RUNS.scored_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
     ]
+    if CONFIG.judge_fifth_reader.opens_test_set:
+        REPORT_TABLES += expand(
+            "<results>/score_segmentations/{experiment}/ensemble.{table}.csv",
+            experiment=SEGMENTATIONS,
+            table=["lesions", "lesion_counts"],
+        )
 
 if SEGMENTATIONS and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output

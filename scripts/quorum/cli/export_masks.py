@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.config.types import Consensus
+from quorum.core import advice
 from quorum.core.arrays import Array, paste
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
@@ -84,8 +85,8 @@ def export_masks(
         grid: For NIfTI, the grid of the source series, or that of the sample.
 
     Raises:
-        InputError: If the run doesn't exist, DICOM is wanted for images that weren't DICOM, or
-            NIfTI on the grid of a series with unevenly spaced slices.
+        InputError: If the run doesn't exist or predicts objects, DICOM is wanted for images that
+            weren't DICOM, or NIfTI on the grid of a series with unevenly spaced slices.
     """
     results_folder = ResultsFolder(results)
     if ensemble:
@@ -95,6 +96,12 @@ def export_masks(
     run = RunMasks(
         predictions, open_shards(results_folder.shards("make_samples", ".h5")), consensus
     )
+    if kind := run.cubes.legend.object_kind:
+        raise InputError(
+            f"this study predicts {kind}, and only plain masks are exported here",
+            "a study of masks",
+            f"get the objects of any images with: {advice.command('predict')}",
+        )
     listing = results / "list_samples"
     if run.cubes.is_whole and has_local_files(
         read_description(listing / "description.json").source

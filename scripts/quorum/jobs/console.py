@@ -70,7 +70,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
         lines.append(f"samples: {(results / 'make_samples').resolve()}")
     preview = results / "preview_masks" / "index.html"
     if preview.is_file() and not _retrained_since(preview, results):
-        lines.append(f"masks of unlabelled images: {preview.resolve()}")
+        lines.append(f"predictions for unlabelled images: {preview.resolve()}")
     for label, rule in (("comparison", "write_comparison"), ("papers", "reproduce_papers")):
         page = results / rule / "index.html"
         if page.is_file():

@@ -252,6 +252,34 @@ def label_contours(labels: Volume, table: Array, view: View) -> list[str]:
     return paths
 
 
+def object_path(inside: BoolArray, corners: Array, view: View, *, is_box: bool) -> str:
+    """Return the `contour_path` of one object, or a box's rectangles, whatever the image's size.
+
+    Args:
+        inside: Its mask within its box (z, y, x), on any grid.
+        corners: Where that box starts and stops among the view's voxels: (2, zyx).
+        view: One that shows the whole box.
+        is_box: Whether to draw rectangles.
+    """
+    paths = []
+    corners_px = corners * view.zoom_zyx - view.start_zyx
+    for normal, position in enumerate(view.slices_zyx[: 1 if view.is_2d else 3]):
+        start, stop = corners[:, normal]
+        if not start <= position + 0.5 < stop:
+            continue
+        rows, columns = np.delete(corners_px, normal, axis=1).T
+        top, bottom = view.side_px - rows if normal else rows
+        left, right = columns + view.left_of(normal)
+        if is_box:
+            paths.append(f"M{left:.1f} {top:.1f}H{right:.1f}V{bottom:.1f}H{left:.1f}Z")
+            continue
+        depth = (position + 0.5 - start) / (stop - start)
+        plane = inside.take(int(depth * inside.shape[normal]), normal)
+        zoom_xy = np.divide((right - left, bottom - top), plane.shape[::-1])
+        paths.append(plane_contour(plane, start_xy=(left, top), zoom_xy=zoom_xy))
+    return "".join(paths)
+
+
 def plane_contour(
     plane: Array, level: float = 0.5, *, start_xy: ArrayLike = (0, 0), zoom_xy: ArrayLike = (1, 1)
 ) -> str:

@@ -77,6 +77,8 @@ def _held_out_scores(run: RunSpec, files: Sequence[Path]) -> list[HeldOutScore]:
     if is_current(path := results / "compare_experiments" / "summary.csv"):
         rows = read_table(path, "summary").replace({"subset": {"whole": _ALL}})
         rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]
+        if run.legend.object_kind:
+            return _scores(rows, "subset")
         measures = [*(measure.name for measure in STORED_MEASURES), *PRESENCE_MEASURES]
         stems = [results / "score_segmentations" / experiment / file.parent.name for file in files]
         return _scores(rows[rows["measure"].isin(measures)], "subset") + _lesion_scores(run, stems)
@@ -133,6 +135,6 @@ def _ranking_verdict(ensemble: Ensemble) -> str:
             if set(rankings["models_sha256"]) == {ensemble_digest(ensemble.files)}:
                 return describe_ranking(rankings)
     verdict = "How well that works wasn't measured for these runs."
-    if ensemble.kind != "masses":
+    if ensemble.kind != "masses" and not ensemble.run.legend.object_kind:
         verdict += " A study measures it with the setting judge_fifth_reader.opens_test_set."
     return verdict

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.lesion_scores.display import describe_rules
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
@@ -18,6 +19,8 @@ from quorum.results.evaluation.fifth_reader import averaging_gain
 from quorum.results.report.inputs import LIDC_COLLECTION, ReportInputs
 from quorum.results.report.labels import LIDC_TERMS
 from quorum.results.report.sections.answer import Answer, MainResults
+
+_OBJECT_TASKS: dict[str | None, str] = {"instances": "instance segmentation", "boxes": "detection"}
 
 
 @dataclass(frozen=True)
@@ -149,9 +152,9 @@ class StudyFacts:
     @property
     def tasks(self) -> list[str]:
         """The names of the experiments' tasks."""
-        return sorted(
-            {experiment.settings.task.family.replace("_", " ") for experiment in self.experiments}
-        )
+        tasks = {each.settings.task.family.replace("_", " ") for each in self.experiments}
+        segmentation = _OBJECT_TASKS.get(self.samples.legend.object_kind, "segmentation")
+        return sorted(segmentation if task == "segmentation" else task for task in tasks)
 
     @functools.cached_property
     def results(self) -> list[Answer]:
@@ -312,11 +315,19 @@ class StudyFacts:
     @property
     def readers_dice(self) -> float | None:
         """The mean Dice of one reader with the majority of the others, on the images' own grid."""
+        if self.samples.legend.object_kind:
+            return None
         if "agreement" in self.tables:
             dice = self.tables["agreement"].query("kind == 'against_others'")["dice"]
         else:
             dice = self.tables["structure_agreement"]["others_dice"]
         return float(dice.mean()) if dice.notna().any() else None
+
+    @property
+    def object_rules(self) -> str:
+        """How instances or boxes were scored; "" for other data."""
+        scores = next(iter(self.inputs.lesion_scores(self.main_name).values()), None)
+        return describe_rules(scores) if scores and scores.kind else ""
 
     @functools.cached_property
     def correction(self) -> str | None:

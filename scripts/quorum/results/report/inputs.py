@@ -16,7 +16,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.command_line import json_flag
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError, reading
-from quorum.core.tables import read_tables
+from quorum.core.tables import make_table, read_tables
 from quorum.data.download.catalog import Collection
 from quorum.data.samples.shards import MM, WHOLE_BOX, SampleSet
 from quorum.data.splits.split import TRAINING_PART
@@ -25,8 +25,9 @@ from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.pages.formatting import python_rows
+from quorum.results.evaluation.object_scores import object_summary_rows
 from quorum.results.prediction.explanations.files import Explanations
-from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.prediction.prediction_files import ENSEMBLE, Predictions
 from quorum.results.report.labels import Terms
 from quorum.study_config import StudyConfig
 
@@ -41,6 +42,12 @@ StudyFlag: TypeAlias = Annotated[
 _READERS = "readers"  # in the column `experiment`, for the rows that are about no model
 _METADATA_SUFFIX = "-metadata.json"
 _NUM_CONTOUR_COLORS = 6  # the classes `tone0`, ... of contours.css
+_VOXEL_TABLES = (
+    *("scores", "distributions", "calibration", "offsets", "bland_altman", "reader_pairs"),
+    *("pairs", "spread", "ranks", "by_group", "sample_results", "volumes"),
+    *("fifth_reader", "fifth_reader_sensitivity", "fifth_reader_power"),
+)
+_VOXEL_COLUMNS = "^(volume_.*_mm3|pairs_dice|others_dice)$"
 
 
 class TableOrigin(NamedTuple):
@@ -72,7 +79,8 @@ class ReportInputs:
 
     Attributes:
         study: Its settings.
-        tables: Its tables by schema. Several files of one schema are one table.
+        tables: Its tables by schema. Several files of one schema are one table. With instances or
+            boxes, the tables and columns that compare voxels are left out.
         origins: What made each of these files.
         samples: The images and masks.
         predictions: One file per run.
@@ -97,6 +105,15 @@ class ReportInputs:
     niivue: Path | None = None
     max_viewer_samples: int = 0
     linked_samples: set[str] = field(default_factory=set)
+
+    def __post_init__(self) -> None:
+        if self.samples and self.samples.legend.object_kind:
+            tables = {
+                name: table.drop(columns=table.filter(regex=_VOXEL_COLUMNS).columns)
+                for name, table in self.tables.items()
+                if name not in _VOXEL_TABLES
+            }
+            object.__setattr__(self, "tables", tables)
 
     # The data.
 
@@ -125,6 +142,7 @@ class ReportInputs:
             reader="radiologist" if has_nodules else "reader",
             length_unit=MM if self.samples is None else self.samples.length_unit,
             model_titles=self._model_titles(),
+            object_kind=self.samples.legend.object_kind if self.samples else None,
         )
 
     @functools.cached_property
@@ -241,11 +259,26 @@ class ReportInputs:
         return {name: position % _NUM_CONTOUR_COLORS for position, name in enumerate(names)}
 
     def lesion_scores(self, experiment: str) -> dict[str, LesionScores]:
-        """Return an experiment's `LesionScores.by_structure`; nothing if it segments no lesions."""
+        """Return an experiment's `LesionScores.by_structure` on the folds, if it has any."""
         if "lesion_counts" not in self.tables:
             return {}
-        scores = LesionScores(self.tables["lesion_scores"], self.tables["lesion_counts"])
-        return scores.where("experiment", [experiment]).by_structure()
+        scores = self._lesion_scores.where("experiment", [experiment])
+        return scores.where("fold", set(scores.counts["fold"]) - {ENSEMBLE}).by_structure()
+
+    @functools.cached_property
+    def test_set_summary(self) -> pd.DataFrame:
+        """The table `summary` of instances or boxes on the test set; empty if that is locked."""
+        scores = self._lesion_scores.where("fold", [ENSEMBLE])
+        return make_table(object_summary_rows(scores), "summary")
+
+    def object_f1(self, experiment: str) -> pd.Series:
+        """Return the F1 of each held-out sample that has instances or boxes, true or predicted."""
+        if not (self.terms.object_kind and "lesion_counts" in self.tables):
+            return pd.Series(dtype=float)
+        images = self._lesion_scores.where("experiment", [experiment]).images
+        sums = images[images["seed"] != ENSEMBLE].groupby("sample_id").sum(numeric_only=True)
+        f1 = 2 * sums["num_found"] / (sums["num_lesions"] + sums["num_predicted"])
+        return f1.dropna()
 
     def shown_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""
@@ -311,6 +344,10 @@ class ReportInputs:
                     "results of the same cohort",
                     "run Snakemake again, to make everything from one cohort",
                 )
+
+    @property
+    def _lesion_scores(self) -> LesionScores:
+        return LesionScores(self.tables["lesion_scores"], self.tables["lesion_counts"])
 
     def _data_kinds(self) -> set[str]:
         data_kinds: set[str] = {run.data_kind for run in self.predictions}

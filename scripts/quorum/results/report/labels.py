@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from quorum.agreement.measures import MEASURES
 from quorum.core.settings import Settings
 from quorum.data.samples.shards import MM, PIXEL, LengthUnit
+from quorum.images.legend import ObjectKind
 from quorum.pages.formatting import format_count, plural
 from quorum.results.evaluation.comparison import split_measure
 from quorum.results.report.folders import REPORT_TEMPLATES
@@ -57,6 +58,7 @@ class Terms:
         reader: A person who drew masks.
         length_unit: Photographs have no physical size, only pixels.
         model_titles: By experiment; see `title_of`.
+        object_kind: What readers marked, if they marked objects one by one.
     """
 
     sample: str = "nodule"
@@ -65,6 +67,17 @@ class Terms:
     reader: str = "radiologist"
     length_unit: LengthUnit = MM
     model_titles: Mapping[str, str] = field(default_factory=dict, hash=False)
+    object_kind: ObjectKind | None = None
+
+    @property
+    def masks(self) -> str:
+        """What readers drew: `masks`, `instances` or `boxes`."""
+        return self.object_kind or "masks"
+
+    @property
+    def sample_measure(self) -> str:
+        """What a single sample's prediction is judged by."""
+        return "F1" if self.object_kind else "Dice"
 
     @property
     def samples(self) -> str:

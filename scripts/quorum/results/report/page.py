@@ -9,6 +9,7 @@ from markupsafe import Markup
 
 from quorum.core.data_kinds import label_of
 from quorum.core.tables import csv_text
+from quorum.inference.lesion_errors import describe_colors
 from quorum.pages.formatting import capitalize, format_count, python_rows
 from quorum.pages.templating import read_style
 from quorum.results.report import ASSETS, SECTIONS
@@ -131,6 +132,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
     patients = set(samples.patient_id) if samples else set()
     if "splits" in inputs.tables:
         patients |= set(inputs.tables["splits"]["patient_id"])
+    kind = inputs.terms.object_kind
     can_train_longer = not inputs.is_linear_probe(inputs.shown_experiment)
     return {
         "data_kind": inputs.data_kind,
@@ -146,6 +148,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "exploratory_accesses": _test_set_accesses(inputs, is_exploratory=True),
         "links": inputs.links,
         "layers": legend_layers(inputs),
+        "color_key": describe_colors(kind) if kind and inputs.predictions else "",
         "has_samples": bool(samples),
         "has_own_lesions": bool(samples and samples.has_own_lesions),
         "has_viewer": has_viewer(inputs),
@@ -158,7 +161,8 @@ def _subject(inputs: ReportInputs) -> dict[str, str]:
     """Return what the study is about: its data set, what was segmented, and by which network."""
     subject = {"Data set": inputs.study.source.title or inputs.study.source.kind}
     if inputs.structure_labels:
-        subject["Structure"] = ", ".join(inputs.structure_labels)
+        heading = capitalize(inputs.terms.object_kind or "structure")
+        subject[heading] = ", ".join(inputs.structure_labels)
     experiment = inputs.shown_experiment
     if architecture := inputs.architecture_of(experiment):
         subject["Network"] = f"{architecture} (experiment {experiment})"

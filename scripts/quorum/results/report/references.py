@@ -34,12 +34,12 @@ def training_keywords(facts: StudyFacts) -> set[str]:
 def used_keywords(facts: StudyFacts) -> set[str]:
     """Return the bibliography's keywords for all that a study used."""
     study = facts.study
+    kind = facts.samples.legend.object_kind
     is_used = {
         "bootstrap": True,
         "lidc": facts.is_lidc,
         "idc": study.source.kind == "idc" or study.source.downloaded_collection,
-        "masks": facts.segmentations,
-        "distributions": facts.segmentations,
+        **dict.fromkeys([kind] if kind else ["masks", "distributions"], facts.segmentations),
         "staple": study.consensus == "staple",
         "paired tests": facts.correction,
         "holm": facts.correction == "holm",

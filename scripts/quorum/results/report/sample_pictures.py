@@ -1,6 +1,6 @@
 """A sample's picture with the masks of readers and models, and the legend of such pictures."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -11,11 +11,14 @@ import pandas as pd
 from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import SampleSet
+from quorum.folders.preview.planes import Outline
 from quorum.images.display import LUNG, Display, best_slices, choose_display
+from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
 from quorum.images.lesions import find_lesions, largest_missed
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
+from quorum.inference.lesion_errors import match_outlines
 from quorum.pages.pictures import (
     NUM_READER_COLORS,
     Contour,
@@ -25,14 +28,17 @@ from quorum.pages.pictures import (
     contour_path,
     join_planes,
     label_contours,
+    object_path,
     structure_color,
 )
+from quorum.results.evaluation.object_scores import instance_scorer
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.report.inputs import ReportInputs
 
 # ASSUME: data sets of lesions have at most three structures; more are organs (choice).
 _MAX_LESION_STRUCTURES = 3
 TRUE_SURFACE = "simulated true surface"
+_NUM_OUTCOME_COLORS = 3  # those of `match_outlines`
 
 
 class Layer(NamedTuple):
@@ -67,11 +73,15 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     # Sparse masks leave most of the image uncovered, although it has data.
     is_sparse = samples.is_sparse[index]
     coverage = view.read_slices(lambda box: samples.array("coverage", index, box) | is_sparse)
+    if samples.legend.object_kind:
+        contours = list(_object_contours(inputs, index, view))
+    else:
+        contours = _reference_contours(inputs, index, labels, consensus, view)
+        contours += _model_contours(inputs, sample_id, view)
     return Picture(
         title=inputs.picture_title(sample_id),
         pixels=join_planes(levels, coverage, view),
-        contours=_reference_contours(inputs, index, labels, consensus, view)
-        + _model_contours(inputs, sample_id, view),
+        contours=contours,
         view=view,
         note="" if _are_lung_nodules(samples) else display.label,
     )
@@ -112,7 +122,8 @@ def has_three_planes(samples: SampleSet, index: int) -> bool:
 def structure_colors(inputs: ReportInputs) -> list[str]:
     """Return each structure's colour. With only one, there is none: colours tell masks apart."""
     num_structures = len(inputs.structure_labels)
-    return list(map(structure_color, range(num_structures))) if num_structures > 1 else []
+    first = _NUM_OUTCOME_COLORS if inputs.terms.object_kind else 0
+    return [structure_color(first + k) for k in range(num_structures)] if num_structures > 1 else []
 
 
 def reader_color_class(reader: int) -> str:
@@ -125,11 +136,13 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
     if not inputs.samples:
         return []
     num_readers = int(inputs.samples.reader_bits.max()).bit_length()
+    has_objects = bool(inputs.terms.object_kind)
     layers = []
     if num_readers > 1:
         for number in range(1, num_readers + 1):
             name = inputs.samples.legend.reader_name(number - 1)
-            layers.append(Layer(f"by{number}", reader_color_class(number - 1), name))
+            color_class = reader_color_class(number - 1)
+            layers.append(Layer(f"by{number}", color_class, name, is_shown=not has_objects))
         layers.append(Layer("consensus", "consensus", f"consensus ({inputs.study.consensus})"))
     elif num_readers == 1:
         layers.append(Layer("consensus", "consensus", "reader"))
@@ -143,7 +156,7 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
             color_class = f"tone{inputs.contour_colors[name]}"
             is_shown = name == inputs.shown_experiment
             # The first experiment's contours have the structures' colours.
-            color = "#ffffff" if colors and is_shown else ""
+            color = "#ffffff" if colors and is_shown and not has_objects else ""
             layers.append(Layer(f"model{number}", color_class, label, is_shown, color))
     for number, color in enumerate(colors):
         label = inputs.structure_labels[number]
@@ -179,6 +192,9 @@ class _LabelSlices(NamedTuple):
 def _choose_view(inputs: ReportInputs, index: int) -> View:
     """Return the planes to show. In a whole scan, they cut a missed or false-positive lesion."""
     samples = inputs.require_samples()
+    if samples.legend.object_kind:
+        references = inputs.consensus_masks(index).masks()
+        return sample_view(samples, index, np.zeros(samples.size_vox[index], bool), references)
     is_whole_scan = samples.is_whole and samples.size_vox[index][0] > 1
     if is_whole_scan and len(samples.structures) > _MAX_LESION_STRUCTURES:
         return _view_of_organs(samples, index)
@@ -285,6 +301,43 @@ def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Co
             by_structure = [contour._replace(color="") for contour in by_structure]
         contours += by_structure
     return contours
+
+
+def _object_contours(inputs: ReportInputs, index: int, view: View) -> Iterator[Contour]:
+    """Yield the contours of a sample's instances or boxes, from the grid of their files."""
+    samples = inputs.require_samples()
+    grid = samples.prediction_grid(index)
+    stored = samples.geometry(index)
+    first_center_mm = [centers[0] for centers in grid.positions_of(stored)]
+    margins_mm = np.outer([-0.5, 0.5], grid.spacing_mm)
+    is_box = samples.legend.object_kind == "boxes"
+    for css_class, outline in _object_outlines(inputs, index):
+        sides = zip(grid.axes, outline.mask.box, strict=True)
+        ends_mm = np.transpose([axis.centers_mm[side][[0, -1]] for axis, side in sides])
+        corners = (ends_mm + margins_mm - first_center_mm) / stored.spacing_mm + 0.5
+        path = object_path(outline.mask.inside, corners, view, is_box=is_box)
+        yield Contour(css_class, outline.label, path, outline.color)
+
+
+def _object_outlines(inputs: ReportInputs, index: int) -> Iterator[tuple[str, Outline]]:
+    """Yield the objects of the readers, their majority and the models, with their CSS classes."""
+    samples = inputs.require_samples()
+    sample_id = str(samples.sample_id[index])
+    scorer = instance_scorer(samples, index)
+    for reader, name in enumerate(samples.legend.readers if len(scorer.readers) > 1 else ()):
+        for each in scorer.readers.get(name, ()):
+            yield f"{reader_color_class(reader)} by{reader + 1}", Outline(name, name, each.mask)
+    colors = structure_colors(inputs) or [""]
+    for each in majority_instances(list(scorer.readers.values()), scorer.kind):
+        number = samples.structures.index(each.structure)
+        outline = Outline("", inputs.structure_labels[number], each.mask, color=colors[number])
+        yield f"consensus structure{number}", outline
+    for number, experiment in enumerate(inputs.experiments):
+        if run := inputs.shown_run(experiment, sample_id):
+            css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
+            matches = scorer.match(run.objects(sample_id) or ())
+            for outline in match_outlines(matches, scorer.kind):
+                yield f"{css_class} {outline.name}", outline
 
 
 def _structure_contours(

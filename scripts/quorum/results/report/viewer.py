@@ -52,9 +52,9 @@ class _Layer(TypedDict):
 
 
 def has_viewer(inputs: ReportInputs) -> bool:
-    """Return whether NiiVue is at hand, and the samples are CT volumes with one channel."""
+    """Return whether NiiVue is at hand, and the samples are CTs of one channel, without objects."""
     samples = inputs.samples
-    if samples is None or inputs.niivue is None:
+    if samples is None or inputs.niivue is None or samples.legend.object_kind:
         return False
     # `arrays` maps names to shapes, and the image's shape starts with its channels.
     return samples.shape_vox[0] > 1 and samples.arrays["image"][0] == 1 and samples.is_hu

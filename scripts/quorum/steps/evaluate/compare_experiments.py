@@ -1,15 +1,17 @@
 """The step of the rule compare_experiments."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import pandas as pd
 
+from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.tables import Row, write_table
+from quorum.core.tables import Row, read_table, read_tables, write_table
 from quorum.data.splits.split import TEST_PART
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import (
@@ -19,6 +21,7 @@ from quorum.results.evaluation.comparison import (
     sample_values,
     separate_absent_structures,
 )
+from quorum.results.evaluation.object_scores import object_summary_rows
 from quorum.results.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
 from quorum.results.evaluation.summary import (
     bland_altman_rows,
@@ -35,6 +38,8 @@ def compare_experiments(
     scores: list[Path],
     distributions: list[Path],
     calibrations: list[Path],
+    lesions: Sequence[Path] = (),
+    lesion_counts: Sequence[Path] = (),
     analysis_plan: Path,
     out_summary: Path,
     out_offsets: Path,
@@ -56,12 +61,16 @@ def compare_experiments(
     the sign of each patient's differences. Simulated and cut-out images get numbers, but no
     conclusions.
 
+    Of instances and boxes, the summary has the measures by object, and the other tables stay empty.
+
     Source: Efron and Tibshirani 1993, An Introduction to the Bootstrap, chapter 13; Holm 1979.
 
     Args:
         scores: Tables `scores` of cross-validation, one per run.
         distributions: The same runs' tables `distributions`.
         calibrations: The same runs' tables `calibration`.
+        lesions: The same runs' tables `lesion_scores`; needed for instances and boxes.
+        lesion_counts: Likewise their tables `lesion_counts`.
         analysis_plan: Has that interval, the significance level, and the correction for multiple
             tests.
         out_summary: Table `summary` to write: every measure's mean.
@@ -76,6 +85,18 @@ def compare_experiments(
     Raises:
         InputError: If the runs were scored on different samples, or on the test set.
     """
+    if lesion_counts and read_table(lesion_counts[0], "lesion_counts")["object_kind"].notna().any():
+        counts = read_runs(lesion_counts, "lesion_counts")
+        by_object = LesionScores(read_tables(lesions, "lesion_scores"), counts)
+        write_table(object_summary_rows(by_object), out_summary, "summary")
+        write_table([], out_offsets, "offsets")
+        write_table([], out_pairs, "pairs")
+        write_table([], out_spread, "spread")
+        write_table([], out_ranks, "ranks")
+        write_table([], out_bland_altman, "bland_altman")
+        write_table([], out_calibration, "calibration")
+        return
+
     plan = AnalysisPlan.read(analysis_plan)
     bootstrap = Bootstrap(config.bootstrap_resamples, is_studentised=True)
     all_scores = separate_absent_structures(read_runs(scores, "scores"))

@@ -55,7 +55,7 @@ def judge_fifth_reader(
 
     Only the first access to the test set, by the network that the plan names, gets a verdict.
     Simulated or cut-out images, cross-validation, and too few seeds, patients or readers get
-    none.
+    none. Instances and boxes have no `scores`, and no such test yet: their tables stay empty.
 
     Subgroups are the plan's, if the samples have its columns; otherwise thirds of each number, and
     the values of each text.
@@ -84,6 +84,15 @@ def judge_fifth_reader(
     frozen = read_frozen_plan(frozen_plan)
     bootstrap = Bootstrap(config.bootstrap_resamples, is_studentised=True)
     accesses = read_test_set_accesses(access_log)
+    write_table(accesses, out_test_set_accesses, "test_set_accesses")
+    if scores and read_table(scores[0], "scores").empty:
+        write_table([], out_fifth_reader, "fifth_reader")
+        write_table([], out_sensitivity, "fifth_reader_sensitivity")
+        write_table([], out_power, "fifth_reader_power")
+        write_table([], out_by_group, "by_group")
+        write_table([], out_results, "sample_results")
+        return
+
     cohort = _read_cohort(samples, splits)
     groups = sample_groups(cohort, frozen.plan.groups)
     fold_scores = _read_part(scores, CROSS_VALIDATION, cohort)
@@ -131,7 +140,6 @@ def judge_fifth_reader(
     write_table(power, out_power, "fifth_reader_power")
     write_table(by_group, out_by_group, "by_group")
     write_table(pd.concat(results), out_results, "sample_results")
-    write_table(accesses, out_test_set_accesses, "test_set_accesses")
 
 
 def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:

@@ -4,8 +4,10 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import torch
 
+from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
@@ -15,9 +17,11 @@ from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TRAINING_PART, run_samples
 from quorum.images.label_map import LabelMap
+from quorum.inference.objects import PredictedObject
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import RunSpec
+from quorum.results.evaluation.object_scores import instance_scorer
 from quorum.results.prediction.predict import WholeImageSegmenter
 from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
 
@@ -40,8 +44,9 @@ def measure_fit(
 ) -> None:
     """Measure how well a segmenter of whole images fits a few of its own training cases.
 
-    The fit is the Dice on the masks' own grids, after post-processing. It isn't a score, because
-    the model has learned from these cases. But a low fit shows that a structure wasn't learned.
+    The fit is the Dice on the masks' own grids, after post-processing; for instances and boxes, it
+    is the F1 of their objects. It isn't a score, because the model has learned from these cases.
+    But a low fit shows that a structure wasn't learned.
 
     Args:
         model: A run's `model.pt`.
@@ -96,9 +101,25 @@ def measure_fit(
     ):
         for row, index in enumerate(progress(cases, "training cases")):
             native = samples.native_masks(index)
-            predicted = segmenter.segment(index, native).masks
-            writer.put_image(row, predicted, probabilities=None)
-            rows += _fit_rows(run, str(samples.sample_id[index]), predicted, native)
+            predicted = segmenter.segment(index, native)
+            writer.put_image(row, predicted.masks, probabilities=None)
+            if run.legend.object_kind:
+                writer.put_objects(row, predicted.objects)
+                fits = _object_fits(predicted.objects, instance_scorer(samples, index))
+            else:
+                fits = _mask_fits(predicted.masks, native, run)
+            rows += [
+                {
+                    "experiment": run.experiment.name,
+                    "fold": run.fold,
+                    "seed": run.seed,
+                    "data_kind": run.data_kind,
+                    "sample_id": str(samples.sample_id[index]),
+                    "structure": structure,
+                    "fit": fit,
+                }
+                for structure, fit in fits
+            ]
     write_table(rows, out_fit, "training_fit")
     dropped = {"not needed": len(parts.train) - len(cases)}
     log_counts("training cases", came_in=len(parts.train), dropped=dropped, went_out=len(cases))
@@ -121,22 +142,23 @@ def _choose_cases(samples: SampleSet, training: Sequence[int]) -> list[int]:
     return cases
 
 
-def _fit_rows(
-    run: RunSpec, sample_id: str, predicted: LabelMap, native: NativeMasks
-) -> Iterator[Row]:
-    """Yield a row for each structure that a case has. Only labelled voxels with data count."""
+def _object_fits(
+    predicted: Sequence[PredictedObject], scorer: InstanceScorer
+) -> Iterator[tuple[str, float]]:
+    """Yield each class that a case has, with its F1."""
+    for row in pd.DataFrame(scorer.count(scorer.match(predicted))).itertuples():
+        if row.num_lesions:
+            yield row.structure, 2 * row.num_found / (row.num_lesions + row.num_predicted)
+
+
+def _mask_fits(
+    predicted: LabelMap, native: NativeMasks, run: RunSpec
+) -> Iterator[tuple[str, float]]:
+    """Yield each structure that a case has, with its Dice on the labelled voxels with data."""
     is_unknown = ~native.coverage
     predicted = predicted.without(is_unknown)
     references = native.consensus_map(run.consensus).without(is_unknown)
     for number, structure in enumerate(run.structures):
         reference = references.mask(number)
         if reference.num_voxels:
-            yield {
-                "experiment": run.experiment.name,
-                "fold": run.fold,
-                "seed": run.seed,
-                "data_kind": run.data_kind,
-                "sample_id": sample_id,
-                "structure": structure,
-                "fit": reference.dice(predicted.mask(number)),
-            }
+            yield structure, reference.dice(predicted.mask(number))

@@ -138,7 +138,8 @@ def predict_samples(
 
     if out_left_out:
         is_ablated = planned.settings.clinical and not (frozen or first_model.is_baseline)
-        rows = _ablate_inputs(first_model, samples, indices) if is_ablated else []
+        has_dice = not samples.legend.object_kind
+        rows = _ablate_inputs(first_model, samples, indices) if is_ablated and has_dice else []
         write_table(rows, out_left_out, "left_out")
     dropped = {"without masks, or in another part": len(samples) - len(indices)}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(indices))

@@ -41,7 +41,7 @@ def preview_masks(
     unlabelled = []
     if isinstance(source, FolderSource) and not source.cubes:
         unlabelled = source.unlabelled_cases()
-    LOG.info("%d images have no mask", len(unlabelled))
+    LOG.info("%d images are unlabelled", len(unlabelled))
     if unlabelled:
         outputs = Outputs(dicom="none", probabilities=False, heat_maps=False)
         try:
@@ -53,7 +53,7 @@ def preview_masks(
             raise
         except InputError as error:
             # The model itself is fine, so the run goes on.
-            LOG.warning("warning: no masks of unlabelled images are shown: %s", error.what)
+            LOG.warning("warning: no predictions for unlabelled images are shown: %s", error.what)
         else:
             return
     with atomic_folder(out_preview):

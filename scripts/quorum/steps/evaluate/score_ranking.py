@@ -12,7 +12,7 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.tables import read_table, write_table
+from quorum.core.tables import make_table, read_table, write_table
 from quorum.inference.classes import share_of_runs_agreeing
 from quorum.learning.tasks.classification import MULTI_LABEL
 from quorum.results.evaluation.comparison import central_clicks, model_against
@@ -65,7 +65,7 @@ def score_ranking(
         cases = _classified_cases(table, len(models))
     write_table(cases.sort_values(["expected_quality", "sample_id"]), out_cases, "ranked_cases")
     if cases.empty:
-        LOG.warning("warning: the test set has no whole scan, so the ranking isn't measured")
+        LOG.warning("warning: the ranking isn't measured without whole scans, nor for objects")
         write_table([], out_rankings, "rankings")
         return
 
@@ -77,6 +77,8 @@ def score_ranking(
 
 def _segmented_cases(scores: pd.DataFrame, predictions: Predictions) -> pd.DataFrame:
     """Return each case with the worst risk, size and agreement of its structures."""
+    if scores.empty:
+        return make_table([], "ranked_cases")  # as for instances and boxes
     if "dice_between_runs" not in predictions.arrays:
         raise _no_ensemble()
     rows = model_against(central_clicks(scores))

@@ -16,7 +16,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
-from quorum.core.tables import Row, read_table, write_table
+from quorum.core.tables import Row, make_table, read_table, write_table
 from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
@@ -33,6 +33,7 @@ from quorum.results.evaluation.average_mask import AverageMask
 from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks, model_against
 from quorum.results.evaluation.distributions import VOXEL_BINS, bin_rows, score_distribution
 from quorum.results.evaluation.fifth_reader import count_votes
+from quorum.results.evaluation.object_scores import instance_scorer
 from quorum.results.evaluation.scores import (
     RESAMPLED_SCORES,
     reference_masks,
@@ -78,6 +79,8 @@ def score_segmentations(
     consensus. Readers are compared with the majority of the others, the consensus, and each other.
     On whole images, the average training mask is scored too, as a baseline. Structures that are
     lesions are also scored lesion by lesion (quorum.agreement.lesion_scores).
+
+    Instances and boxes are only scored object by object, so the other tables stay empty.
 
     Source: surface distances are defined as in MONAI (quorum.agreement.measures).
 
@@ -144,6 +147,11 @@ def score_segmentations(
     # Per bin of probability: the voxels, their summed probability and summed share of readers.
     bins = np.zeros((VOXEL_BINS.num_bins, 3))
     for index in progress(indices, "samples"):
+        if samples.legend.object_kind:
+            by_object = scorer.score_objects(index)
+            lesions += by_object.lesions
+            lesion_counts += by_object.counts
+            continue
         for result in scorer.score_sample(index):
             scores += result.scores
             distributions.append(result.distribution)
@@ -154,8 +162,12 @@ def score_segmentations(
                 bins += result.bins
 
     run_columns = run.run
-    table = pd.DataFrame(scores).assign(**run_columns, readers_distance_mm=readers_distance_mm)
-    table["baseline_dice"] = _baseline_dice(table, samples, patients, consensus)
+    table = make_table([], "scores")
+    if scores:
+        table = pd.DataFrame(scores).assign(**run_columns, readers_distance_mm=readers_distance_mm)
+        table["baseline_dice"] = _baseline_dice(table, samples, patients, consensus)
+        num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
+        LOG.info("masks with the penalty as distance: %d", num_penalized)
     write_table(table, out_scores, "scores")
     write_table([row | run_columns for row in distributions], out_distributions, "distributions")
     write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
@@ -167,11 +179,8 @@ def score_segmentations(
             [row | run_columns for row in lesion_counts], out_lesion_counts, "lesion_counts"
         )
     skipped = ["sparse masks"] * (len(predicted) - len(indices))
-    log_counts(
-        "samples", came_in=len(predicted), dropped=skipped, went_out=table["sample_id"].nunique()
-    )
-    num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
-    LOG.info("masks with the penalty as distance: %d", num_penalized)
+    num_scored = len({row["sample_id"] for row in scores + lesion_counts})
+    log_counts("samples", came_in=len(predicted), dropped=skipped, went_out=num_scored)
 
 
 class _StructureResult(NamedTuple):
@@ -277,6 +286,13 @@ class _Scorer:
                 by_lesion = self._score_lesions(index, number, native, predicted.mask(number))
             yield _StructureResult(scores, distribution | sample_columns, bins, votes, by_lesion)
 
+    def score_objects(self, index: int) -> ImageScores:
+        """Return the scores of a sample's instances or boxes."""
+        sample_id = str(self.samples.sample_id[index])
+        key: Row = {"sample_id": sample_id, "patient_id": str(self.samples.patient_id[index])}
+        scorer = instance_scorer(self.samples, index)
+        return scorer.score_model(self.run.objects(sample_id) or (), key)
+
     def _score_lesions(
         self, index: int, number: int, native: NativeMasks, mask: Mask
     ) -> ImageScores:
@@ -320,7 +336,7 @@ def _require_possible_verdict(run: Predictions, samples: SampleSet, plan: Analys
     """Raise an `InputError` if the first use of the test set would waste its verdict."""
     indices = run.indices_in(samples)
     has_readers = samples.num_readers[indices] > 1
-    if run.data_kind in NO_CLAIM or not has_readers.any():
+    if run.data_kind in NO_CLAIM or samples.legend.object_kind or not has_readers.any():
         return  # There is no verdict to lose.
     num_patients = len(set(samples.patient_id[indices][has_readers]))
     plan.require_possible_verdict(run.experiment, len(run.attributes["seeds"]), num_patients)

@@ -131,6 +131,9 @@ def train_nnunet(
     device = choose_nnunet_device(python)
 
     samples = open_shards(shards)
+    if kind := samples.legend.object_kind:
+        what = f"nnU-Net predicts plain masks, but this study has {kind}"
+        raise InputError(what, "a study of masks", "remove the block train_nnunet")
     inputs = SampleInputs(samples, consensus)
     if input_kind == "native":
         inputs = _native_inputs(samples, consensus, nodules, slices, contours, root or Path())

@@ -15,7 +15,8 @@ class Checks(Section):
 
     title = "Data checks"
     pages = {"data": 20}
-    required_tables = ("checks", "volumes")
+    required_tables = ("checks",)
+    optional_tables = ("volumes",)
 
     def build(self) -> Content:
         """Return every check, the failed ones first, and the errors of volumes on the grid."""
@@ -24,8 +25,11 @@ class Checks(Section):
         gist = (
             f"{num_failed} of {len(checks)} failed" if num_failed else f"all {len(checks)} passed"
         )
-        errors = volume_errors(self.tables["volumes"], self.terms.length)
-        return Content(gist, [self.table("checks", checks), self.table("volumes", errors)])
+        tables = [self.table("checks", checks)]
+        if "volumes" in self.tables:
+            errors = volume_errors(self.tables["volumes"], self.terms.length)
+            tables.append(self.table("volumes", errors))
+        return Content(gist, tables)
 
 
 def volume_errors(volumes: pd.DataFrame, unit: str = "mm") -> list[Record]:

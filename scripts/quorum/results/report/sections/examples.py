@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 import numpy as np
+import pandas as pd
 from markupsafe import Markup
 
 from quorum.data.splits.split import TEST_PART
@@ -30,23 +31,25 @@ class Examples(Section):
     is_folded = False
 
     def build(self) -> Content | None:
-        """Return samples at fixed quantiles of the Dice or the fit, or else evenly spaced ones."""
+        """Return samples at fixed quantiles of a score or the fit, or else evenly spaced ones."""
         samples = self.inputs.samples
         if not samples:
             return None
-        captions_by_dice = self._by_dice()
-        # Without a Dice, as many evenly spaced samples are shown, with empty captions.
+        captions_by_score = self._by_dice() or self._by_f1()
+        # Without a score, as many evenly spaced samples are shown, with empty captions.
         evenly_spaced = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
         uncaptioned = dict.fromkeys(map(str, samples.sample_id[evenly_spaced]), "")
-        captions = captions_by_dice or self._by_fit() or uncaptioned
+        captions = captions_by_score or self._by_fit() or uncaptioned
         examples = [
             Example(sample_id, draw_sample(self.inputs, samples.index_of[sample_id]).inline(), text)
             for sample_id, text in captions.items()
         ]
-        title = self.title if samples.num_readers.any() else f"Some of the {self.terms.samples}"
+        title = f"Some of the {self.terms.samples}"
+        if samples.num_readers.any():
+            title = f"Images with their {self.terms.masks}"
         return Content(
             title=title,
-            values={"examples": examples, "is_scored": bool(captions_by_dice)},
+            values={"examples": examples, "is_scored": bool(captions_by_score)},
             linked_samples=list(captions),
         )
 
@@ -57,6 +60,9 @@ class Examples(Section):
             return {}
         shown = [fits[round(quantile * (len(fits) - 1))] for quantile in _QUANTILES.values()]
         return {name: f"a training case, fit {fit:.2f} (not a score)" for name, fit in shown}
+
+    def _by_f1(self) -> dict[str, str]:
+        return _captions(self.inputs.object_f1(self.inputs.shown_experiment), "F1")
 
     def _by_dice(self) -> dict[str, str]:
         """Return a caption by sample id, for the samples at the `_QUANTILES` of the Dice.
@@ -71,15 +77,16 @@ class Examples(Section):
         results = results[results["part"] != TEST_PART]
         # The same Dice as in the main result: with the other readers, if there are any.
         column = "model_dice" if results["model_dice"].notna().any() else "consensus_dice"
-        dice = results.groupby("sample_id")[column].mean().dropna()
-        dice = dice.sort_values(kind="stable")
-        if dice.empty:
-            return {}
         reference = "the other readers" if column == "model_dice" else "the reference"
-        captions = {}
-        for label, quantile in _QUANTILES.items():
-            position = round(quantile * (len(dice) - 1))
-            captions[dice.index[position]] = (
-                f"{label}, Dice {dice.iloc[position]:.2f} with {reference}"
-            )
-        return captions
+        return _captions(results.groupby("sample_id")[column].mean().dropna(), "Dice", reference)
+
+
+def _captions(scores: pd.Series, measure: str, reference: str = "the reference") -> dict[str, str]:
+    """Return a caption by sample id, for the samples at the `_QUANTILES` of their scores."""
+    scores = scores.sort_values(kind="stable")
+    captions = {}
+    for label, quantile in _QUANTILES.items() if len(scores) else ():
+        position = round(quantile * (len(scores) - 1))
+        caption = f"{label}, {measure} {scores.iloc[position]:.2f} with {reference}"
+        captions[scores.index[position]] = caption
+    return captions

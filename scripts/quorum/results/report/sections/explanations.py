@@ -95,6 +95,8 @@ class HeatMaps(Section):
         consensus = reference.to_array()
         view = sample_view(samples, index, samples.label_map(index).mask(0).to_array(), [reference])
         contour = pictures.Contour("consensus", "consensus", pictures.contour_path(consensus, view))
+        if samples.legend.object_kind:
+            contour = contour._replace(path="")  # the shard has painted objects, not the readers'
         image = samples.image(index)
         levels = sample_display(samples, image, [reference]).levels(image)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"

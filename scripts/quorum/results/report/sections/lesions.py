@@ -7,9 +7,16 @@ from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, MISSED
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES
 from quorum.core.arrays import Array
 from quorum.images.resampling import grid_weights, interpolate
-from quorum.inference.lesion_errors import ScoredImage, error_gallery, mask_outlines, worst_errors
+from quorum.inference.lesion_errors import (
+    ScoredImage,
+    error_gallery,
+    mask_outlines,
+    match_outlines,
+    worst_errors,
+)
 from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record, python_rows, python_value
+from quorum.results.evaluation.object_scores import ALL_CLASSES, instance_scorer
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 
@@ -21,6 +28,7 @@ class Lesions(Section):
     title = "Lesions found and missed"
     pages = {"models": 12}
     required_tables = ("lesion_scores", "lesion_counts")
+    optional_tables = ("summary",)
     is_folded = False
 
     def build(self) -> Content | None:
@@ -40,10 +48,30 @@ class Lesions(Section):
             "model": inputs.display_name(experiment),
             "sentences": sentences,
             "rules": describe_rules(next(iter(by_structure.values()))),
-            "gallery": error_gallery(self._close_ups(experiment)),
+            "gallery": error_gallery(self._close_ups(experiment), kind=self.terms.object_kind),
         }
+        if self.terms.object_kind:
+            table = self.table("object-measures", self._object_rows())
+            return Content("", [table], figures, values, title="Objects found and missed")
         table = self.table("lesion-measures", self._measure_rows())
         return Content(tables=[table], figures=figures, values=values)
+
+    def _object_rows(self) -> list[Record]:
+        summaries = {
+            "held-out folds": self.inputs.ordered("summary"),
+            "test set": self.inputs.test_set_summary,
+        }
+        label = self.inputs.structure_label
+        return [
+            row
+            | {
+                "scored_on": part,
+                "class": "all" if row["subset"] == ALL_CLASSES else label(row["subset"]),
+                "measure": LESION_MEASURES[row["measure"]],
+            }
+            for part, summary in summaries.items()
+            for row in python_rows(summary)
+        ]
 
     def _measure_rows(self) -> list[Record]:
         return [
@@ -93,13 +121,13 @@ class Lesions(Section):
             values = interpolate(image, [w[side] for w, side in zip(weights, box, strict=True)])
             return values.clip(image.min(), image.max()).astype(image.dtype)
 
-        return ScoredImage(
-            self.inputs.picture_title(sample_id),
-            read,
-            samples.legend.channels,
-            native.geometry,
-            mask_outlines(
+        if kind := self.terms.object_kind:
+            matches = instance_scorer(samples, index).match(run.objects(sample_id) or ())
+            outlines = match_outlines(matches, kind)
+        else:
+            outlines = mask_outlines(
                 reference=native.consensus_map(self.inputs.study.consensus).mask(number),
                 prediction=run.label_map(sample_id).mask(number),
-            ),
-        )
+            )
+        title = self.inputs.picture_title(sample_id)
+        return ScoredImage(title, read, samples.legend.channels, native.geometry, outlines)

@@ -85,7 +85,7 @@ class Gallery(Section):
         if len(pictured) < len(samples):
             title = f"{len(pictured):,} of {len(samples):,} {self.terms.samples}"
         elif samples.num_readers.any():
-            title += " with its masks"
+            title += f" with its {self.terms.masks}"
         return Content(
             title=title,
             tables=[table],
@@ -99,17 +99,17 @@ class Gallery(Section):
                 "num_viewable": len(viewable),
                 "has_consensus_dice": "sample_results" in self.tables
                 and samples.num_readers.max() > 1,
-                "order_column": self._dice_column,
+                "order_column": self._score_column,
                 "is_ct_volume": samples.is_hu and samples.shape_vox[0] > 1,
             },
             files=itertools.chain(card_files, viewer_files(self.inputs, viewable)),
         )
 
     @property
-    def _dice_column(self) -> str:
+    def _score_column(self) -> str:
         if self.inputs.shown_fits:
             return "fit"
-        return f"dice_{self.inputs.shown_experiment}"
+        return f"{self.terms.sample_measure.lower()}_{self.inputs.shown_experiment}"
 
     def _sample_table(self) -> Table:
         """Return one row per sample with all that is known of it, the worst results first.
@@ -121,7 +121,7 @@ class Gallery(Section):
             parts = self.tables["splits"].set_index("patient_id")["part"]
             frame["part"] = frame["patient_id"].map(parts)
             headings.append(Heading("part", "part"))
-        for columns in [*self._ratings(), *self._dice(), *self._predicted_classes()]:
+        for columns in [*self._ratings(), *self._scores(), *self._predicted_classes()]:
             frame[list(columns.values)] = columns.values.reindex(frame.index)
             headings += columns.headings
 
@@ -165,11 +165,15 @@ class Gallery(Section):
             medians = pd.DataFrame({rating: nodules[f"{rating}_median"] for rating in _RATINGS})
             yield _Columns(medians, [Heading(rating, rating, digits=1) for rating in _RATINGS])
 
-    def _dice(self) -> Iterator[_Columns]:
-        """Yield a column of the Dice with the consensus for each segmenter, or of the fit."""
+    def _scores(self) -> Iterator[_Columns]:
+        """Yield each segmenter's column of the Dice or the F1 with the consensus, or of the fit."""
         if fits := self.inputs.shown_fits:
             heading = Heading("fit", "fit in training (not a score)", digits=2)
             yield _Columns(pd.Series(fits).to_frame("fit"), [heading])
+        for name in self.inputs.experiments:
+            if len(f1 := self.inputs.object_f1(name)):
+                heading = Heading(f"f1_{name}", f"F1 of {self.terms.title_of(name)}", digits=2)
+                yield _Columns(f1.to_frame(heading.key), [heading])
         if "sample_results" not in self.tables:
             return
         for name, rows in self.inputs.ordered("sample_results").groupby("experiment", sort=False):
@@ -196,8 +200,8 @@ class Gallery(Section):
         yield _Columns(frame, headings)
 
     def _worst_first(self, frame: pd.DataFrame) -> pd.DataFrame:
-        """Return the rows with most wrong predictions first, then the lowest Dice, then no Dice."""
-        keys = [key for key in ("num_wrong", self._dice_column, "sample_id") if key in frame]
+        """Return the rows with most wrong predictions first, then the lowest score, then none."""
+        keys = [key for key in ("num_wrong", self._score_column, "sample_id") if key in frame]
         ascending = [key != "num_wrong" for key in keys]
         return frame.sort_values(keys, ascending=ascending, ignore_index=True)
 

@@ -23,6 +23,9 @@ class Structures(Section):
         masks = self.tables["structure_agreement"]
         if masks.empty:
             return None
+        if self.terms.object_kind:
+            has_readers = masks["num_readers"].max() > 1
+            return Content(title="Several readers") if has_readers else None
         groups = masks.groupby("structure", sort=False)
         resamples = self.inputs.study.compare_experiments.bootstrap_resamples
         bootstrap = Bootstrap(resamples, is_studentised=True)

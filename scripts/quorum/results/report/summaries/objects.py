@@ -1,0 +1,75 @@
+"""Instances and boxes: the panoptic quality, or the average precision."""
+
+import pandas as pd
+
+from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_OBJECT_MEASURES
+from quorum.core.bootstrap import Estimate
+from quorum.results.evaluation.object_scores import ALL_CLASSES
+from quorum.results.report import SUMMARIES
+from quorum.results.report.summary import (
+    MainResult,
+    ResultRow,
+    Summary,
+    estimate_in,
+    other_experiments,
+)
+
+_MAX_NAMED_CLASSES = 5
+
+
+@SUMMARIES.register
+class ObjectSummary(Summary):
+    """The `MAIN_OBJECT_MEASURES`."""
+
+    table = "summary"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult | None:
+        """Return the main model's measures; the first of them also for the other models."""
+        kind = self.terms.object_kind
+        if kind is None:
+            return None
+        experiment = self.inputs.main_experiment(results["experiment"])
+        results = results[results["measure"].isin(MAIN_OBJECT_MEASURES[kind])]
+        model = results[results["experiment"] == experiment]
+        first = model.iloc[0]
+        is_comparable = results["measure"].eq(first["measure"]) & results["subset"].eq(ALL_CLASSES)
+        measure = LESION_MEASURES[first["measure"]]
+        article, verb = ("an", "find") if kind == "boxes" else ("a", "find and outline")
+        on_test_set = self.inputs.test_set_summary.merge(
+            model.loc[model["subset"] == ALL_CLASSES, ["experiment", "subset", "measure"]]
+        )
+        return MainResult(
+            experiment=experiment,
+            question=f"How well does a model {verb} each object?",
+            answer=f"{self.subject(experiment)} reaches {article} {measure} "
+            f"of **{first['value']:.2f}**",
+            measure=measure,
+            rows=[
+                ResultRow(experiment, estimate_in(first)),
+                *other_experiments(results[is_comparable], experiment),
+            ],
+            note=self._note(),
+            num_samples=first["num_samples"],
+            num_patients=first["num_patients"],
+            other_measures=self._by_name(model.iloc[1:]) | self._by_name(on_test_set, "test set: "),
+        )
+
+    def _by_name(self, rows: pd.DataFrame, prefix: str = "") -> dict[str, Estimate]:
+        """Return some rows' measures. Those of many classes are left to the table of them all."""
+        names_classes = len(self.inputs.structure_labels) <= _MAX_NAMED_CLASSES
+        measures = {}
+        for row in rows.dropna(subset="value").to_dict("records"):
+            name = LESION_MEASURES[row["measure"]]
+            if row["subset"] == ALL_CLASSES:
+                measures[prefix + name] = estimate_in(row)
+            elif names_classes:
+                measures[f"{self.inputs.structure_label(row['subset'])}: {name}"] = estimate_in(row)
+        return measures
+
+    def _note(self) -> str:
+        if self.inputs.require_samples().num_readers.max() < 2:
+            return ""
+        return (
+            "The reference has the objects that at least half of the readers marked. There is no "
+            f"fifth-reader verdict for {self.terms.object_kind} yet."
+        )
