@@ -7,12 +7,14 @@ import sys
 import tracemalloc
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import nibabel
 import numpy as np
 import onnx
+import pandas as pd
 import pydicom
 import pytest
 import SimpleITK as sitk
@@ -70,20 +72,23 @@ RUN = tiny_run_spec(crop_vox=(8, 16, 16), target="majority", activation="softmax
 )
 
 
-@pytest.fixture(scope="module")
-def results(tmp_path_factory):
-    """Return a study with two folds. Their weights are random, and give all three labels."""
-    folder = tmp_path_factory.mktemp("results")
-    for fold in range(2):
-        weights = create_task(RUN).build_network(seed=fold).state_dict()
+def save_runs(folder, run, num_folds, **calibration):
+    for fold in range(num_folds):
+        weights = create_task(run).build_network(seed=fold).state_dict()
         *_, last_weight, last_bias = weights.values()
         last_weight.mul_(10)
         last_bias.zero_()
         model = TrainedModel(
-            RUN.replace(fold=fold), weights, WholeImageCalibration(thresholds=None)
+            run.replace(fold=fold), weights, WholeImageCalibration(thresholds=None, **calibration)
         )
         model.save(folder / f"train_model/tiny/fold{fold}_seed0/model.pt")
     return folder
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory):
+    """Return a study with two folds. Their weights are random, and give all three labels."""
+    return save_runs(tmp_path_factory.mktemp("results"), RUN, num_folds=2)
 
 
 @pytest.fixture(scope="module")
@@ -120,6 +125,20 @@ def test_the_file_gives_what_torch_gives(results, expected):
     background = 1 - expected.probabilities.sum(0, keepdims=True)
     most_probable = np.concatenate([background, expected.probabilities]).argmax(0)
     assert (np.take([0, 3, 7], most_probable) == expected.labels).mean() > 0.999
+
+
+@pytest.mark.parametrize("kind", [None, "instances"], ids=["lesions", "instances"])
+def test_the_file_gives_the_objects_that_torch_gives(tmp_path, kind):
+    lesions = tuple(replace(each, is_lesion=True) for each in LEGEND.structures)
+    run = RUN.replace(legend=replace(LEGEND, structures=lesions, object_kind=kind))
+    save_runs(tmp_path, run, 1, core_rule={"min_probability": 0.5, "min_size_vox": 2})
+    file = export_ensemble(load_ensembles([tmp_path])[0], tmp_path / "onnx")
+    of_file, of_torch = (
+        quorum.load_predictor(location, threads=1).predict(HU, SPACING_MM).objects
+        for location in (file, tmp_path)
+    )
+    assert len(of_file) > 2
+    pd.testing.assert_frame_equal(of_file, of_torch, atol=1e-4)
 
 
 def test_a_crop_is_that_of_training():

@@ -9,6 +9,7 @@ from pydantic import Field, PositiveFloat, PositiveInt, model_validator
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
+from quorum.images.cores import labels_per_structure
 from quorum.images.legend import Legend
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.scale import Scale, WholeImageSizes
@@ -143,6 +144,11 @@ class SegmenterDescription(ModelDescription):
     """The structures of lesions that no training case lacks."""
     core_rule: CoreRule | None = None
     """For instances or boxes. Without it, each connected component is one object."""
+
+    @property
+    def num_outputs(self) -> int:
+        """How many probabilities its networks give for a voxel."""
+        return len(self.structures) * labels_per_structure(self.legend.object_kind)
 
     @property
     def has_masks(self) -> bool:

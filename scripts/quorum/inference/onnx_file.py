@@ -2,7 +2,8 @@
 
 The graph has the input `image`: one crop (1, channel, z, y, x) of `NetworkImage.crop`. Its outputs:
 
-    output      the runs' mean probability: (1, class), or (1, structure, z, y, x)
+    output      the runs' mean probability: (1, class), or (1, structure, z, y, x); a
+                class of instances or boxes has two, its borders' and its cores'
     run_1, ..   each run's own, if there are several
     class_maps  the mean class activation maps (1, class, z, y, x), if the classifier has such
 
@@ -151,7 +152,7 @@ class OnnxNetworks(Networks):
         model = self.metadata.model
         shape: tuple[int, ...]
         if isinstance(model, SegmenterDescription):
-            shape = (1, len(model.structures), *model.crop_vox)
+            shape = (1, model.num_outputs, *model.crop_vox)
         else:
             shape = (1, len(model.classes))
         with reading(f"the model {self._path}", _EXPECTED, _EXPORT_AGAIN, Exception):

@@ -360,7 +360,7 @@ class _RunsOnImage:
             self._predict,
             weights,
             crop_vox,
-            len(self._model.structures) * (2 if self._model.legend.object_kind else 1),
+            self._model.num_outputs,
             starts=even_starts(self._image.shape_vox, crop_vox),
             backend=self._networks.backend,
         )

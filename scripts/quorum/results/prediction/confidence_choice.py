@@ -1,16 +1,22 @@
-"""Choose the confidence below which a model drops a lesion, or an organ that some cases lack."""
+"""Choose the confidence below which a model drops an object, or an organ that some cases lack.
 
-from collections.abc import Sequence
+For instances and boxes, it is chosen together with the rule that keeps touching objects apart.
+"""
+
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
 
+from quorum.agreement.lesion_scores.instances import InstanceScorer, Match
+from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, FOUND, MISSED
 from quorum.agreement.presence import HIT_DICE
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
-from quorum.images.lesions import Lesions, find_lesions, is_covered
+from quorum.images.cores import LABELS_PER_CLASS
+from quorum.images.lesions import Lesions, find_lesions, is_covered, label_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule
 from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
@@ -22,6 +28,9 @@ from quorum.results.prediction.predict import WholeImageSegmenter
 # ASSUME: this many cases with a structure, and as many without, cost little to predict (choice).
 _MAX_VOLUMES = 20
 _MAX_2D_IMAGES = 100
+_MAX_OBJECTS = 3000
+_CORE_PROBABILITIES = (0.5, 0.7, 0.85)
+_CORE_SHARES = (0.03, 0.1, 0.3)
 # ASSUME: a miss is as bad as two false positives, and at most one hit in 20 is given up (choice).
 _COST_OF_MISS = 2
 _MAX_LOST_SHARE = 0.05
@@ -46,16 +55,20 @@ def with_min_confidences(
     if not isinstance(model.calibration, WholeImageCalibration):
         return model
     calibration = model.calibration.replace(min_confidences={})
-    if model.run.legend.object_kind:
-        rule = CoreRule(min_probability=0.5, min_size_vox=10)
-        return replace(model, calibration=calibration.replace(core_rule=rule))
     names = np.array(model.run.structures)
     is_lesion = np.isin(names, model.run.legend.lesions)
     may_be_absent = samples.is_absent[parts.train].any(axis=0)
-    is_judged = is_lesion | (may_be_absent & has_both_kinds(samples, _validation_first(parts)))
-
     chosen = dict.fromkeys(names[is_lesion | may_be_absent].tolist(), 0.0)
-    evidence = _gather(replace(model, calibration=calibration), samples, parts, is_judged)
+    model = replace(model, calibration=calibration)
+    if model.run.legend.object_kind:
+        by_rule = _gather_objects(model, samples, parts)
+        core_rule = max(by_rule, key=lambda rule: _panoptic_quality(by_rule[rule].values()))
+        LOG.info("cores: %s", core_rule or "not needed")
+        calibration = calibration.replace(core_rule=core_rule)
+        evidence = by_rule[core_rule]
+    else:
+        is_judged = is_lesion | (may_be_absent & has_both_kinds(samples, _validation_first(parts)))
+        evidence = _gather(model, samples, parts, is_judged)
     for name, seen in evidence.items():
         of_hits, of_false = np.array(seen.of_hits), np.array(seen.of_false)
         is_counted = name in model.run.legend.lesions
@@ -103,6 +116,8 @@ class _Evidence:
 
     of_hits: list[float] = field(default_factory=list)
     of_false: list[float] = field(default_factory=list)
+    ious: list[float] = field(default_factory=list)
+    """For instances and boxes: that of each hit."""
     lesions_vox: int = 0
     specks_vox: int = 0
     num_lesions: int = 0
@@ -127,6 +142,16 @@ class _Evidence:
         of_false = [each.confidence for each in predicted if not each.mask.num_shared(marked)]
         self.of_false += of_false or [_FAINTEST_PEAK]
 
+    def add_matches(self, matches: Iterable[Match]) -> None:
+        """Add a case's instances or boxes, none of which was dropped."""
+        for match in matches:
+            self.num_lesions += match.outcome in (FOUND, MISSED)
+            if match.prediction and match.iou:
+                self.of_hits.append(match.prediction.confidence)
+                self.ious.append(match.iou)
+            elif match.prediction and match.outcome == FALSE_POSITIVE:
+                self.of_false.append(match.prediction.confidence)
+
 
 def _validation_first(parts: RunSamples) -> list[int]:
     """Return the validation, then the training samples, each shuffled to mix classes and sites."""
@@ -144,8 +169,7 @@ def _gather(
     is_present = samples.is_present[cases] & is_judged
     is_absent = samples.is_absent[cases] & is_judged
     kinds = np.hstack([is_present, is_absent])
-    max_cases = _MAX_VOLUMES if samples.shape_vox[0] > 1 else _MAX_2D_IMAGES
-    is_needed = (kinds & (kinds.cumsum(axis=0) <= max_cases)).any(axis=1)
+    is_needed = (kinds & (kinds.cumsum(axis=0) <= _max_cases(samples))).any(axis=1)
 
     run = model.run
     segmenter = WholeImageSegmenter([model], samples)
@@ -172,3 +196,65 @@ def _gather(
             elif predicted.masks.mask(number).dice(references.mask(number)) > HIT_DICE:
                 evidence[name].of_hits.append(predicted.confidences[number])
     return evidence
+
+
+def _gather_objects(
+    model: TrainedModel, samples: SampleSet, parts: RunSamples
+) -> dict[CoreRule | None, dict[str, _Evidence]]:
+    """Predict the first cases once, and return each rule's evidence by class."""
+    names, kind = model.run.structures, model.run.legend.object_kind
+    assert kind is not None
+    labelled = [index for index in _validation_first(parts) if samples.drawn_by[index].any()]
+    cases, rules = _cases_and_rules(samples, labelled[: _max_cases(samples)])
+    evidence = {rule: {name: _Evidence() for name in names} for rule in rules}
+    segmenter = WholeImageSegmenter([model], samples)
+    for index in cases:
+        native = samples.native_masks(index)
+        foreground = segmenter.segment(index, native).foreground
+        assert foreground is not None
+        readers = {str(reader): objects for reader, objects in native.instances.items()}
+        scorer = InstanceScorer(readers, kind, names, native.geometry, native.coverage)
+        for rule in rules:
+            matches = scorer.match(foreground.split(rule))
+            for name in names:
+                evidence[rule][name].add_matches([m for m in matches if m.structure == name])
+    return evidence
+
+
+def _cases_and_rules(
+    samples: SampleSet, cases: Sequence[int]
+) -> tuple[Sequence[int], list[CoreRule | None]]:
+    """Return as many of some cases as have enough objects, and the rules to try on them."""
+    sizes_vox: list[int] = []
+    num_components = 0
+    chosen = []
+    for index in cases:
+        labels = samples.label_map(index).values
+        cores = label_components((labels > 0) & (labels % LABELS_PER_CLASS == 0))
+        sizes_vox += np.bincount(cores[cores > 0])[1:].tolist()
+        num_components += label_components(labels > 0).max()
+        chosen.append(index)
+        if len(sizes_vox) >= _MAX_OBJECTS:
+            break
+    if len(sizes_vox) <= num_components:
+        return chosen, [None]
+    return chosen, [None] + [
+        CoreRule(min_probability=probability, min_size_vox=round(share * np.median(sizes_vox)))
+        for probability in _CORE_PROBABILITIES
+        for share in _CORE_SHARES
+    ]
+
+
+def _panoptic_quality(classes: Iterable[_Evidence]) -> float:
+    """Return the PQ of all classes' objects together, without those that would be dropped."""
+    summed_iou = num_objects = 0
+    for seen in classes:
+        of_hits, of_false = np.array(seen.of_hits), np.array(seen.of_false)
+        threshold = choose_min_confidence(of_hits, of_false, is_counted=True)
+        summed_iou += np.sum(seen.ious, where=of_hits >= threshold)
+        num_objects += seen.num_lesions + np.sum(np.append(of_hits, of_false) >= threshold)
+    return float(2 * summed_iou / max(num_objects, 1))
+
+
+def _max_cases(samples: SampleSet) -> int:
+    return _MAX_VOLUMES if samples.shape_vox[0] > 1 else _MAX_2D_IMAGES
