@@ -548,6 +548,14 @@ round-trip:
     volume_change: ['change of size, %', 1]
     num_lost_parts: lost components
 
+round-trip-objects:
+  caption: Objects that the model can’t learn from, because they overlap or are too small
+  columns:
+    structure: class
+    num_objects: objects
+    num_merged_objects: merged or hidden
+    num_vanished_objects: vanished
+
 round-trip-losses:
   caption: Masks that lost a connected component, or merged with another structure
   columns:

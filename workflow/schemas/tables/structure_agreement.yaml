@@ -16,3 +16,6 @@ columns:
   - {name: round_trip_volume_ratio, dtype: number, unit: null, nullable: true, meaning: their volume over that in the files}
   - {name: num_lost_parts, dtype: integer, unit: null, nullable: true, meaning: "connected components of the readers' masks of which less than a tenth is left; of lesions, specks don't count"}
   - {name: merged_with, dtype: string, unit: null, nullable: true, meaning: "a structure that it differs from in the files, but hardly in the sample"}
+  - {name: num_objects, dtype: integer, unit: null, nullable: true, meaning: "for instances and boxes, which have no round_trip_dice: the objects that at least half of the readers marked"}
+  - {name: num_merged_objects, dtype: integer, unit: null, nullable: true, meaning: "those that merge with others in the sample, or are hidden by them"}
+  - {name: num_vanished_objects, dtype: integer, unit: null, nullable: true, meaning: "those that are too small for the sample's voxels: put back on the original grid, they have an IoU below 0.5 with the files"}

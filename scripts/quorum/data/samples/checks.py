@@ -11,6 +11,7 @@ import pandas as pd
 from quorum.agreement.consensus import MAJORITY_LEVEL, level_mask
 from quorum.core.arrays import FloatArray
 from quorum.core.logs import LOG
+from quorum.data.samples.round_trip import object_losses
 from quorum.data.samples.sample import listed_id
 from quorum.data.samples.shards import SampleSet
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
@@ -174,6 +175,13 @@ def check_duplicates(
         )
     detail = "; ".join(leaks[:_MAX_NAMED_DUPLICATES]) or "no image is in two parts of the split"
     return Check("duplicates in several parts", ALL_SHARDS, True, float(len(leaks)), None, detail)
+
+
+def check_objects(masks: pd.DataFrame) -> Check:
+    """Report how many objects merge or vanish in `structure_agreement`. There is no limit."""
+    total, num_merged, num_vanished = object_losses(masks).sum()
+    detail = f"of {total} objects, {num_merged} merge or are hidden, and {num_vanished} vanish"
+    return Check("objects lost", ALL_SHARDS, True, float(num_merged + num_vanished), None, detail)
 
 
 def check_classes(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:

@@ -9,6 +9,7 @@ from quorum.data.download.disk_space import CUBE_MB, CUBE_VOXELS
 from quorum.data.samples.description import DataSetDescription
 from quorum.data.samples.sample import ImageSize
 from quorum.data.samples.source import SourceConfig
+from quorum.images.cores import labels_per_structure
 
 
 class DataSetSize(Settings):
@@ -30,7 +31,7 @@ class DataSetSize(Settings):
     num_channels: int = 1
     """The images' channels."""
     num_structures: int = 1
-    """The number of structures that readers segmented."""
+    """The number of structures that readers segmented; a class of objects counts twice."""
     num_classes: int = 0
     """The number of classes or findings."""
 
@@ -54,7 +55,8 @@ class DataSetSize(Settings):
             largest_sample_vox=max(samples_vox, default=0),
             total_sample_vox=sum(samples_vox),
             num_channels=max(len(description.legend.channels), 1),
-            num_structures=max(len(description.structures), 1),
+            num_structures=max(len(description.structures), 1)
+            * labels_per_structure(description.legend.object_kind),
         )
 
     @staticmethod

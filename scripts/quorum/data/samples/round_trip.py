@@ -1,24 +1,32 @@
 """Resample a stored sample back to the grid of its files, and measure what its masks have lost."""
 
 import math
+from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
 import numpy as np
 import pandas as pd
+import scipy  # loads its parts on first use
 
 from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import FloatArray, ReaderBits
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.sample import Sample
+from quorum.images.cores import place_instances
 from quorum.images.geometry import Geometry
+from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import ObjectKind
 from quorum.images.lesions import find_lesions, is_covered
 from quorum.images.mask import Mask
-from quorum.images.resampling import resample_all
+from quorum.images.resampling import resample_all, resample_labels
 from quorum.images.sample_grid import as_stored
+
+OBJECT_COUNTS = ["num_objects", "num_merged_objects", "num_vanished_objects"]
+"""The columns of the table `structure_agreement` that only instances and boxes have."""
 
 # ASSUME: a structure has vanished below a Dice of 0.25 with its file, and two have merged if less
 # than a tenth of their difference is left (choice).
@@ -31,6 +39,10 @@ _MIN_KEPT_DICE = 0.5
 # ASSUME: a loss is systematic from two cases on, if these are a tenth of all (choice).
 _MIN_CASES = 2
 _MIN_SHARE_OF_CASES = 0.1
+# ASSUME: an object is kept from an IoU of 0.5 on, as in panoptic quality and AP50, and a class is
+# mostly lost if more than half of its objects vanish (choice).
+_MIN_KEPT_IOU = 0.5
+_MAX_VANISHED_SHARE = 0.5
 _ALLOW = "or accept it with source.allows_losses: true"
 
 
@@ -42,6 +54,9 @@ class RoundTrip:
     round_trip_volume_ratio: float | None = None
     num_lost_parts: int = 0
     merged_with: str | None = None
+    num_objects: int | None = None
+    num_merged_objects: int | None = None
+    num_vanished_objects: int | None = None
 
 
 def measure_round_trip(
@@ -85,6 +100,76 @@ def measure_round_trip(
     ]
 
 
+def count_lost_objects(
+    native: Sample, grid: Geometry, structures: Sequence[str], kind: ObjectKind
+) -> list[RoundTrip]:
+    """Count the majority's objects of each class, and those that merge or vanish in a shard.
+
+    An object is kept if it has a core, and still matches its mask or box on the files' grid.
+    Otherwise it has merged if other objects have more of it than the background. That includes
+    being hidden by them, which no resolution mends.
+
+    Args:
+        native: The sample before resampling, with the axes of the stored one.
+        grid: Its geometry in the shard.
+        structures: The names of the classes.
+        kind: Whether the objects are masks or boxes.
+    """
+    if native.is_sparse:
+        return [RoundTrip()] * len(structures)
+    objects = majority_instances(list(native.instances.values()), kind)
+    geometry = as_stored(native.grid, grid)
+    numbers, is_core = place_instances(objects, kind, geometry, grid)
+    with_core = set(np.unique(numbers[is_core]).tolist())
+    if geometry is not grid:
+        numbers = resample_labels(numbers, grid, geometry)
+    merged: Counter[str] = Counter()
+    vanished: Counter[str] = Counter()
+    for number, box in enumerate(scipy.ndimage.find_objects(numbers, len(objects)), start=1):
+        each = objects[number - 1]
+        if box and number in with_core:
+            restored = Mask(numbers.shape, box, (numbers[box] == number) | (kind == "boxes"))
+            num_shared = restored.num_shared(each.mask)
+            num_either = restored.num_voxels + each.mask.num_voxels - num_shared
+            if num_shared >= _MIN_KEPT_IOU * num_either:
+                continue
+        owners = numbers[each.mask.box][each.mask.inside]
+        is_merged = np.sum((owners > 0) & (owners != number)) > np.sum(owners == 0)
+        (merged if is_merged else vanished)[each.structure] += 1
+    totals = Counter(each.structure for each in objects)
+    return [
+        RoundTrip(
+            num_objects=totals[name],
+            num_merged_objects=merged[name],
+            num_vanished_objects=vanished[name],
+        )
+        for name in structures
+    ]
+
+
+def object_losses(masks: pd.DataFrame) -> pd.DataFrame:
+    """Return the `OBJECT_COUNTS` of each class, given the table `structure_agreement`."""
+    counted = masks.dropna(subset="num_objects")
+    return counted.groupby("structure", sort=False)[OBJECT_COUNTS].sum().astype(int)
+
+
+def lost_object_warnings(masks: pd.DataFrame) -> list[str]:
+    """Return a sentence for each class whose objects merge or vanish in `structure_agreement`."""
+    warnings = []
+    for structure, total, num_merged, num_vanished in object_losses(masks).itertuples():
+        if num_merged or num_vanished:
+            rows = masks[masks["structure"] == structure]
+            damaged = rows[rows["num_merged_objects"] + rows["num_vanished_objects"] > 0]
+            warning = (
+                f"of {total} objects of {structure}, {num_merged} merge with others or are hidden "
+                f"by them, and {num_vanished} vanish, in {_describe_cases(damaged, rows)}, so the "
+                "model can't learn from these"
+            )
+            advice = "; to keep small objects, set a smaller make_samples.spacing_mm"
+            warnings.append(warning + advice if num_vanished else warning)
+    return warnings
+
+
 def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
     """Check that no channel or structure is lost in many samples, and that few samples are poor.
 
@@ -103,6 +188,13 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
             "samples that keep the values of the files",
             f"give it a physical unit, such as SUV, under `channels` in quorum.yaml, {_ALLOW}",
         )
+    for structure, total, _, num_vanished in object_losses(masks).itertuples():
+        if num_vanished >= _MIN_CASES and num_vanished > _MAX_VANISHED_SHARE * total:
+            raise InputError(
+                f"after resampling, {num_vanished} of the {total} objects of {structure} vanish",
+                "voxels that are small enough for the objects",
+                f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+            )
     for structure, rows in masks.dropna(subset="round_trip_dice").groupby("structure"):
         losses = {"vanishes": rows[rows["round_trip_dice"] < _MIN_DICE]}
         losses |= {f"merges with {other}": part for other, part in rows.groupby("merged_with")}

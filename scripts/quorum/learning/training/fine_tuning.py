@@ -87,7 +87,12 @@ def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> W
 
     field = "classes" if run.classes or earlier.run.classes else "structures"
     old_labels, labels = getattr(earlier.run, field), getattr(run, field)
-    if labels != old_labels:
+    # A single output has no names.
+    longer = run.replace(**{field: (*(labels or ("first",)), "one more")})
+    if bool(run.legend.object_kind) != bool(earlier.run.legend.object_kind):
+        LOG.info("only one of the two studies has objects, so the outputs start from random values")
+        weights |= {name: initial[name] for name in _growing_axes(initial, longer)}
+    elif labels != old_labels:
         mixing = _match(old_labels, _earlier_names(labels, run.legend, earlier.run.legend))
         if len(labels) == len(old_labels) == 1:
             mixing.fill_(1)
@@ -99,8 +104,6 @@ def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> W
                 "start from random weights",
                 ", ".join(old_labels),
             )
-        # A single output has no names.
-        longer = run.replace(**{field: (*(labels or ("first",)), "one more")})
         for name, (axis, width) in _growing_axes(initial, longer).items():
             if name in weights:
                 weights[name] = _mix(weights[name], initial[name], mixing, axis, width)

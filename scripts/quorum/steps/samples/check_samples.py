@@ -122,6 +122,8 @@ def check_samples(
         results = _with_losses_judged(results, described.source)
 
     structure_table = read_tables(structure_agreement, "structure_agreement")
+    if described.legend.object_kind:
+        results.append(checks.check_objects(structure_table))
     write_table([check._asdict() for check in results], out_checks, "checks")
     write_table(volumes, out_volumes, "volumes")
     write_table(_grid_rows(sample_table, structure_table, described), out_grid, "grid")

@@ -30,7 +30,7 @@ from quorum.data.samples.grid import (
 )
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.pseudonyms import dropped_row
-from quorum.data.samples.round_trip import measure_round_trip
+from quorum.data.samples.round_trip import count_lost_objects, measure_round_trip
 from quorum.data.samples.sample import ListedSample, Sample, listed_id
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import MM, PIXEL, LengthUnit
@@ -241,7 +241,10 @@ def _agreement_rows(
     structures = writer.structures
     if masks is None or sample.num_readers == 0 or not structures:
         return []
-    round_trips = measure_round_trip(sample, stored, grid, structures, writer.legend.lesions)
+    if kind := writer.legend.object_kind:
+        round_trips = count_lost_objects(sample, grid, structures, kind)
+    else:
+        round_trips = measure_round_trip(sample, stored, grid, structures, writer.legend.lesions)
     voxel_mm3 = math.prod(sample.spacing_mm)
     return [
         {
@@ -260,7 +263,7 @@ def _agreement_rows(
 
 def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterator[Row]:
     """Yield a whole image's rows of the table `reader_pairs`."""
-    if sample.masks is None or sample.num_readers < 2:
+    if sample.masks is None or sample.num_readers < 2 or writer.legend.object_kind == "boxes":
         return
     geometry = Geometry.regular(sample.shape_vox, sample.spacing_mm)
     coverage = None if sample.ignored is None else ~sample.ignored

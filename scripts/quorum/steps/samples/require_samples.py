@@ -6,7 +6,12 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table
 from quorum.data.samples.description import read_description
-from quorum.data.samples.round_trip import lost_lesion_warnings, poor_rows, require_no_losses
+from quorum.data.samples.round_trip import (
+    lost_lesion_warnings,
+    lost_object_warnings,
+    poor_rows,
+    require_no_losses,
+)
 from quorum.images.exclusions import no_samples_error
 
 
@@ -37,7 +42,9 @@ def require_samples(
         raise no_samples_error(dropped_table)
     data_set = read_description(description)
     masks = read_tables(structure_agreement, "structure_agreement")
-    for warning in lost_lesion_warnings(masks, data_set.legend.lesions):
+    for warning in lost_lesion_warnings(masks, data_set.legend.lesions) + lost_object_warnings(
+        masks
+    ):
         LOG.warning("warning: %s", warning)
     if data_set.source.refuses_losses:
         require_no_losses(sample_table, masks)

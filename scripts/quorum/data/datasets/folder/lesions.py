@@ -184,7 +184,14 @@ def cube_legend(legend: Legend, structure: Structure, listed: Sequence[ListedSam
     panels = {sample.recipe_as(LesionCase).marked_by for sample in listed if not sample.dropped}
     readers = panels.pop() if len(panels) == 1 else ()
     repeats = {name: repeat for name, repeat in legend.repeats.items() if name in readers}
-    return replace(legend, structures=(structure,), readers=readers, repeats=repeats, planes=())
+    return replace(
+        legend,
+        structures=(structure,),
+        readers=readers,
+        repeats=repeats,
+        planes=(),
+        object_kind=None,
+    )
 
 
 def choose_cube(listed: Sequence[ListedSample], spacing_mm: float) -> Shape:

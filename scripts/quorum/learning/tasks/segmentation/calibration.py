@@ -198,6 +198,8 @@ def calibrate_whole_images(
 
     After a softmax there is none to choose, since the most probable structure wins.
     """
+    if run.legend.object_kind:
+        return WholeImageCalibration(thresholds=None)
     if run.settings.activation == "softmax":
         mean = whole_images.mean_dice(predict, store, run)
         return WholeImageCalibration(thresholds=None, validation_dice=mean)

@@ -112,7 +112,12 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
         names = run.structures or [structure.name for structure in run.legend.structures[:1]]
-        self._training_dice = TrainingDice(names or ["nodule"], run.settings)
+        measure = "Dice"
+        if run.legend.object_kind:
+            # The Dice of borders and cores would pass for that of masks, which boxes don't have.
+            measure = "overlap"
+            self.monitor = Monitor(measure, "max")
+        self._training_dice = TrainingDice(names or ["nodule"], run.settings, measure)
 
     @property
     def needs_staple(self) -> bool:
@@ -281,6 +286,8 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
 
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
+        if run.legend.object_kind:
+            self.settings.check_objects()
         for name in self.settings.largest_component:
             check_name(name, run.structures, "structure", "correct train_model.largest_component")
         for name in self.settings.try_largest_component:
@@ -308,7 +315,7 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the mean Dice at the probability 0.5, in crops that show every structure."""
-        return {"dice": whole_images.mean_dice(predict, store, self.run)}
+        return {self.monitor.metric: whole_images.mean_dice(predict, store, self.run)}
 
     def calibration_type(self) -> type[WholeImageCalibration]:
         """Return the class of what `calibrate` returns."""

@@ -15,7 +15,8 @@ _COUNT_EVERY_STEPS = 10
 class TrainingDice:
     """Logs each structure's Dice on the recent training batches, about once per checkpoint."""
 
-    def __init__(self, structures: Sequence[str], settings: TrainingConfig) -> None:
+    def __init__(self, structures: Sequence[str], settings: TrainingConfig, measure: str) -> None:
+        self._measure = measure
         self._structures = structures
         num_steps = max(settings.checkpoint_every_steps // _COUNT_EVERY_STEPS, 1)
         self._batches_per_line = num_steps * settings.accumulate_batches
@@ -36,4 +37,6 @@ class TrainingDice:
             f"{name} {2 * num_shared / num_total:.2f}" if num_total else f"{name} not seen"
             for name, num_shared, num_total in zip(self._structures, shared, total, strict=True)
         ]
-        LOG.info("step %d: Dice on the training batches: %s", step + 1, ", ".join(parts))
+        LOG.info(
+            "step %d: %s on the training batches: %s", step + 1, self._measure, ", ".join(parts)
+        )
