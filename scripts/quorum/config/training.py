@@ -436,7 +436,7 @@ class TrainingConfig(AugmentationSettings):
         for key, (is_unsuited, suitable) in conflicts.items():
             if is_unsuited and key not in self.auto:
                 raise InputError(
-                    f"the setting {key} only suits plain masks, but the labels are objects",
+                    f"the value of {key} only suits plain masks, not instances or boxes",
                     "one network that learns the majority's objects, with a softmax",
                     f"set it to {suitable}, or choose another experiment",
                 )

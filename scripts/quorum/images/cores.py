@@ -17,7 +17,7 @@ from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap, label_dtype
 from quorum.images.legend import Legend, ObjectKind
 from quorum.images.mask import Mask, relative_box
-from quorum.images.resampling import resample_all, resample_labels
+from quorum.images.resampling import resample_all, resample_numbers
 from quorum.images.sample_grid import keeps_voxels
 
 LABELS_PER_CLASS = 2
@@ -68,7 +68,7 @@ def place_instances(
         depths[mask.box][wins] = depth[wins]
         ranks[mask.box][wins] = rank
     if not keeps_voxels(geometry, grid):
-        ranks = resample_labels(ranks, geometry, grid)
+        ranks = resample_numbers(ranks, geometry, grid)
         depths = resample_all(depths, geometry, grid)
 
     greatest_depths = np.zeros(len(instances) + 1, np.float32)

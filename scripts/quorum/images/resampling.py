@@ -156,6 +156,18 @@ def resample_labels(labels: IntArray, geometry: Geometry, grid: Geometry) -> Int
     return resampled
 
 
+def resample_numbers(numbers: IntArray, geometry: Geometry, grid: Geometry) -> IntArray:
+    """Return a map (z, y, x) of numbered objects on a parallel grid.
+
+    Unlike in `resample_labels`, only their union is interpolated, so thousands take no longer than
+    one. A voxel inside it goes to the nearest object.
+    """
+    weights = grid_weights(geometry, grid)
+    nearest = numbers[np.ix_(*(matrix.argmax(axis=1) for matrix in weights))]
+    widened = np.where(nearest > 0, nearest, scipy.ndimage.maximum_filter(nearest, size=3))
+    return np.where(interpolate(numbers > 0, weights) >= 0.5, widened, 0)
+
+
 def resample_mask(mask: Array, geometry: Geometry, grid: Geometry) -> BoolArray:
     """Return a mask (z, y, x) on a parallel grid by `MASK_RULE`, which preserves its volume.
 

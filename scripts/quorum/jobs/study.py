@@ -104,6 +104,7 @@ class Study:
             study._check_earlier_study,
             study._check_folds,
             study._check_native_images,
+            study._check_nnunet_labels,
             study._check_planned_network,
         )
         raise_together(
@@ -264,6 +265,7 @@ class Study:
         errors = errors_of(
             lambda: self._check_fields(settings),
             lambda: self._check_crops(settings),
+            lambda: self._check_objects(settings),
             lambda: _check_network_kind(settings),
             lambda: strategy.check(settings) if strategy else None,
             settings.check,
@@ -308,6 +310,23 @@ class Study:
                 f"reduce {' and '.join(too_large)} in train_model or in the experiment's file, "
                 "or increase make_samples.shape_vox",
             )
+
+    def _check_objects(self, settings: TrainingConfig) -> None:
+        # The folder is only listed if its labels matter.
+        conflicts = errors_of(settings.check_objects) if settings.task.predicts_masks else []
+        if conflicts and self._has_objects():
+            raise_together(conflicts)
+
+    def _check_nnunet_labels(self) -> None:
+        if self.config.train_nnunet.schedules and self._has_objects():
+            raise InputError(
+                "train_nnunet.schedules is set, but the labels are instances or boxes",
+                "plain masks, since nnU-Net doesn't tell objects apart",
+                "remove train_nnunet.schedules",
+            )
+
+    def _has_objects(self) -> bool:
+        return isinstance(self.config.source, FolderSource) and self.config.source.has_objects()
 
     def _check_folds(self) -> None:
         """Check that a fold is left to train on, beside those for scoring and for validation."""

@@ -13,6 +13,7 @@ from quorum.cli.predict import predict
 from quorum.config.evaluation import ReportConfig
 from quorum.core.tables import read_table
 from quorum.data.samples.fields import CT_IMAGE
+from quorum.data.samples.round_trip import OBJECT_COUNTS
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import SampleSet, open_shards
@@ -154,7 +155,7 @@ def test_a_structure_has_its_own_colour_on_both_pages_and_no_line_in_the_console
 def test_only_several_readers_get_a_page(num_readers):
     row = {"structure": "liver", "patient_id": "a", "num_readers": num_readers}
     row |= {"volume_any_mm3": 2, "volume_all_mm3": 1}
-    row |= dict.fromkeys(["pairs_dice", "others_dice", "round_trip_dice"], np.nan)
+    row |= dict.fromkeys(["pairs_dice", "others_dice", "round_trip_dice", *OBJECT_COUNTS], np.nan)
     files = dict(report_files(ReportInputs(tables={"structure_agreement": pd.DataFrame([row])})))
     assert ("readers.html" in files) == (num_readers > 1)
     assert "liver" in files["readers.html" if num_readers > 1 else "data.html"]

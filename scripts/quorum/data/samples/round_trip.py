@@ -22,7 +22,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import ObjectKind
 from quorum.images.lesions import find_lesions, is_covered
 from quorum.images.mask import Mask
-from quorum.images.resampling import resample_all, resample_labels
+from quorum.images.resampling import resample_all, resample_numbers
 from quorum.images.sample_grid import as_stored
 
 OBJECT_COUNTS = ["num_objects", "num_merged_objects", "num_vanished_objects"]
@@ -122,7 +122,7 @@ def count_lost_objects(
     numbers, is_core = place_instances(objects, kind, geometry, grid)
     with_core = set(np.unique(numbers[is_core]).tolist())
     if geometry is not grid:
-        numbers = resample_labels(numbers, grid, geometry)
+        numbers = resample_numbers(numbers, grid, geometry)
     merged: Counter[str] = Counter()
     vanished: Counter[str] = Counter()
     for number, box in enumerate(scipy.ndimage.find_objects(numbers, len(objects)), start=1):

@@ -15,7 +15,12 @@ from quorum.core.settings import Settings
 from quorum.images.cores import LABELS_PER_CLASS, labels_per_structure
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, ObjectKind, Plane
-from quorum.images.lesions import equivalent_diameter_mm, find_lesions, split_components
+from quorum.images.lesions import (
+    equivalent_diameter_mm,
+    find_lesions,
+    label_components,
+    split_components,
+)
 from quorum.images.mask import Mask
 from quorum.images.orientation import AXIAL
 from quorum.images.settings import MIN_LESION_MM
@@ -279,15 +284,17 @@ def measure_structures(
         name: [] for name in names or [UNNAMED_STRUCTURE]
     }
     for label_map, spacing_mm in cases:
+        needs_cores = bool(object_kind) and _have_contact(label_map)
         for structure, name in enumerate(measurements):
             reader_bits = int(np.bitwise_or.reduce(label_map.table[:, structure]))
+            # The table of objects also has rows for the classes that an image lacks.
             if label_map.counts @ (label_map.table[:, structure] > 0):
                 first_reader = (reader_bits & -reader_bits).bit_length() - 1
                 mask = label_map.mask(structure, first_reader)
                 measured = _measure(mask, np.array(spacing_mm))
                 if object_kind:
                     is_core = label_map.values[mask.box] == LABELS_PER_CLASS * (structure + 1)
-                    cores = replace(mask, inside=is_core)
+                    cores = replace(mask, inside=is_core) if needs_cores else mask
                     measured = _with_objects(measured, mask, cores, np.array(spacing_mm))
                 measurements[name].append(measured)
     return tuple(
@@ -363,21 +370,27 @@ def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
     )
 
 
+def _have_contact(painted: LabelMap) -> bool:
+    """Return whether any objects of `paint_instances` touch, so that only cores tell them apart."""
+    is_inside = painted.values > 0
+    is_core = is_inside & (painted.values % LABELS_PER_CLASS == 0)
+    return bool(label_components(is_core).max() > label_components(is_inside).max())
+
+
 def _with_objects(
     measured: _Measurement, union: Mask, cores: Mask, spacing_mm: FloatArray
 ) -> _Measurement:
     """Return the measurement of a class with the sizes that must survive resampling.
 
-    Those are its objects' or, if they touch, those of their borders and cores. None is a speck.
+    Those are its cores' and borders', however small. An object that needs no border is all core.
     """
-    parts = split_components(union)
-    separate_cores = split_components(cores)
-    if len(separate_cores) > len(parts):
-        parts = separate_cores
-        thickness_vox = np.minimum(_thickness_vox(cores), _thickness_vox(union.without(cores)))
-        measured = measured._replace(thickness_mm=thickness_vox * spacing_mm)
-    diameters_mm = [equivalent_diameter_mm(part, spacing_mm) for part in parts]
-    return measured._replace(lesion_diameters_mm=diameters_mm)
+    parts = [part for part in (cores, union.without(cores)) if part.num_voxels]
+    return measured._replace(
+        thickness_mm=np.min([_thickness_vox(part) for part in parts], axis=0) * spacing_mm,
+        lesion_diameters_mm=[
+            equivalent_diameter_mm(core, spacing_mm) for core in split_components(cores)
+        ],
+    )
 
 
 def _thickness_vox(mask: Mask) -> FloatArray:

@@ -211,7 +211,7 @@ def _read_masks(
         sample = reorient(sample, find_orientation(sample.grid, legend.planes))
         if sample.instances:
             sample = with_cores(sample, sample, legend)
-        if not legend.object_kind and (sparse_masks := sample.sparse_masks):
+        if (sparse_masks := sample.sparse_masks) and not legend.object_kind:
             yield sparse_masks.completed(sample.spacing_mm), sample.spacing_mm
         elif sample.masks is not None:
             yield sample.masks, sample.spacing_mm

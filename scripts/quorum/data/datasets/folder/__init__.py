@@ -122,6 +122,14 @@ class FolderSource(FolderSettings, CaseSource):
             lambda: has_too_few_new_patients(self.require_root(), self, known),
         )
 
+    def has_objects(self) -> bool:
+        """Return whether its samples are whole images with instances or boxes."""
+        from quorum.data.datasets.folder.study import has_objects
+
+        return not self.cubes and saved_for_jobs(
+            f"objects {self!r}", lambda: has_objects(self.require_root(), self)
+        )
+
     def watched_folders(self) -> list[Path]:
         """Return the folder, any splits_final.json or table of files, and what that names."""
         splits = [self._splits_file.path] if self._splits_file else []

@@ -94,6 +94,12 @@ def has_too_few_new_patients(
     return _has_too_few_to_score(query, table, known, is_split_given=False)
 
 
+def has_objects(root: Path, folder_settings: FolderSettings) -> bool:
+    """Return whether a folder's labels are instances or boxes. No image is read."""
+    query = _Query(root, read_settings(root, folder_settings))
+    return bool(query.settings.instances) or _find_roles(query).has_boxes
+
+
 def find_used_files(root: Path, folder_settings: FolderSettings) -> UsedFiles:
     """Return the size of a folder's images and masks, and those that are elsewhere."""
     query = _Query(root, read_settings(root, folder_settings))
