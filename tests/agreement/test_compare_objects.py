@@ -1,5 +1,8 @@
 """`quorum compare` on instances and boxes, with known answers."""
 
+import re
+from functools import partial
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -7,8 +10,15 @@ from PIL import Image
 
 import quorum
 from quorum.agreement.objects import CaseObjects
+from quorum.cli import main
+from quorum.core.errors import InputError
+from quorum.core.tables import make_table, write_table
+from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
+from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.inference.coco import coco_image, write_coco
+from quorum.inference.objects import OBJECTS_TABLE, PredictedObject, object_row
 
 SHAPE = (32, 64)
 
@@ -69,3 +79,64 @@ def test_an_object_with_two_classes_is_unmatched_in_both():
     assert rows["num_other_class"].tolist() == [1, 1, 0]
     assert rows["f1"].tolist() == pytest.approx([2 / 3, 0, np.nan], nan_ok=True)
     assert objects.unmatched() == {red, white}
+
+
+def write_boxes(folder, columns_by_reader):
+    """Write twelve images, and a table in which each reader has the same boxes in all of them."""
+    rows = []
+    for number in range(12):
+        image = np.random.default_rng(number).integers(0, 255, SHAPE, np.uint8)
+        write_png(folder / "images" / f"p{number}.png", image)
+        for reader, boxes in columns_by_reader.items():
+            rows += [(f"p{number}.png", reader, name, x0, 5, x1, 15) for x0, x1, name in boxes]
+    columns = ["image", "reader", "class", "xmin", "ymin", "xmax", "ymax"]
+    pd.DataFrame(rows, columns=columns).to_csv(folder / "boxes.csv", index=False)
+
+
+def predicted(start, stop, structure, **fields):
+    return PredictedObject(bar(start, stop, structure).mask, structure, confidence=0.5, **fields)
+
+
+def test_boxes_are_only_scored_as_boxes_and_the_dropped_ones_do_not_count(tmp_path, capsys):
+    ann = [(2, 12, "red"), (8, 18, "red"), (30, 50, "white")]
+    write_boxes(tmp_path / "readers", {"ann": ann, "bob": [(2, 12, "red"), (30, 46, "white")]})
+    legend = Legend(structures=(Structure("red"), Structure("white")), object_kind="boxes")
+    objects = [predicted(2, 12, "red"), predicted(30, 50, "white")]
+    objects.append(predicted(52, 60, "red", is_dropped=True))
+    images = [coco_image(f"p{number}.png", (1, *SHAPE), objects, legend) for number in range(12)]
+    write_coco(tmp_path / "model" / "coco.json", images)
+
+    out = tmp_path / "out"
+    flags = ["--model", f"net={tmp_path / 'model'}", "--num-pictures", "1"]
+    main(["compare", str(tmp_path / "readers"), "--out-folder", str(out), *flags])
+    pairs = pd.read_csv(out / "objects.csv").set_index(["structure", "reader_a", "reader_b"])
+    assert pairs.loc[("red", "ann", "bob"), "f1_low"] < 2 / 3
+    assert pairs["f1"].to_dict()["red", "ann", "bob"] == pytest.approx(2 / 3)
+    assert pairs["f1"].to_dict()["red", "net", "bob"] == 1
+    assert pairs["mean_iou"].to_dict()["white", "ann", "bob"] == pytest.approx(0.8)
+    console = capsys.readouterr().out
+    assert "no fifth-reader verdict" in console
+    assert not (out / "consensus").exists()
+    for text in [console, *(path.read_text() for path in out.glob("*.[chm][std]*"))]:
+        assert not re.search("dice|volume", text, re.IGNORECASE)
+
+
+def test_the_classes_of_predicted_instances_come_from_their_table(tmp_path):
+    for name, spans in {"red": {1: (0, 10), 2: (10, 20)}, "white": {1: (30, 40)}}.items():
+        write_png(tmp_path / "readers" / "ann" / "p1" / f"{name}.png", numbered(spans))
+    model = tmp_path / "model"
+    write_png(model / "instances" / "p1.png", numbered({1: (30, 40), 2: (0, 10), 3: (10, 20)}))
+    description = {"instances": True, "masks": "{reader}/{case}/{structure}.png"}
+    compare = partial(quorum.compare, tmp_path / "readers", description=description)
+    with pytest.raises(InputError, match="classes"):
+        compare(models={"net": model})
+
+    grid = Geometry.regular((1, *SHAPE), (1, 1, 1))
+    describe = partial(object_row, name="p1", geometry=grid, units=[""], has_spacing=False)
+    rows = [
+        describe(predicted(0, 10, name, number=number), image=np.zeros((1, *grid.shape)))
+        for number, name in enumerate(["white", "red", "red"], start=1)
+    ]
+    write_table(make_table(rows, OBJECTS_TABLE), model / "objects.csv", OBJECTS_TABLE)
+    pairs = compare(models={"net": model}).object_pairs
+    assert pairs[["num_matched", "f1"]].to_numpy().tolist() == [[2, 1], [1, 1]]

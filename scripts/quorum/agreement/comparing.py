@@ -90,7 +90,9 @@ def compare(
 def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:
     for folder in folders:
         if not folder.is_dir():
-            fix = "pass it as --ratings" if folder.suffix == ".csv" else "correct its path"
+            fix = "name the folder that it is in" if folder.is_file() else "correct its path"
+            if folder.suffix == ".csv":
+                fix = "pass it as --ratings or, if it lists boxes, name its folder"
             raise InputError(f"{folder} isn't a folder", "a folder of masks", fix)
         if out_folder and Path(out_folder).resolve().is_relative_to(folder.resolve()):
             raise InputError(

@@ -223,7 +223,10 @@ class ComparedFolder:
             if not masks.by_structure.get(structure.name, {}).keys() - self.models:
                 continue
             key["structure"] = structure.name
-            yield from (("object_pairs", row | key) for row in objects.pair_rows(structure.name))
+            lacking = masks.instances.keys() - masks.by_structure[structure.name].keys()
+            for row in objects.pair_rows(structure.name):
+                if row["reader_a"] not in lacking.intersection(self.models):
+                    yield "object_pairs", row | key
             if kind == "boxes":
                 is_2d = masks.geometry.shape[0] == 1
                 yield "cases", {"num_readers": len(objects.readers), "is_2d": is_2d, **key}

@@ -7,18 +7,21 @@ to their structures.
 import contextlib
 import re
 import statistics
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError, check_name
+from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
+from quorum.core.tables import read_table
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.description import FolderDescription, split_segments
 from quorum.folders.facts import Fact, joined
 from quorum.folders.file_table import (
+    FileRow,
     FolderQuery,
     match_patterns,
     unsupported_format_error,
@@ -26,9 +29,10 @@ from quorum.folders.file_table import (
 )
 from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations, dicom
+from quorum.folders.files.formats.boxes import BoxFiles
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
-from quorum.folders.masks import matching
+from quorum.folders.masks import boxes, matching
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
 from quorum.folders.masks.matching import MaskKey, Matches
 from quorum.folders.masks.segments import match_segment
@@ -46,6 +50,10 @@ from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
 from quorum.images.legend import Structure, label_name
 from quorum.images.mask import Mask
 
+# What `quorum predict` writes.
+_INSTANCES = "instances"
+_OBJECTS = "objects.csv"
+
 _NUM_COMPARED_CASES = 12
 # ASSUME: a model that mostly has over ten labels more than the readers was made for other
 # structures (choice).
@@ -59,7 +67,8 @@ def add_reader(
 
     The masks are SEG or RTSTRUCT files of the cases' series, label maps that are named like the
     cases, or a folder per case with a file per structure. A missing or unusable one counts as
-    unlabelled. A label that no reader has becomes a structure that `is_invented`.
+    unlabelled. A label that no reader has becomes a structure that `is_invented`. If the readers
+    marked instances or boxes, the model's files are read as such.
 
     Raises:
         InputError: If the name is taken, no mask is usable, or the model has its own convention.
@@ -84,10 +93,14 @@ def _add_reader(
         raise InputError(
             f"there is already a reader called {name}", "a new name", "rename the model"
         )
-    masks_of = _find_masks(description, folder) if folder.is_dir() else {}
-
+    kind = description.legend.object_kind
+    if kind == "instances" and (folder / _INSTANCES).is_dir():
+        folder /= _INSTANCES
     model = _Model(name, folder, description)
-    model.read(cases, masks_of, threads)
+    if kind == "boxes":
+        model.read_boxes(cases)
+    else:
+        model.read(cases, _find_masks(description, folder) if folder.is_dir() else {}, threads)
     model.match(cases)
     invented = [
         Structure(label_name(label), (label,), label, is_invented=True) for label in model.invented
@@ -124,6 +137,7 @@ class _Model:
         self.matches: Matches = {}
         self.invented: list[int] = []
         self.unused: set[MaskKey] = set()
+        self._placer = boxes.BoxPlacer()
 
     def read(
         self, cases: Sequence[Case], masks_of: Mapping[str, Sequence[MaskSource]], threads: int
@@ -152,6 +166,39 @@ class _Model:
         for surveyed in surveyor.survey(model_cases, grids):
             self.cases[surveyed.case.name] = surveyed.case
             self.files |= surveyed.files
+        self._require_a_mask()
+
+    def read_boxes(self, cases: Sequence[Case]) -> None:
+        settings = read_settings(self.folder).replace(boxes=True)
+        images = {case.images[0]: FileRow(case.images[0], "image", case.name) for case in cases}
+        files = BoxFiles(FolderQuery(self.folder, settings), images)
+        table = files.list_files()
+        if table is None:
+            raise InputError(
+                f"{self.folder} has no boxes of any image in {self.description.root}",
+                "boxes in Pascal VOC, YOLO, COCO or a CSV, which name the readers' images",
+                "correct the folder, or the images' names in it",
+            )
+        path_of = {row.case: row.path for row in table.with_role("mask")}
+        if others := path_of.keys() - {case.name for case in cases}:
+            message = "warning: %s has boxes of %d other images, such as %s"
+            LOG.warning(message, self.folder, len(others), min(others))
+        placed = []
+        for case in cases:
+            path = path_of.get(case.name)
+            if not (path or settings.missing == "absent"):
+                continue
+            file = str(self.folder / path) if path else ""
+            source = MaskSource(file, self.name, coding="boxes", is_model=True)
+            model_case = replace(case, masks=(source,), unusable=())
+            try:
+                if path:
+                    grid = read_grid(case, open_scans(case, self.description.root))
+                    self._placer.place(files.read(path), file, case, grid.geometry)
+            except Dropped as fault:
+                model_case = model_case.without_file(file, fault)
+            placed.append(model_case)
+        self.cases = {case.name: case for case in self._placer.assign(placed)}
         self._require_a_mask()
 
     def match(self, cases: Sequence[Case]) -> None:
@@ -212,7 +259,10 @@ class _Model:
     def facts(self, cases: Sequence[Case]) -> Iterator[Fact]:
         topic = f"model {self.name}"
         num_cases = sum(bool(case.masks) for case in self.cases.values())
-        yield Fact(topic, f"masks for {num_cases} of {len(cases)} cases", str(self.folder))
+        noun = self.description.legend.object_kind or "masks"
+        yield Fact(topic, f"{noun} for {num_cases} of {len(cases)} cases", str(self.folder))
+        for fact in self._placer.facts():
+            yield fact._replace(value=f"{self.name}: {fact.value}")
         for fact in preprocessing_facts(cases, self.files, [self.name]):
             yield fact._replace(topic=f"{topic}, {fact.topic}")
         for warning in conflict_warnings({}, self.files):
@@ -317,6 +367,12 @@ class _Model:
         has_one_class = self.description.legend.object_kind and len(self.structures) == 1
         if has_one_class or list((self.description.settings.structures or {}).values()) == [None]:
             return {self.structures[0].name: tuple(sorted(labels))}
+        if self.description.legend.object_kind:
+            raise InputError(
+                f"the masks of {self.name} number its objects, but don't say their classes",
+                f"the readers' classes: {joined(structure.name for structure in self.structures)}",
+                "give a file for each class, such as CASE/CLASS.png",
+            )
         return matching.match_by_labels(self.structures, labels)
 
     def _match_user_rules(self, names: Iterable[str]) -> Matches:
@@ -448,12 +504,27 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):
             LOG.warning("warning: %s is assumed to be the mask of the only case", paths[0])
             named = {paths[0]: (cases[0].name, "")}
+    classes = _predicted_classes(folder) if description.legend.object_kind else {}
     for path, (name, structure) in named.items():
-        masks_of[name].append(MaskSource(str(folder / path), structure=structure))
+        source = MaskSource(str(folder / path), structure=structure)
+        masks_of[name] += [
+            replace(source, structure=class_name, values=tuple(numbers[image_stem(Path(path))]))
+            for class_name, numbers in classes.items()
+        ] or [source]
     if unmatched := [path for path in paths if path not in named]:
         message = "warning: %d masks in %s belong to no case, such as %s"
         LOG.warning(message, len(unmatched), folder, unmatched[0])
     return masks_of
+
+
+def _predicted_classes(folder: Path) -> dict[str, dict[str, list[int]]]:
+    """Return the objects' numbers by class and file's stem, if `quorum predict` wrote a folder."""
+    classes: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
+    table = folder.parent / _OBJECTS
+    if folder.name == _INSTANCES and table.is_file():
+        for row in read_table(table, "predicted_objects").to_dict("records"):
+            classes[row["structure"]][safe_file_name(row["image"])].append(row["number"])
+    return classes
 
 
 def _names_another_case(stem: str, aliases: Iterable[str]) -> bool:

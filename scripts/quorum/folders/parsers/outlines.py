@@ -121,7 +121,9 @@ def _parse_coco(path: Path, _version: int) -> CocoFile:
     shapes = [
         entry for entry in content["annotations"] if "bbox" in entry or "segmentation" in entry
     ]
-    named = [(name_of[entry["category_id"]], entry) for entry in shapes]
+    # `quorum predict` also lists the objects that it has dropped for their confidence.
+    kept = (entry for entry in shapes if not entry.get("is_dropped"))
+    named = [(name_of[entry["category_id"]], entry) for entry in kept]
     outlined = {name for name, annotation in named if annotation.get("segmentation")}
     annotations: dict[str, dict[str, list[Block]]] = defaultdict(dict)
     boxes = defaultdict(list)

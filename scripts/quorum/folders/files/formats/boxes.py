@@ -49,10 +49,15 @@ class BoxFiles:
 
     A reader's boxes in one image have a path: that of their file, followed in COCO by the image's
     id, and in a spreadsheet by their first line, as in `boxes.csv#12`.
+
+    Args:
+        query: The folder.
+        images: By their paths, the images of another folder, if the boxes are a model's.
     """
 
-    def __init__(self, query: FolderQuery) -> None:
+    def __init__(self, query: FolderQuery, images: Mapping[str, FileRow] | None = None) -> None:
         self._query = query
+        self._other_images = images
 
     def list_files(self) -> FileTable | None:
         """Return all images, and as their masks the boxes of the format that covers the most.
@@ -173,6 +178,8 @@ class BoxFiles:
     def _images(self) -> dict[str, FileRow]:
         """By their paths. A folder of DICOM slices is one image if a 3D table names it."""
         query = self._query
+        if self._other_images:
+            return dict(self._other_images)
         if query.settings.images:
             return {row.path: row for row in match_patterns(query, query.settings)}
         dicoms = [path for path in query.paths if path.lower().endswith((".dcm", ".dicom"))]
