@@ -223,9 +223,10 @@ class ComparedFolder:
             if not masks.by_structure.get(structure.name, {}).keys() - self.models:
                 continue
             key["structure"] = structure.name
-            lacking = masks.instances.keys() - masks.by_structure[structure.name].keys()
+            labelling = masks.by_structure[structure.name]
+            lacking = {self.letters.get(name, name) for name in masks.instances.keys() - labelling}
             for row in objects.pair_rows(structure.name):
-                if row["reader_a"] not in lacking.intersection(self.models):
+                if lacking.isdisjoint([row["reader_a"], row["reader_b"]]):
                     yield "object_pairs", row | key
             if kind == "boxes":
                 is_2d = masks.geometry.shape[0] == 1

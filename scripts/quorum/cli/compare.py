@@ -21,6 +21,8 @@ from quorum.core.provenance import step
 from quorum.core.terminal import say
 from quorum.folders.settings import settings_from_flags
 
+_MAX_PRINTED_PAIRS = 10
+
 
 @step
 def compare_folder(
@@ -92,8 +94,9 @@ def _print_results(comparison: Comparison) -> None:
     for sentence in overall_verdicts(comparison):
         say("", sentence, is_bold=True)
     if sentences := object_sentences(comparison):
-        say("", sentences[0], *(f"  {sentence}" for sentence in sentences[1:]), "")
-    for row in objects_table(comparison).rows:
+        say("", sentences[0], *(f"  {sentence}" for sentence in sentences[1:]))
+    pairs = objects_table(comparison).rows
+    for row in pairs if len(pairs) <= _MAX_PRINTED_PAIRS else ():
         prefix = f"{row['Class']}, " if "Class" in row else ""
         say(f"  {prefix}{row['Pair']}: {row['Objects']} objects, {row['Matched']} matched")
     sections = structure_sections(comparison)

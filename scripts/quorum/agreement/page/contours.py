@@ -125,7 +125,7 @@ def draw_objects(
     unmatched = objects.unmatched()
     views = {
         "all objects": list(outlines.values()),
-        "unmatched objects": [outline for each, outline in outlines.items() if each in unmatched],
+        "unmatched in any pair": [outlines[each] for each in outlines if each in unmatched],
     }
     return {
         title: draw_planes(case, image, geometry, shown) for title, shown in views.items() if shown
