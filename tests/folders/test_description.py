@@ -9,7 +9,6 @@ from labelled_folders import (
     LABELS,
     LESION,
     ORGAN,
-    SHAPE,
     SLICE,
     ct,
     declare,
@@ -54,15 +53,6 @@ def test_a_white_background_is_asked_about(tmp_path):
     save_pairs(tmp_path, [np.uint8(255) * ~ORGAN[SLICE]] * 2, photo, ".png")
     follow_advice(tmp_path, "255 in all their corners")
     assert sizes_in(tmp_path) == [{"roi": ORGAN[SLICE].sum()}] * 2
-
-
-def test_labels_that_count_objects_are_asked_about(tmp_path):
-    masks = np.zeros((4, *SHAPE[1:]), np.uint8)
-    for count, mask in enumerate(masks, start=1):
-        mask[5, 5 : 5 + count] = range(1, count + 1)
-    save_pairs(tmp_path, masks, photo, ".png")
-    follow_advice(tmp_path, "as if each object had its own")
-    assert [sizes["roi"] for sizes in sizes_in(tmp_path)] == [1, 2, 3, 4]
 
 
 def test_slicers_names_count_whatever_their_labels_layers_and_extent(tmp_path):

@@ -4,7 +4,7 @@ import functools
 import os
 import re
 import statistics
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -26,7 +26,7 @@ from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import checks
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
-from quorum.folders.masks import boxes, channels, readers, segments, structures
+from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.lesion_structures import LesionStructures, find_lesion_structures
 from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
@@ -52,7 +52,7 @@ from quorum.folders.voxels.survey import (
     survey_cases,
 )
 from quorum.images.exclusions import no_samples_error
-from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure
+from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
 from quorum.images.orientation import find_planes
 
 _SETTINGS = "your settings"
@@ -61,6 +61,7 @@ _MAX_SPACING_RATIO = 100
 # Channels and structures are keys in quorum.yaml, and YAML limits a key's length.
 _MAX_NAME_LENGTH = 500
 _NUM_TRIED_CASES = 3
+_NUM_TRIED_PARTS = 10
 _NUM_CANDIDATE_CASES = 50
 
 
@@ -153,6 +154,19 @@ class FolderDescription:
             if case_of.keys() >= set(group)
         }
         return {group: texts for group, texts in labels.items() if texts}
+
+    @functools.cached_property
+    def mask_conflicts(self) -> list[tuple[str, ...]]:
+        """The groups of `duplicates` that have the very same image, but contradictory masks."""
+        case_of = {case.name: case for case in self.cases if case.masks}
+        read = functools.partial(read_masks, root=self.root)
+        return [
+            group
+            for group in self.duplicates
+            if checks.have_conflicting_masks(
+                [case_of[name] for name in group if name in case_of], self.surveys, read
+            )
+        ]
 
     @functools.cached_property
     def shortcuts(self) -> ShortcutBaseline | None:
@@ -277,9 +291,14 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         warnings += checks.check_key_slices(cases, draft.surveys, draft.read_masks, read)
     elif draft.needs_images and draft.legend.has_skipped_slices:
         warnings += checks.check_single_slices(cases, draft.surveys, draft.read_masks, read)
-    if draft.is_missing_absent and not query.settings.missing:
-        warnings += checks.check_partial_labels(cases, draft.surveys)
-    warnings += checks.check_strokes(cases, read)
+    if draft.legend.object_kind == "instances":
+        warnings += checks.check_instances(cases, draft.read_masks)
+    else:
+        if draft.is_missing_absent and not query.settings.missing:
+            warnings += checks.check_partial_labels(cases, draft.surveys)
+        if query.settings.instances is None:
+            warnings += checks.check_touching_outlines(cases, read)
+        warnings += checks.check_strokes(cases, read)
     warnings += _header_warnings(draft.surveys.values())
     warnings += class_warnings({case.category for case in draft.cases if case.category})
     return draft.finish([*warnings, *checks.shared_patients(table)])
@@ -298,7 +317,7 @@ def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Tr
         ]
         sampled = draft.cases[:: max(1, len(draft.cases) // _NUM_CANDIDATE_CASES)]
         fullest = sorted(sampled, key=_mask_content, reverse=True)[:_NUM_TRIED_CASES]
-        draft.cases = list({case.name: case for case in named + fullest}.values())
+        draft.cases = list({case.name: _with_few_parts(case) for case in named + fullest}.values())
         draft.decide(threads=1, seeks_skipped_slices=False)
         cases = draft.described_cases()
         read = checks.cached_reader(cases, draft.read_masks)
@@ -309,6 +328,15 @@ def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Tr
         return trials.Outcome(draft.table.rows, bool(draft.cases), warnings)
 
     return describe_some
+
+
+def _with_few_parts(case: Case) -> Case:
+    """Return a case with only the first files of each mask, which may have one for each object."""
+    parts = defaultdict(list)
+    for source in case.masks:
+        parts[source.reading, source.structure].append(source)
+    first = (source for sources in parts.values() for source in sources[:_NUM_TRIED_PARTS])
+    return replace(case, masks=tuple(first))
 
 
 def _conflicting_labels(cases: Sequence[Case]) -> list[str]:
@@ -359,6 +387,9 @@ class _Draft:
         declared = Declaration() if self.table.has_boxes else read_declaration(query.root)
         self.rules = self.settings.structures or dict(declared.structures)
         self.class_order = declared.class_order if self.rules == declared.structures else ()
+        has_instances = self.settings.instances
+        if has_instances is None:
+            has_instances = declared.has_instances
         self.legend = Legend(
             background=self.settings.background or declared.background,
             ignored=self.settings.ignore or declared.ignored,
@@ -366,12 +397,15 @@ class _Draft:
             has_skipped_slices=self.settings.empty_slices == "not_drawn",
             findings=tuple(self.table.findings),
             positive_class=self.settings.positive_class,
-            object_kind="instances" if self.settings.instances else None,
+            object_kind="instances" if has_instances else None,
         )
-        if self.legend.object_kind == "instances":
+        if has_instances:
+            self.settings.refuse_partial_labels()
             self.cases = readers.change_masks(
                 self.cases, lambda source: [replace(source, is_numbered=True)]
             )
+            if declared.has_instances:
+                self.rules = {name: _as_segments(rule) for name, rule in self.rules.items()}
         self.origins = {
             "cases": self.table.origin,
             "patients": self.table.patient_origin,
@@ -472,6 +506,11 @@ class _Draft:
             return
         files = self._mask_files()
         self._split_into_segments(files)
+        if self.legend.object_kind == "instances":
+            if self.settings.ignore is None:
+                structures.refuse_void_label(files.values(), self.legend)
+            if not self.rules:
+                self.cases = numbered_lesions.name_classes(self.cases, files)
         self._decide_structures(files)
         self._refine(functools.partial(self._assign_structures, files=files))
         self.origins["readers"] = self.table.reader_origin or self.table.origin
@@ -611,8 +650,11 @@ class _Draft:
         if not (are_labels_declared or self.settings.background):
             structures.require_zero_background(label_maps, self.legend.ignored)
 
+        may_be_numbered = self.settings.instances is None and not self.legend.object_kind
         if named and not are_labels_declared:
             if not self.rules:
+                if may_be_numbered:
+                    numbered_lesions.refuse_numbered_files(cases)
                 self.rules = dict.fromkeys(segments.choose_names(cases))
                 segments.refuse_synonyms(cases, list(self.rules))
                 if not self.legend.object_kind:
@@ -625,6 +667,9 @@ class _Draft:
             decided = (Structure(UNNAMED_STRUCTURE),)
             self.origins["structures"] = "the objects have no classes"
         else:
+            if may_be_numbered:
+                described = [replace(case, legend=self.legend) for case in cases if case.masks]
+                numbered_lesions.refuse_numbered_labels(described, label_maps, self.query.root)
             decided = structures.find_structures(label_maps, self.legend)
             case_table.refuse_chosen_labels(self.cases, decided)
             if len(decided) > 1:
@@ -701,6 +746,11 @@ class _Draft:
         cases = list(map(attempt, self.cases))
         self.cases = [case for case in cases if not case.dropped]
         self.excluded += [case for case in cases if case.dropped]
+
+
+def _as_segments(rule: StructureRule) -> StructureRule:
+    """Return a rule for nnDetection's objects, which are segments named after their class."""
+    return f"^({'|'.join(map(label_name, rule))})$" if isinstance(rule, tuple) else rule
 
 
 def _header_warnings(surveys: Collection[CaseSurvey]) -> list[str]:

@@ -120,6 +120,7 @@ class FolderSettings(Settings):
     """The structures that are lesions, which are counted, scored, kept or dropped one by one.
 
     By default, that is guessed from their names and masks. With `[]`, all are organs or vessels.
+    The classes of instances and boxes always count as lesions.
     """
     structures_of: dict[str, dict[str, StructureRule]] | None = None
     """For a model or reader with other labels or names than the rest: its own, as in `structures`.
@@ -185,6 +186,16 @@ class FolderSettings(Settings):
     def with_patterns(cls, **patterns: PatternEntry | Sequence[PatternEntry] | None) -> Self:
         """Return settings with only these patterns, such as `images`."""
         return cls.parse(patterns, "the list of patterns")
+
+    def refuse_partial_labels(self) -> None:
+        """Raise an `InputError` for a setting that doesn't go with instances."""
+        for key in ("missing", "empty_slices"):
+            if getattr(self, key) == "not_drawn":
+                raise InputError(
+                    f"`{key}: not_drawn` can't be combined with instances",
+                    "images in which the objects of all classes are labelled, on all slices",
+                    f"remove that line from {SETTINGS_FILE}",
+                )
 
     def overridden_by(self, overrides: "FolderSettings") -> Self:
         """Return these settings with those that are set in others."""

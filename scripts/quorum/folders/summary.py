@@ -111,7 +111,7 @@ def list_facts(
 
 
 def label_warnings(description: FolderDescription) -> list[Fact]:
-    """Return a warning if duplicates of an image have conflicting labels."""
+    """Return a warning if duplicates of an image have conflicting labels or masks."""
     warnings = []
     if label_conflicts := description.label_conflicts:
         text = f"{len(label_conflicts)} groups of duplicates have conflicting labels"
@@ -124,6 +124,10 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
         ]
         text += f", such as {joined(dict.fromkeys(examples))}"
         warnings.append(Fact("warning", text, "correct the labels, or remove these images"))
+    if groups := description.mask_conflicts:
+        text = f"{len(groups)} groups of duplicates have masks that contradict each other"
+        text += "" if description.is_private else f", such as {' = '.join(groups[0])}"
+        warnings.append(Fact("warning", text, "give each image one mask with all of its objects"))
     return warnings
 
 

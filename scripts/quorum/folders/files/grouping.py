@@ -289,11 +289,19 @@ def _unmerged_error(name: str, first: FileRow, second: FileRow, table: FileTable
     expected = "a {reader}, {repeat} or {structure} that tells them apart, or to merge them"
     if not (table.patterns and table.patterns.masks):
         return InputError(what, expected, "fill in one of these columns, or merge with yes")
+    if not first.structure:
+        return OpenQuestionError(
+            f"{name} has several mask files, as if each object had its own",
+            "to be told whether they are separate objects or parts of one mask (readers need a "
+            "pattern with {reader})",
+            "instances: true",
+            "instances: false",
+        )
     merged = [
         {**(entry if isinstance(entry, dict) else {"pattern": entry}), "merge": True}
         for entry in table.patterns.masks
     ]
-    return OpenQuestionError(what, expected, pattern_line("masks", merged))
+    return OpenQuestionError(what, expected, pattern_line("masks", merged), "instances: true")
 
 
 def _channels(rows: Iterable[FileRow]) -> set[str]:

@@ -22,6 +22,7 @@ from quorum.folders.files.formats import (
     dicom,
     files_csv,
     nnunet,
+    object_files,
     patient_table,
 )
 from quorum.folders.files.formats.boxes import BoxFiles
@@ -37,6 +38,7 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     bids.list_files,
     annotations.list_files,
     layouts.list_pairs,
+    object_files.list_files,
     dicom.list_files,
     patient_table.list_files,
     layouts.list_masks_or_classes,
@@ -99,6 +101,10 @@ def list_files(query: FolderQuery) -> FileTable:
             "images to learn from",
             "add the images, or give the pattern of their paths with --images",
         )
+    if query.settings.instances is not None:
+        # Either answer says what several mask files of one case are.
+        for row in table.with_role("mask"):
+            row.merge = True
     rows_by_case = grouping.assign_cases(table)
     patients.assign_patients(rows_by_case, table, query)
     grouping.mark_incomplete(rows_by_case, table, query)

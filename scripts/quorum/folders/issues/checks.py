@@ -22,10 +22,13 @@ from quorum.folders.files.file_tree import are_masks
 from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.files.patients import ASSUMED, patients_in_names
+from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.names import group_similar_paths, image_stem
+from quorum.folders.parsers.outlines import has_outlines, read_outlines
 from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
+from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import are_strokes, skipped_in_structures
 
@@ -50,6 +53,8 @@ _MAX_SHARE_OUT_OF_VIEW = 0.1
 # two flat lesions, one above the other (choice).
 _MIN_SKIPPING_SHARE = 0.25
 _DICOM_CASES_FOR_SKIPPING = 8
+_CASES_FOR_TOUCHING = 20
+_MAX_READ_OBJECTS = 50
 _MAX_NAMED_CASES = 20
 # ASSUME: a separately labelled collection has at least a seventh of all cases (choice).
 _MIN_COLLECTION_SHARE = 1 / 7
@@ -208,12 +213,58 @@ def check_partial_labels(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey
     return [f"{sign}; {advice}" for sign in (apart + paired)[:1]]
 
 
+def check_instances(cases: Sequence[Case], read_masks: ReadMasks) -> list[str]:
+    """Return a sentence if the objects in a few cases aren't single objects."""
+    objects = []
+    for case in _sample_evenly([case for case in cases if case.masks]):
+        with contextlib.suppress(Dropped):
+            by_reader = read_masks(replace(case, masks=case.masks[:_MAX_READ_OBJECTS])).instances
+            objects += [each.mask for instances in by_reader.values() for each in instances]
+    if not objects or are_connected(objects):
+        return []
+    return [
+        "many objects consist of separate parts, as if the masks' labels were classes; each label "
+        "counts as one object, so give every object a number of its own"
+    ]
+
+
+def check_touching_outlines(cases: Sequence[Case], read: ReadByReader) -> list[str]:
+    """Return a hint if some cases have more outlines of a class than connected components."""
+    outlined = [case for case in cases if any(map(has_outlines, case.mask_files))]
+    for case in _sample_evenly(outlined, _CASES_FOR_TOUCHING):
+        for source in case.masks:
+            mask = read(case).get(source.reader, {}).get(source.structure)
+            if mask and _count_outlines(source) > len(split_components(mask)):
+                return [
+                    "outlines that touch are merged, unless you add the line `instances: true`, "
+                    f"such as those of {case.name}"
+                ]
+    return []
+
+
 def has_sparse_masks(case: Case, read_masks: ReadMasks) -> bool:
     """Return whether a case has usable masks that are scribbles, or on every few slices."""
     try:
         return bool(case.masks) and read_masks(case).is_sparse
     except Dropped:
         return False
+
+
+def have_conflicting_masks(
+    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks
+) -> bool:
+    """Return whether two of a few cases have the very same image, but masks of different things."""
+    for first, second in combinations(cases[:_CASES_PER_SOURCE], 2):
+        hashes = (surveys[case.name].perceptual_hash for case in (first, second))
+        if len({each.digest for each in hashes if each}) > 1:
+            continue
+        ours, theirs = (_read_by_reader(case, read_masks) for case in (first, second))
+        for reader in ours.keys() & theirs.keys():
+            for name in ours[reader].keys() & theirs[reader].keys():
+                mask, other = ours[reader][name], theirs[reader][name]
+                if mask.shape == other.shape and mask.dice(other) < _DIFFERENT_DICE:
+                    return True
+    return False
 
 
 def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
@@ -239,6 +290,14 @@ def shared_patients(table: FileTable) -> Iterator[str]:
 def without_example(warning: str) -> str:
     """Return a warning without the file or case that it names, for pages that are shared."""
     return warning.partition(", such as ")[0]
+
+
+def _count_outlines(source: MaskSource) -> int:
+    try:
+        objects = read_outlines(source.path, is_numbered=True).segments
+    except Dropped:
+        return 0
+    return sum(each.name == source.segment for each in objects)
 
 
 def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:

@@ -1,22 +1,31 @@
-"""Recognise labels and names that only number a scan's lesions, and so are one structure."""
+"""Recognise labels and names that only number an image's objects, and don't tell their kind."""
 
 import contextlib
 import math
 import re
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
-from quorum.core.arrays import Array
 from quorum.core.errors import Dropped
-from quorum.folders.cases import Case
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.masks.readers import change_masks
+from quorum.folders.masks.structures import MAX_STRUCTURES
+from quorum.folders.names import natural_order
+from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.grids import labels_on_grid
 from quorum.folders.voxels.label_files import read_labels
-from quorum.folders.voxels.reading import open_scans, read_grid
-from quorum.images.legend import Structure
-from quorum.images.lesions import is_lesion_by_name, match_readers
+from quorum.folders.voxels.reading import open_scans, read_grid, split_labels
+from quorum.folders.voxels.survey import MaskValues
+from quorum.images.geometry import Geometry
+from quorum.images.legend import UNNAMED_STRUCTURE, Structure
+from quorum.images.lesions import is_lesion_by_name, match_readers, split_components
 from quorum.images.mask import Mask
 
 _MAX_READ_CASES = 30
@@ -24,6 +33,20 @@ _MAX_READ_CASES = 30
 # one whose kind the readers dispute (choice).
 _MAX_EXCEPTION_SHARE = 0.2
 _NUMBERED_NAME = re.compile(r"(.*?)[\W_]*\d+")
+# ASSUME: labels 1 to n count objects if n takes at least four values among the masks, or two if it
+# reaches 16. Beyond 32, they aren't vertebrae or teeth (choice).
+_MIN_OBJECT_COUNTS = 4
+_MANY_OBJECTS = 16
+_MAX_COUNTED_ORGANS = 32
+# ASSUME: from one image to the next, the line between two organs turns by less than 45 degrees
+# (choice).
+_MIN_ORGANS_COSINE = 0.7
+
+
+class _LabelledCase(NamedTuple):
+    grid: Geometry
+    by_file: list[tuple[str, dict[int, Mask]]]
+    """The reader of each mask file, and the mask of each of its labels."""
 
 
 class _CaseLabels(NamedTuple):
@@ -45,14 +68,107 @@ def numbered_names(structures: Sequence[Structure]) -> dict[str, str]:
     return {min(stems): "|".join(map(re.escape, names))}
 
 
+def name_classes(cases: Sequence[Case], files: Mapping[str, MaskValues]) -> list[Case]:
+    """Return cases in which single objects, such as `Nodule 1` and `Nodule 2`, have one class.
+
+    The name of a file with several objects, or of a category in COCO or labelme, keeps its number.
+    """
+    classes = {
+        source.structure
+        for case in cases
+        for source in case.masks
+        if has_outlines(source.path)
+        or (not source.segment and len(set(files[source.path].labels) - {0}) > 1)
+    }
+
+    def rename(source: MaskSource) -> list[MaskSource]:
+        match = _NUMBERED_NAME.fullmatch(source.structure)
+        if match is None or source.structure in classes:
+            return [source]
+        return [replace(source, structure=match[1] or UNNAMED_STRUCTURE)]
+
+    return change_masks(cases, rename)
+
+
+def refuse_numbered_files(cases: Sequence[Case]) -> None:
+    """Raise an `InputError` if cases have different numbers of files such as lesion_1.nii."""
+    by_case = [{mask.structure for mask in case.masks if not mask.segment} for case in cases]
+    names = sorted(set().union(*by_case), key=natural_order)
+    are_numbered = all(map(str.isdigit, names)) or numbered_names(list(map(Structure, names)))
+    are_counted = all(in_case == set(names[: len(in_case)]) for in_case in by_case)
+    if are_numbered and are_counted and len(set(map(len, by_case)) - {0}) > 1:
+        raise OpenQuestionError(
+            f"the cases have up to {len(names)} numbered mask files, as if each object had its own",
+            "to be told whether these are objects of one class",
+            "instances: true",
+            "instances: false",
+        )
+
+
+def refuse_numbered_labels(
+    cases: Sequence[Case], files: Mapping[str, MaskValues], root: Path
+) -> None:
+    """Raise an `InputError` if the labels in some cases' mask files seem to number objects."""
+    outside = {*cases[0].legend.background, *cases[0].legend.ignored}
+    by_file = [labels for file in files.values() if (labels := set(file.labels) - outside)]
+    are_too_many = len(set().union(*by_file)) > MAX_STRUCTURES
+    if are_too_many or _look_numbered(by_file, cases, root):
+        answers = ["instances: true", f"structures: {{{UNNAMED_STRUCTURE}: null}}"]
+        raise OpenQuestionError(
+            f"the masks have up to {max(map(len, by_file))} labels, as if each object had its own",
+            "to be told whether they are separate objects, one structure, or a structure each",
+            *(answers if are_too_many else [*answers, "instances: false"]),
+        )
+
+
+def are_connected(objects: Sequence[Mask]) -> bool:
+    """Return whether nearly all masks are one connected component, apart from small fragments."""
+    shares = [split_components(mask)[0].num_voxels / mask.num_voxels for mask in objects]
+    return _is_usual([share >= 1 - _MAX_EXCEPTION_SHARE for share in shares])
+
+
 def are_labels_numbers(cases: Sequence[Case], root: Path) -> bool:
     """Return whether the labels in some cases' masks number lesions, and don't tell their kind.
 
     A lesion must have one label in each mask, unlike a tumour in its organ. And either the readers
     give the same lesion different labels, or each mask counts its lesions from 1.
     """
-    labelled = [case for case in cases if case.masks]
-    read = list(_read_cases(labelled[:: math.ceil(len(labelled) / _MAX_READ_CASES) or 1], root))
+    return _number_lesions(list(_read_cases(cases, root)), min_counts=2)
+
+
+def _look_numbered(by_file: Sequence[set[int]], cases: Sequence[Case], root: Path) -> bool:
+    counts = set(map(len, by_file))
+    most = max(counts, default=0)
+    are_counted = all(max(labels) == len(labels) for labels in by_file)
+    has_readers = len(by_file) > len(cases)
+    if most < 2 or not (most >= _MANY_OBJECTS or has_readers or (are_counted and len(counts) > 2)):
+        return False
+    if are_counted and len(counts) >= (2 if most >= _MANY_OBJECTS else _MIN_OBJECT_COUNTS):
+        return most > _MAX_COUNTED_ORGANS or not _have_fixed_places(list(_read_cases(cases, root)))
+    read = list(_read_cases(cases, root))
+    objects = [mask for case in read for _, masks in case.by_file for mask in masks.values()]
+    if _have_fixed_places(read) or not are_connected(objects):
+        return False
+    # With one or two labels per mask, the second may be a lesion beside an organ.
+    return most >= _MANY_OBJECTS or _number_lesions(read, min_counts=3)
+
+
+def _have_fixed_places(cases: Sequence[_LabelledCase]) -> bool:
+    """Return whether each label lies in the same direction from the next in nearly all cases."""
+    directions = defaultdict(list)
+    for grid, by_file in cases:
+        for reader, masks in by_file:
+            for first, second in pairwise(masks):
+                step_mm = (masks[second].center_vox - masks[first].center_vox) * grid.spacing_mm
+                if length_mm := np.linalg.norm(step_mm):
+                    direction_lps = grid.direction @ step_mm[::-1] / length_mm
+                    directions[reader, first, second].append(direction_lps)
+    pairs = (pair for in_cases in directions.values() for pair in pairwise(in_cases))
+    return _is_usual([first @ second > _MIN_ORGANS_COSINE for first, second in pairs])
+
+
+def _number_lesions(cases: Sequence[_LabelledCase], min_counts: int) -> bool:
+    read = [_labels_of_lesions(case) for case in cases]
     lesions = [lesion for case in read for lesion in case.by_lesion]
     if not _is_usual([all(len(labels) == 1 for labels in lesion) for lesion in lesions]):
         return False
@@ -63,39 +179,43 @@ def are_labels_numbers(cases: Sequence[Case], root: Path) -> bool:
     are_counted = [labels == list(range(1, len(labels) + 1)) for labels in masks]
     has_unique_labels = _is_usual([len(set(labels)) == len(labels) for labels in masks])
     # With the same labels in every mask, they may as well be organs.
-    return has_unique_labels and _is_usual(are_counted) and len(set(map(len, masks))) > 1
+    return has_unique_labels and _is_usual(are_counted) and len(set(map(len, masks))) >= min_counts
 
 
 def _is_usual(outcomes: Sequence[bool]) -> bool:
     return bool(outcomes) and sum(outcomes) >= (1 - _MAX_EXCEPTION_SHARE) * len(outcomes)
 
 
-def _read_cases(cases: Sequence[Case], root: Path) -> Iterator[_CaseLabels]:
-    for case in cases:
+def _read_cases(cases: Sequence[Case], root: Path) -> Iterator[_LabelledCase]:
+    """Yield some of the cases that have label maps."""
+    labelled = [case for case in cases if any(not mask.is_dicom for mask in case.masks)]
+    for case in labelled[:: math.ceil(len(labelled) / _MAX_READ_CASES) or 1]:
         # Whoever reads the case for its samples counts it, with its reason.
         with contextlib.suppress(Dropped):
             yield _read_case(case, root)
 
 
-def _read_case(case: Case, root: Path) -> _CaseLabels:
+def _read_case(case: Case, root: Path) -> _LabelledCase:
     grid = read_grid(case, open_scans(case, root))
     outside = [*case.legend.background, *case.legend.ignored]
-    label_maps: list[Array] = []
-    for path, source in {source.path: source for source in case.masks}.items():
-        if source.is_dicom:
-            return _CaseLabels([], [])
+    by_file = []
+    for path, source in {mask.path: mask for mask in case.masks if not mask.is_dicom}.items():
         layers, _ = labels_on_grid(read_labels(source), path, grid, outside[0])
-        label_maps.append(layers[0])
-    masks = [Mask.of(~np.isin(labels, outside)) for labels in label_maps]
+        by_file.append((source.reader, split_labels(layers[0], outside)))
+    return _LabelledCase(grid.geometry, by_file)
 
-    found = _CaseLabels([], [[] for _ in masks])
-    for lesion in match_readers(masks, grid.geometry.spacing_mm):
+
+def _labels_of_lesions(case: _LabelledCase) -> _CaseLabels:
+    by_label = [masks for _, masks in case.by_file]
+    unions = [Mask.merge(case.grid.shape, masks.values()) for masks in by_label]
+    found = _CaseLabels([], [[] for _ in unions])
+    for lesion in match_readers(unions, case.grid.spacing_mm):
         if lesion.is_speck:
             continue
         found.by_lesion.append([])
         for reader in lesion.readers:
             mark = lesion.marks[reader]
-            labels = set(np.unique(label_maps[reader][mark.box][mark.inside]).tolist())
+            labels = {label for label, mask in by_label[reader].items() if mark.num_shared(mask)}
             found.by_lesion[-1].append(labels)
             found.by_reader[reader].extend(labels)
     return found._replace(by_reader=list(map(sorted, found.by_reader)))

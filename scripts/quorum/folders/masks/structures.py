@@ -25,17 +25,13 @@ from quorum.images.legend import (
 _FULL_VALUES = frozenset({WHITE, 65535})
 BINARY_LABELS = frozenset({1, *_FULL_VALUES})
 """The labels that all mean "inside" in a binary mask."""
-# ASSUME: labels 1 to n count objects if n takes at least four values among the masks, or two
-# if it reaches 16 (choice).
-_MIN_OBJECT_COUNTS = 4
-_MANY_OBJECTS = 16
+MAX_STRUCTURES = 255
 # ASSUME: what a reader does on five cases, and never otherwise, is no disagreement (choice).
 _MIN_SYSTEMATIC_CASES = 5
 # ASSUME: labels that at most a tenth of the masks have, next to 255, may be slips (choice).
 _MAX_RARE_SHARE = 0.1
 # ASSUME: labels from 20 to 255 were spread to be seen as greys, so white is one of them (choice).
 _MIN_GREY = 20
-_MAX_STRUCTURES = 255
 _MAX_NAMED = 6
 
 
@@ -92,7 +88,7 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
     """Return a structure for each label in mask files, but for a legend's background and ignored.
 
     Raises:
-        InputError: If a label may mean "unknown", or the labels may count objects.
+        InputError: If a label may mean "unknown", or there are too many.
     """
     labels_of = {path: _foreground(file, legend) for path, file in files.items()}
     labels = sorted(set().union(*labels_of.values()))
@@ -101,15 +97,9 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
         return (Structure(UNNAMED_STRUCTURE, tuple(labels), max(labels, default=1)),)
 
     merged, separate = _settling_lines(labels)
-    are_counted = all(max(in_file, default=0) == len(in_file) for in_file in labels_of.values())
-    counts = {len(in_file) for in_file in labels_of.values() if in_file}
-    min_counts = 2 if len(labels) >= _MANY_OBJECTS else _MIN_OBJECT_COUNTS
-    if len(labels) > _MAX_STRUCTURES or (are_counted and len(counts) >= min_counts):
-        what = (
-            f"the masks have {min(counts)} to {max(counts)} labels, as if each object had its own"
-        )
-        lines = [merged] if len(labels) > _MAX_STRUCTURES else [merged, separate]
-        raise OpenQuestionError(what, "the same meaning of a label in all masks", *lines)
+    if len(labels) > MAX_STRUCTURES:
+        what = f"the masks have {len(labels)} different labels"
+        raise OpenQuestionError(what, f"at most {MAX_STRUCTURES} structures", merged)
     for label in labels:
         if (label < 0 or label in _FULL_VALUES) and labels[-1] < FIRST_COLOUR:
             example = next(
@@ -129,6 +119,24 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
                 *answers,
             )
     return tuple(Structure(label_name(label), (label,), label) for label in labels)
+
+
+def refuse_void_label(files: Collection[MaskValues], legend: Legend) -> None:
+    """Check that all numbers in some masks are objects.
+
+    Raises:
+        InputError: If one is far from all others, as 255 is where it marks voxels to ignore.
+    """
+    numbered = [labels for file in files if len(labels := _foreground(file, legend)) > 1]
+    labels = sorted(set().union(*numbered))
+    if labels and (labels[0] < 0 or (labels[-1] in _FULL_VALUES and 2 * labels[-2] < labels[-1])):
+        void = labels[0] if labels[0] < 0 else labels[-1]
+        raise OpenQuestionError(
+            f"the masks have {void}, far from the numbers of their other objects",
+            f"to be told whether {void} marks voxels to ignore",
+            f"ignore: {void}",
+            "ignore: []",
+        )
 
 
 def require_shared_labels(

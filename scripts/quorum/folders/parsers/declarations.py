@@ -37,6 +37,8 @@ class Declaration:
     channel_names: tuple[str, ...] = ()
     file_ending: str = ""
     file_name: str = DATASET_JSON
+    has_instances: bool = False
+    """Whether masks number objects, as nnDetection's do. The structures are then their classes."""
 
 
 def read_declaration(root: Path) -> Declaration:
@@ -52,7 +54,8 @@ def read_declaration(root: Path) -> Declaration:
         return _read_class_names(root / _CLASS_NAMES)
     path = root / DATASET_JSON
     labels = _parse_labels(content.get("labels", {}), path)
-    if _has_instances(root):
+    has_instances = _has_instances(root)
+    if has_instances:
         # nnDetection counts its classes from 0, and has none for the background.
         labels = {name: (values[0] + 1,) for name, values in labels.items()}
     ignored = labels.pop("ignore", ())
@@ -71,6 +74,7 @@ def read_declaration(root: Path) -> Declaration:
         ignored=ignored,
         channel_names=tuple(str(channels[key]) for key in sorted(channels, key=natural_order)),
         file_ending=str(content.get("file_ending", "")),
+        has_instances=has_instances,
     )
 
 

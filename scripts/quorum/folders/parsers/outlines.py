@@ -10,10 +10,10 @@ import io
 import math
 import re
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 from PIL import Image, ImageDraw
@@ -27,7 +27,9 @@ from quorum.images.limits import BadFile
 from quorum.images.volume_files import check_size
 
 IGNORED = -1
-"""The label of labelme's `__ignore__`."""
+"""The label of labelme's `__ignore__` and, among numbered objects, of COCO's crowds."""
+POINT_SHAPES = ("point", "points")
+"""labelme's shapes that say where something is, but not how far it reaches."""
 
 _PATH = re.compile(
     r"(?P<file>.*\.(?:json|[ct]sv|xlsx))(?:#[^/]{1,255})?", re.IGNORECASE | re.DOTALL
@@ -44,9 +46,15 @@ _MAX_OVERHANG = 10
 # The rest count all outlines of an image together.
 _MAX_LENGTH_PX = 2_000_000
 _MAX_LABELME_POINTS = 100_000
-_MAX_LABELME_BOX_PIXELS = 1 << 30
+_MAX_COVERED_PIXELS = 1 << 30
+_MAX_LAYERS = 32
 # Five bits each hold any 32-bit count and its sign.
 _MAX_CHARACTERS_PER_COUNT = 7
+
+_Segmentation: TypeAlias = Block | list[list[float]]
+"""In COCO, an object's run-length encoding, or its polygons."""
+_Pixels: TypeAlias = tuple[IntArray, ...]
+"""The rows and the columns of some pixels."""
 
 
 class NamedLabel(NamedTuple):
@@ -89,8 +97,10 @@ def file_of(path: str) -> str:
     return match["file"] if match else path
 
 
-def read_outlines(path: str) -> Outlines:
+def read_outlines(path: str, *, is_numbered: bool = False) -> Outlines:
     """Return the masks in a labelme file, or those of one image in a COCO file.
+
+    There is a segment for each class or, if `is_numbered`, for each object.
 
     Raises:
         Dropped: If the file is damaged, or in another format.
@@ -98,8 +108,8 @@ def read_outlines(path: str) -> Outlines:
     file = file_of(path)
     try:
         if file == path:
-            return _draw_labelme(read_json_object(Path(file)))
-        return _draw_coco(read_coco(Path(file)), path.removeprefix(f"{file}#"))
+            return _draw_labelme(read_json_object(Path(file)), is_numbered)
+        return _draw_coco(read_coco(Path(file)), path.removeprefix(f"{file}#"), is_numbered)
     except InputError as error:
         raise Dropped("unreadable", error.what) from error
     # Pillow raises a SyntaxError for a damaged PNG.
@@ -135,8 +145,8 @@ def _parse_coco(path: Path, _version: int) -> CocoFile:
     return CocoFile(images, dict(annotations), {name for name, _ in named} - outlined, dict(boxes))
 
 
-def _draw_coco(file: CocoFile, image_id: str) -> Outlines:
-    """Return a layer for each category, with all of its objects. Categories may overlap."""
+def _draw_coco(file: CocoFile, image_id: str, is_numbered: bool) -> Outlines:
+    """Return numbered objects, or else a layer for each category. Categories may overlap."""
     shape = _checked_shape(file.images[image_id]["height"], file.images[image_id]["width"])
     by_category = file.annotations.get(image_id, {})
     check_size((max(len(by_category), 1), *shape))
@@ -144,17 +154,46 @@ def _draw_coco(file: CocoFile, image_id: str) -> Outlines:
         if not all(annotation.get("segmentation") for annotation in annotations):
             raise Dropped("no outline", f"a {name} in the image {image_id} only has a box")
     by_layer = [[entry["segmentation"] for entry in group] for group in by_category.values()]
-    polygons_by_layer = [_coco_polygons(segmentations) for segmentations in by_layer]
-    _check_outlines([polygon for polygons in polygons_by_layer for polygon in polygons], shape)
+    _check_outlines([polygon for group in by_layer for polygon in _coco_polygons(group)], shape)
 
+    if is_numbered:
+        named = [(name, entry) for name, group in by_category.items() for entry in group]
+        crowds = [entry["segmentation"] for _, entry in named if entry.get("iscrowd")]
+        objects = (
+            (name, _coco_pixels(entry["segmentation"], shape))
+            for name, entry in named
+            if not entry.get("iscrowd")
+        )
+        return _number_objects(objects, _coco_union(crowds, shape))
     layers = np.zeros((max(len(by_category), 1), *shape), np.uint8)
-    for layer, segmentations, polygons in zip(layers, by_layer, polygons_by_layer, strict=False):
-        encodings = [entry for entry in segmentations if not isinstance(entry, list)]
-        layer[:] = _decode_runs([*encodings, *_encode_polygons(polygons, shape)], shape)
+    for layer, segmentations in zip(layers, by_layer, strict=False):
+        layer[:] = _coco_union(segmentations, shape)
     return Outlines(layers, tuple(NamedLabel(name, k, 1) for k, name in enumerate(by_category)))
 
 
-def _coco_polygons(segmentations: Sequence[Block | list[list[float]]]) -> list[FloatArray]:
+def _number_objects(objects: Iterable[tuple[str, _Pixels]], is_ignored: BoolArray) -> Outlines:
+    """Return a segment for each object that isn't empty, in the first layer that has room."""
+    layers = [np.zeros(is_ignored.shape, np.int32)]
+    segments = []
+    num_covered = 0
+    for number, (name, pixels) in enumerate(objects, start=1):
+        free = (index for index, layer in enumerate(layers) if not layer[pixels].any())
+        index = next(free, len(layers))
+        num_covered += len(pixels[0])
+        if index == _MAX_LAYERS or num_covered > _MAX_COVERED_PIXELS:
+            raise ValueError("too many objects lie on top of each other")
+        if index == len(layers):
+            check_size((index + 1, *is_ignored.shape))
+            layers.append(np.zeros_like(layers[0]))
+        layers[index][pixels] = number
+        is_ignored[pixels] = False
+        if len(pixels[0]):
+            segments.append(NamedLabel(name, index, number))
+    layers[0][is_ignored] = IGNORED
+    return Outlines(np.stack(layers), tuple(segments))
+
+
+def _coco_polygons(segmentations: Sequence[_Segmentation]) -> list[FloatArray]:
     """Return the points (n, 2) of each polygon that has at least three."""
     polygons = (polygon for entry in segmentations if isinstance(entry, list) for polygon in entry)
     return [np.array(polygon, float).reshape(-1, 2) for polygon in polygons if len(polygon) >= 6]
@@ -168,14 +207,37 @@ def _encode_polygons(polygons: Sequence[FloatArray], shape: tuple[int, int]) -> 
     return list(coco_mask.frPyObjects(coordinates, *shape)) if polygons else []
 
 
-def _decode_runs(encodings: Sequence[Block], shape: tuple[int, int]) -> BoolArray:
-    """Return the union (y, x) of run-length encodings.
+def _coco_union(segmentations: Sequence[_Segmentation], shape: tuple[int, int]) -> BoolArray:
+    """Return the union (y, x) of any number of objects."""
+    changes = np.zeros(math.prod(shape) + 1, np.int32)
+    for starts, stops in _decode_runs(segmentations, shape):
+        np.add.at(changes, starts, 1)
+        np.add.at(changes, stops, -1)
+    return (np.cumsum(changes[:-1], dtype=np.int32) > 0).reshape(shape, order="F")
+
+
+def _coco_pixels(segmentation: _Segmentation, shape: tuple[int, int]) -> _Pixels:
+    """Return one object's pixels, in a time that depends on its size, and not on the image's."""
+    runs = (run for ends in _decode_runs([segmentation], shape) for run in zip(*ends, strict=True))
+    indices = [np.zeros(0, int)]
+    covered_until = 0
+    # The polygons of one object may overlap.
+    for start, stop in sorted(runs):
+        indices.append(np.arange(max(start, covered_until), stop))
+        covered_until = max(covered_until, stop)
+    return np.unravel_index(np.concatenate(indices), shape, order="F")
+
+
+def _decode_runs(
+    segmentations: Sequence[_Segmentation], shape: tuple[int, int]
+) -> Iterator[tuple[IntArray, IntArray]]:
+    """Yield the starts and stops of the runs inside each mask and polygon, column by column.
 
     pycocotools trusts the counts: it leaves the pixels after the last run uninitialised.
     """
     num_pixels = math.prod(shape)
-    changes = np.zeros(num_pixels + 1, np.int32)
-    for encoding in encodings:
+    encodings = [entry for entry in segmentations if not isinstance(entry, list)]
+    for encoding in (*encodings, *_encode_polygons(_coco_polygons(segmentations), shape)):
         if tuple(encoding["size"]) != shape:
             raise ValueError("a mask has another size than its image")
         counts = encoding["counts"]
@@ -183,11 +245,9 @@ def _decode_runs(encodings: Sequence[Block], shape: tuple[int, int]) -> BoolArra
             counts = _decompress_counts(counts.encode() if isinstance(counts, str) else counts)
         if sum(counts) != num_pixels or any(count < 0 or count % 1 for count in counts):
             raise ValueError(f"a run-length encoding doesn't cover the {num_pixels} pixels once")
-        # The runs are outside and inside in turn, column by column.
+        # The runs are outside and inside in turn.
         ends: IntArray = np.cumsum(counts, dtype=np.int64)
-        np.add.at(changes, ends[0:-1:2], 1)
-        np.add.at(changes, ends[1::2], -1)
-    return (np.cumsum(changes[:-1], dtype=np.int32) > 0).reshape(shape, order="F")
+        yield ends[0:-1:2], ends[1::2]
 
 
 def _decompress_counts(text: bytes) -> list[int]:
@@ -213,8 +273,8 @@ def _decompress_counts(text: bytes) -> list[int]:
     return counts
 
 
-def _draw_labelme(content: Block) -> Outlines:
-    """Return one label map, in which later shapes cover earlier ones, as in labelme's export."""
+def _draw_labelme(content: Block, is_numbered: bool) -> Outlines:
+    """Return numbered objects, or else one label map, in which later shapes cover earlier ones."""
     image_shape = _checked_shape(content["imageHeight"], content["imageWidth"])
     shapes = content["shapes"]
     outlines = [np.array(shape["points"], float).reshape(-1, 2) for shape in shapes]
@@ -227,8 +287,8 @@ def _draw_labelme(content: Block) -> Outlines:
 
     canvas = Image.new("1", image_shape[::-1])
     boxes = [_box_of(shape, canvas.size) for shape in shapes]
-    if sum((x1 - x0) * (y1 - y0) for x0, y0, x1, y1 in boxes) > _MAX_LABELME_BOX_PIXELS:
-        raise ValueError(f"the shapes cover more than {_MAX_LABELME_BOX_PIXELS:,} pixels")
+    if sum((x1 - x0) * (y1 - y0) for x0, y0, x1, y1 in boxes) > _MAX_COVERED_PIXELS:
+        raise ValueError(f"the shapes cover more than {_MAX_COVERED_PIXELS:,} pixels")
     labels = np.zeros(image_shape, np.int32)
     painted = []
     for shape, (x0, y0, x1, y1) in zip(shapes, boxes, strict=True):
@@ -238,11 +298,30 @@ def _draw_labelme(content: Block) -> Outlines:
         region, value = labels[y0:y1, x0:x1], value_of[str(shape["label"])]
         region[is_inside] = value
         painted.append((region, is_inside, value))
-    # That export would lose a core that was drawn before the structure around it.
+    if is_numbered:
+        masks = [is_inside & (region > 0) for region, is_inside, _ in painted]
+        return _number_objects(_labelme_objects(shapes, boxes, masks), labels == IGNORED)
+    # labelme's own export would lose a core that was drawn before the structure around it.
     for region, is_inside, value in painted if len(names) > 1 else ():
         if value > 0 and not (region[is_inside] == value).any():
             region[is_inside] = value
     return Outlines(labels[None], segments)
+
+
+def _labelme_objects(
+    shapes: Sequence[Block], boxes: Sequence[Sequence[int]], masks: Sequence[BoolArray]
+) -> Iterator[tuple[str, _Pixels]]:
+    """Yield each object's class and pixels. Shapes of one label and `group_id` are one object."""
+    groups = defaultdict(list)
+    for index, shape in enumerate(shapes):
+        name, group = str(shape["label"]), shape.get("group_id")
+        if shape.get("shape_type") in POINT_SHAPES:
+            raise Dropped("no outline", f"a {name} is only marked with a point")
+        if name not in _RESERVED_LABELS:
+            groups[name, index if group is None else str(group)].append(index)
+    for (name, _), members in groups.items():
+        parts = [np.argwhere(masks[index]) + boxes[index][1::-1] for index in members]
+        yield name, tuple(np.concatenate(parts).T)
 
 
 def _box_of(shape: Block, size: tuple[int, int]) -> tuple[int, int, int, int]:
@@ -271,7 +350,7 @@ def _draw_shape(shape: Block, canvas: Image.Image) -> None:
         draw.circle(points[0], math.dist(*points), fill=1)
     elif kind in ("line", "linestrip"):
         draw.line(points, fill=1, width=_LINE_WIDTH_PX)
-    elif kind in ("point", "points"):
+    elif kind in POINT_SHAPES:
         for point in points:
             draw.circle(point, _POINT_RADIUS_PX, fill=1)
     elif kind == "mask":

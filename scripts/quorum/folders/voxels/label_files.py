@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 from pathlib import Path
 
@@ -19,7 +19,7 @@ from quorum.folders.parsers.soft_masks import WHITE, SoftValues, Threshold, are_
 from quorum.images import tiff_files
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image, write_volume
-from quorum.images.legend import FIRST_COLOUR
+from quorum.images.legend import FIRST_COLOUR, label_name
 from quorum.images.suffixes import LOSSY_SUFFIXES, NRRD_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
@@ -85,7 +85,7 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
     """
     path = source.path
     if has_outlines(path):
-        layers, segments = read_outlines(path)
+        layers, segments = read_outlines(path, is_numbered=source.is_numbered)
         geometry = Geometry.regular((1, *layers.shape[1:]), (1, 1, 1))
         return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
     values, geometry = read_usable_image(path)
@@ -97,7 +97,9 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
     is_raster = path.lower().endswith(RASTER_SUFFIXES)
     if is_raster and geometry.shape[0] == 1 and not tiff_files.is_array(Path(path)):
         with open(path, "rb") as stream, Image.open(stream) as stored:
-            image_2d = ImageOps.exif_transpose(stored)
+            # Only these need a second decoding, which counts with thousands of files.
+            has_more = stored.mode == "P" or "A" in stored.mode
+            image_2d = ImageOps.exif_transpose(stored) if has_more else stored
         if image_2d.mode == "P" and source.coding == "labels" and not source.cut:
             indices = np.asarray(image_2d)[None, None]
             may_be_soft = _is_one_channel(values, path) and not source.is_numbered
@@ -109,9 +111,11 @@ def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
     if _is_one_channel(values, path):
         values = values[:1]
     elif is_raster and _has_colours(values, path):
-        return LabelFile(_by_colour(values, path)[None], geometry)
+        is_exact = source.is_numbered and not _is_lossy(path)
+        labels = _colour_labels(values) if is_exact else _by_colour(values, path)
+        return LabelFile(labels[None], geometry)
     if (classes := read_instance_classes(Path(path))) is not None:
-        return LabelFile(_by_class(values[0], classes, path)[None], geometry)
+        return _with_classes(LabelFile(values[:1], geometry), classes, source)
     if source.cut:
         return _apply_threshold(source.cut, values, geometry, path)
     if len(values) > 1 or (_is_lossy(path) and values.any()):
@@ -196,13 +200,19 @@ def _unnamed_labels(layers: Array, segments: Collection[NamedLabel]) -> tuple[Na
     )
 
 
-def _by_class(objects: Array, classes: dict[int, int], path: str) -> Array:
-    """Return a map of objects as one of their classes, counted from 1."""
-    present = distinct_values(objects)
+def _with_classes(file: LabelFile, classes: dict[int, int], source: MaskSource) -> LabelFile:
+    """Return objects as segments that are named after their classes' labels, or as these labels."""
+    present = distinct_values(file.layers)
     if unknown := sorted(set(present.tolist()) - {0, *classes}):
-        raise Dropped("unknown labels", f"the side file of {path} lacks the object {unknown[0]}")
+        raise Dropped(
+            "unknown labels", f"the side file of {source.path} lacks the object {unknown[0]}"
+        )
+    if source.is_numbered:
+        numbers = filter(None, present.tolist())
+        segments = (NamedLabel(label_name(classes[number] + 1), 0, number) for number in numbers)
+        return replace(file, segments=tuple(segments))
     labels: Array = np.array([classes.get(label, -1) + 1 for label in present.tolist()], np.int32)
-    return labels.take(np.searchsorted(present, objects))
+    return replace(file, layers=labels.take(np.searchsorted(present, file.layers)))
 
 
 def _apply_alpha(values: Array, alpha: Array) -> Array:
@@ -303,7 +313,8 @@ def _by_colour(colours: Array, path: str) -> Array:
         and num_colours - len(np.unique(labels[_is_flat(labels)])) > _MAX_THIN_COLOURS
     )
     if _is_lossy(path) or num_colours > _MAX_COLOURS or has_blends:
-        raise Dropped("coloured mask", f"{path} has blended colours; save it as PNG, unsmoothed")
+        advice = "save it as PNG, unsmoothed, or add `instances: true` if each object has its own"
+        raise Dropped("coloured mask", f"{path} has blended colours; {advice}")
     return labels
 
 

@@ -11,7 +11,7 @@ from quorum.core.files import sha256_text
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.facts import joined
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.card import ModelCard
@@ -107,6 +107,10 @@ def describe_for(
         InputError: If its files leave something open, or it has no usable case.
     """
     if isinstance(models.predictor, Predictor):
+        segmenter = models.predictor.segmenter
+        has_instances = segmenter and segmenter.model.legend.object_kind == "instances"
+        if has_instances and read_settings(root, settings).instances is None:
+            settings = settings.replace(instances=True)
         folder = describe_folder(root, settings, threads=threads)
         folder.require_cases()
         return folder

@@ -94,7 +94,10 @@ def describe_cts(
         origin = "a guess that the masks number the lesions; to correct it, list `structures`"
         return replace(description, origins={**description.origins, "structures": origin})
 
-    are_declared = read_settings(root, settings).structures or read_declaration(root).structures
+    given = read_settings(root, settings)
+    # Either way, there is a cube for each lesion, so the question isn't asked.
+    settings = settings.replace(instances=bool(given.instances))
+    are_declared = given.instances or given.structures or read_declaration(root).structures
     try:
         description = describe_folder(root, settings, threads=threads)
     except (OpenQuestionError, UnclearRolesError) as question:

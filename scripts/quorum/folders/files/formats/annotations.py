@@ -12,7 +12,7 @@ from quorum.core.logs import LOG
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.names import PART_NAME, image_stem
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.folders.parsers.outlines import CocoFile, file_of, read_coco
+from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, file_of, read_coco
 
 _NUM_OPENED_FILES = 20
 _HEAD_BYTES = 1 << 14
@@ -120,6 +120,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     named = find_outlines(query)
     if not named:
         return None
+    _refuse_points(query.root, named)
     index = ImageIndex(query.image_paths)
     path_of = {mask: index.find(name, file_of(mask)) for mask, name in named.items()}
     image_of = {mask: path_of[mask] or name for mask, name in named.items()}
@@ -255,6 +256,25 @@ def _share_categories(root: Path, image_of: Mapping[str, str]) -> bool:
 def part_in(path: str) -> str:
     """Return the part of the split that a path names, as train and instances_val2017.json do."""
     return next(filter(PART_NAME.fullmatch, re.findall("[a-z]+", path.lower())), "")
+
+
+def _refuse_points(root: Path, masks: Iterable[str]) -> None:
+    """Raise an `InputError` if all masks are labelme's files, and all their shapes are points."""
+    num_points = 0
+    for mask in masks:
+        try:
+            kinds = [shape.get("shape_type") for shape in read_json_object(root / mask)["shapes"]]
+        except (InputError, *MALFORMED):
+            return
+        if any(kind not in POINT_SHAPES for kind in kinds):
+            return
+        num_points += len(kinds)
+    if num_points:
+        raise InputError(
+            f"the labelme files in {root} only have points, and points aren't outlines",
+            "shapes that show how far each object reaches",
+            "draw a polygon or a circle around each object",
+        )
 
 
 def _labelme_image(path: Path) -> str:
