@@ -100,8 +100,7 @@ def test_boxes_that_are_hidden_or_vanish_are_counted(tmp_path):
     make_single_shard(tmp_path, kind="folder", root=tmp_path / "data", spacing_mm=(1, 2, 2))
     masks = read_table(shard_outputs(tmp_path)["out_structure_agreement"], "structure_agreement")
     (warning,) = lost_object_warnings(masks)
-    assert "of 8 objects" in warning
-    assert "2 merge with others or are hidden by them, and 2 vanish" in warning
+    assert "2 merged or hidden and 2 vanished, of 8 objects" in warning
     assert masks["round_trip_dice"].isna().all()
 
 

@@ -11,7 +11,7 @@ import pandas as pd
 from quorum.agreement.consensus import MAJORITY_LEVEL, level_mask
 from quorum.core.arrays import FloatArray
 from quorum.core.logs import LOG
-from quorum.data.samples.round_trip import object_losses
+from quorum.data.samples.round_trip import describe_losses, object_losses
 from quorum.data.samples.sample import listed_id
 from quorum.data.samples.shards import SampleSet
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
@@ -179,9 +179,9 @@ def check_duplicates(
 
 def check_objects(masks: pd.DataFrame) -> Check:
     """Report how many objects merge or vanish in `structure_agreement`. There is no limit."""
-    total, num_merged, num_vanished = object_losses(masks).sum()
-    detail = f"of {total} objects, {num_merged} merge or are hidden, and {num_vanished} vanish"
-    return Check("objects lost", ALL_SHARDS, True, float(num_merged + num_vanished), None, detail)
+    _, num_merged, num_vanished = object_losses(masks).sum()
+    num_lost = float(num_merged + num_vanished)
+    return Check("objects lost", ALL_SHARDS, True, num_lost, None, describe_losses(masks))
 
 
 def check_classes(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:

@@ -153,17 +153,22 @@ def object_losses(masks: pd.DataFrame) -> pd.DataFrame:
     return counted.groupby("structure", sort=False)[OBJECT_COUNTS].sum().astype(int)
 
 
+def describe_losses(masks: pd.DataFrame) -> str:
+    """Return the sums of the `OBJECT_COUNTS` in some rows of `structure_agreement`, in words."""
+    total, num_merged, num_vanished = object_losses(masks).sum()
+    return f"{num_merged} merged or hidden and {num_vanished} vanished, of {total} objects"
+
+
 def lost_object_warnings(masks: pd.DataFrame) -> list[str]:
     """Return a sentence for each class whose objects merge or vanish in `structure_agreement`."""
     warnings = []
-    for structure, total, num_merged, num_vanished in object_losses(masks).itertuples():
+    for structure, _, num_merged, num_vanished in object_losses(masks).itertuples():
         if num_merged or num_vanished:
             rows = masks[masks["structure"] == structure]
             damaged = rows[rows["num_merged_objects"] + rows["num_vanished_objects"] > 0]
             warning = (
-                f"of {total} objects of {structure}, {num_merged} merge with others or are hidden "
-                f"by them, and {num_vanished} vanish, in {_describe_cases(damaged, rows)}, so the "
-                "model can't learn from these"
+                f"the model can't learn from some objects of {structure}, in "
+                f"{_describe_cases(damaged, rows)}: {describe_losses(rows)}"
             )
             advice = "; to keep small objects, set a smaller make_samples.spacing_mm"
             warnings.append(warning + advice if num_vanished else warning)

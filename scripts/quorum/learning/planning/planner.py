@@ -266,7 +266,7 @@ def _choose_losses(draft: Draft) -> None:
             "some images lack a structure, and Dice per image alone learns little from them",
         )
     elif sees_whole_images and not data.has_sparse_masks:
-        draft.choose({"losses": {"dice": 1.0}}, "Dice per image, as it is scored")
+        draft.choose({"losses": {"dice": 1.0}}, "each image counts alike, as it does in the scores")
     else:
         draft.choose(
             {"losses": {"dice": 0.0, "batch_dice": 1.0}},

@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from quorum.data.samples.round_trip import object_losses
+from quorum.data.samples.round_trip import describe_losses, object_losses
 from quorum.pages.formatting import Record, format_number
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -18,13 +18,12 @@ class RoundTrip(Section):
 
     def build(self) -> Content | None:
         """Return a row per structure, and one for each mask that lost a component or merged."""
-        objects = object_losses(self.tables["structure_agreement"])
-        if len(objects):
-            total, num_merged, num_vanished = objects.sum()
-            by_class = objects.rename(index=self.inputs.structure_label).reset_index()
-            summary = f"Of {total} objects, {num_merged} merge and {num_vanished} vanish"
-            return Content(summary, [self.table("round-trip-objects", by_class)])
-        masks = self.tables["structure_agreement"].dropna(subset="round_trip_dice")
+        all_masks = self.tables["structure_agreement"]
+        by_class = object_losses(all_masks).rename(index=self.inputs.structure_label)
+        if len(by_class):
+            table = self.table("round-trip-objects", by_class.reset_index())
+            return Content(describe_losses(all_masks), [table])
+        masks = all_masks.dropna(subset="round_trip_dice")
         if masks.empty:
             return None
         groups = masks.groupby("structure", sort=False)
