@@ -15,20 +15,13 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap, label_dtype
-from quorum.images.legend import Legend, ObjectKind
+from quorum.images.legend import LABELS_PER_CLASS, Legend, ObjectKind
 from quorum.images.mask import Mask, relative_box
 from quorum.images.resampling import resample_all, resample_numbers
 from quorum.images.sample_grid import keeps_voxels
 
-LABELS_PER_CLASS = 2
-
 # ASSUME: a core is deeper than this share of its object's greatest depth (choice).
 _CORE_DEPTH: dict[ObjectKind | None, float] = {"instances": 0.4, "boxes": 0.5}
-
-
-def labels_per_structure(kind: ObjectKind | None) -> int:
-    """Return how many labels a segmenter learns for each structure of a data set."""
-    return LABELS_PER_CLASS if kind else 1
 
 
 def paint_instances(

@@ -11,6 +11,9 @@ Plane: TypeAlias = tuple[_Vector, _Vector, _Vector]
 ObjectKind: TypeAlias = Literal["instances", "boxes"]
 """How readers marked objects one by one: each with a mask of its own, or with a box."""
 
+LABELS_PER_CLASS = 2
+"""A segmenter learns a class of objects as its borders and its cores; see `quorum.images.cores`."""
+
 UNNAMED_STRUCTURE = "roi"
 """The name of the only structure of a data set that doesn't name it."""
 
@@ -140,6 +143,11 @@ class Legend:
             reader = self.repeats[name][0] if name in self.repeats else name
             first_by_reader.setdefault(reader, index)
         return list(first_by_reader.values())
+
+
+def labels_per_structure(kind: ObjectKind | None) -> int:
+    """Return how many labels a segmenter learns for each structure of a data set."""
+    return LABELS_PER_CLASS if kind else 1
 
 
 def format_label(label: int) -> str:

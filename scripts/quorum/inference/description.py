@@ -9,8 +9,7 @@ from pydantic import Field, PositiveFloat, PositiveInt, model_validator
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.images.cores import labels_per_structure
-from quorum.images.legend import Legend
+from quorum.images.legend import Legend, labels_per_structure
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.scale import Scale, WholeImageSizes
 

@@ -12,8 +12,8 @@ from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
-from quorum.images.cores import LABELS_PER_CLASS
 from quorum.images.label_map import LabelMap, LabelMapBuilder
+from quorum.images.legend import LABELS_PER_CLASS
 from quorum.images.lesions import Spacing
 from quorum.images.mask import Mask
 from quorum.images.resampling import interpolate, interpolator

@@ -9,7 +9,7 @@ from quorum.data.download.disk_space import CUBE_MB, CUBE_VOXELS
 from quorum.data.samples.description import DataSetDescription
 from quorum.data.samples.sample import ImageSize
 from quorum.data.samples.source import SourceConfig
-from quorum.images.cores import labels_per_structure
+from quorum.images.legend import labels_per_structure
 
 
 class DataSetSize(Settings):

@@ -12,9 +12,15 @@ from numpy.typing import ArrayLike
 from quorum.config.types import Axis, Shape, Spacing
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
-from quorum.images.cores import LABELS_PER_CLASS, labels_per_structure
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import RELATIVE, UNNAMED_STRUCTURE, ObjectKind, Plane
+from quorum.images.legend import (
+    LABELS_PER_CLASS,
+    RELATIVE,
+    UNNAMED_STRUCTURE,
+    ObjectKind,
+    Plane,
+    labels_per_structure,
+)
 from quorum.images.lesions import (
     equivalent_diameter_mm,
     find_lesions,

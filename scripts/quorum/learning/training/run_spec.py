@@ -19,8 +19,7 @@ from quorum.core.arrays import MAX_NAMED_READERS
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.images.cores import labels_per_structure
-from quorum.images.legend import Legend
+from quorum.images.legend import Legend, labels_per_structure
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.scale import WholeImageSizes
 from quorum.learning.networks import FeatureSourceConfig

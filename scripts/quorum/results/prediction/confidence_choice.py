@@ -15,7 +15,7 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
-from quorum.images.cores import LABELS_PER_CLASS
+from quorum.images.legend import LABELS_PER_CLASS
 from quorum.images.lesions import Lesions, find_lesions, is_covered, label_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule

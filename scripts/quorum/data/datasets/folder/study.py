@@ -97,7 +97,10 @@ def has_too_few_new_patients(
 def has_objects(root: Path, folder_settings: FolderSettings) -> bool:
     """Return whether a folder's labels are instances or boxes. No image is read."""
     query = _Query(root, read_settings(root, folder_settings))
-    return bool(query.settings.instances) or _find_roles(query).has_boxes
+    has_instances = query.settings.instances
+    if has_instances is None:
+        has_instances = read_declaration(root).has_instances
+    return has_instances or _find_roles(query).has_boxes
 
 
 def find_used_files(root: Path, folder_settings: FolderSettings) -> UsedFiles:
