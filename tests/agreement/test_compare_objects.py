@@ -117,7 +117,8 @@ def test_boxes_are_only_scored_as_boxes_and_the_dropped_ones_do_not_count(tmp_pa
     console = capsys.readouterr().out
     assert "no fifth-reader verdict" in console
     assert not (out / "consensus").exists()
-    for text in [console, *(path.read_text() for path in out.glob("*.[chm][std]*"))]:
+    shown = [path for path in out.iterdir() if path.suffix in (".csv", ".html", ".md")]
+    for text in [console, *(path.read_text() for path in shown)]:
         assert not re.search("dice|volume", text, re.IGNORECASE)
 
 
