@@ -111,7 +111,8 @@ def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
                 return None
             answer, *others = question.answers
             # A file that is named after a structure and has several labels isn't that structure.
-            is_misnamed = "{structure" in str(patterns.masks) and not answer.startswith("scale_of:")
+            explains_labels = answer.startswith(("scale_of:", "instances:"))
+            is_misnamed = "{structure" in str(patterns.masks) and not explains_labels
             if is_misnamed or answer.startswith("masks:"):
                 return None
             lines += [f"# in the cases that were tried, {question.what}, so choose:"]

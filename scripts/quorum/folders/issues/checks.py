@@ -236,7 +236,7 @@ def check_touching_outlines(cases: Sequence[Case], read: ReadByReader) -> list[s
             mask = read(case).get(source.reader, {}).get(source.structure)
             if mask and _count_outlines(source) > len(split_components(mask)):
                 return [
-                    "outlines that touch are merged, unless you add the line `instances: true`, "
+                    "add the line `instances: true` to keep apart the outlines that touch, "
                     f"such as those of {case.name}"
                 ]
     return []

@@ -4,7 +4,7 @@ import contextlib
 import math
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
@@ -15,7 +15,7 @@ import numpy as np
 from quorum.core.errors import Dropped
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.masks.readers import change_masks
-from quorum.folders.masks.structures import MAX_STRUCTURES
+from quorum.folders.masks.structures import MANY_OBJECTS, MAX_STRUCTURES
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.outlines import has_outlines
 from quorum.folders.settings import OpenQuestionError
@@ -29,14 +29,15 @@ from quorum.images.lesions import is_lesion_by_name, match_readers, split_compon
 from quorum.images.mask import Mask
 
 _MAX_READ_CASES = 30
+# These are in memory together.
+_MAX_KEPT_CASES = 10
 # ASSUME: up to this share of the lesions may break a rule by accident, such as two that touch, or
 # one whose kind the readers dispute (choice).
 _MAX_EXCEPTION_SHARE = 0.2
 _NUMBERED_NAME = re.compile(r"(.*?)[\W_]*\d+")
-# ASSUME: labels 1 to n count objects if n takes at least four values among the masks, or two if it
-# reaches 16. Beyond 32, they aren't vertebrae or teeth (choice).
+# ASSUME: labels 1 to n count objects if n takes at least four values among the masks, or two if
+# they are many. Beyond 32, they aren't vertebrae or teeth (choice).
 _MIN_OBJECT_COUNTS = 4
-_MANY_OBJECTS = 16
 _MAX_COUNTED_ORGANS = 32
 # ASSUME: from one image to the next, the line between two organs turns by less than 45 degrees
 # (choice).
@@ -71,21 +72,17 @@ def numbered_names(structures: Sequence[Structure]) -> dict[str, str]:
 def name_classes(cases: Sequence[Case], files: Mapping[str, MaskValues]) -> list[Case]:
     """Return cases in which single objects, such as `Nodule 1` and `Nodule 2`, have one class.
 
-    The name of a file with several objects, or of a category in COCO or labelme, keeps its number.
+    The names of files with several objects, and of COCO's and labelme's classes, stay as they are.
     """
-    classes = {
-        source.structure
-        for case in cases
-        for source in case.masks
-        if has_outlines(source.path)
-        or (not source.segment and len(set(files[source.path].labels) - {0}) > 1)
-    }
+    masks = [source for case in cases for source in case.masks]
+    named_files = [mask for mask in masks if mask.structure and not (mask.segment or mask.is_dicom)]
+    have_several = any(len(set(files[mask.path].labels) - {0}) > 1 for mask in named_files)
+    if have_several or any(has_outlines(mask.path) for mask in masks):
+        return list(cases)
 
     def rename(source: MaskSource) -> list[MaskSource]:
         match = _NUMBERED_NAME.fullmatch(source.structure)
-        if match is None or source.structure in classes:
-            return [source]
-        return [replace(source, structure=match[1] or UNNAMED_STRUCTURE)]
+        return [replace(source, structure=match[1] or UNNAMED_STRUCTURE) if match else source]
 
     return change_masks(cases, rename)
 
@@ -133,7 +130,7 @@ def are_labels_numbers(cases: Sequence[Case], root: Path) -> bool:
     A lesion must have one label in each mask, unlike a tumour in its organ. And either the readers
     give the same lesion different labels, or each mask counts its lesions from 1.
     """
-    return _number_lesions(list(_read_cases(cases, root)), min_counts=2)
+    return _number_lesions(_read_cases(cases, root, _MAX_READ_CASES), min_counts=2)
 
 
 def _look_numbered(by_file: Sequence[set[int]], cases: Sequence[Case], root: Path) -> bool:
@@ -141,16 +138,16 @@ def _look_numbered(by_file: Sequence[set[int]], cases: Sequence[Case], root: Pat
     most = max(counts, default=0)
     are_counted = all(max(labels) == len(labels) for labels in by_file)
     has_readers = len(by_file) > len(cases)
-    if most < 2 or not (most >= _MANY_OBJECTS or has_readers or (are_counted and len(counts) > 2)):
+    if most < 2 or not (most >= MANY_OBJECTS or has_readers or (are_counted and len(counts) > 2)):
         return False
-    if are_counted and len(counts) >= (2 if most >= _MANY_OBJECTS else _MIN_OBJECT_COUNTS):
-        return most > _MAX_COUNTED_ORGANS or not _have_fixed_places(list(_read_cases(cases, root)))
-    read = list(_read_cases(cases, root))
+    read = list(_read_cases(cases, root, _MAX_KEPT_CASES))
+    if are_counted and len(counts) >= (2 if most >= MANY_OBJECTS else _MIN_OBJECT_COUNTS):
+        return most > _MAX_COUNTED_ORGANS or not _have_fixed_places(read)
     objects = [mask for case in read for _, masks in case.by_file for mask in masks.values()]
     if _have_fixed_places(read) or not are_connected(objects):
         return False
     # With one or two labels per mask, the second may be a lesion beside an organ.
-    return most >= _MANY_OBJECTS or _number_lesions(read, min_counts=3)
+    return most >= MANY_OBJECTS or _number_lesions(read, min_counts=3)
 
 
 def _have_fixed_places(cases: Sequence[_LabelledCase]) -> bool:
@@ -167,7 +164,7 @@ def _have_fixed_places(cases: Sequence[_LabelledCase]) -> bool:
     return _is_usual([first @ second > _MIN_ORGANS_COSINE for first, second in pairs])
 
 
-def _number_lesions(cases: Sequence[_LabelledCase], min_counts: int) -> bool:
+def _number_lesions(cases: Iterable[_LabelledCase], min_counts: int) -> bool:
     read = [_labels_of_lesions(case) for case in cases]
     lesions = [lesion for case in read for lesion in case.by_lesion]
     if not _is_usual([all(len(labels) == 1 for labels in lesion) for lesion in lesions]):
@@ -186,10 +183,10 @@ def _is_usual(outcomes: Sequence[bool]) -> bool:
     return bool(outcomes) and sum(outcomes) >= (1 - _MAX_EXCEPTION_SHARE) * len(outcomes)
 
 
-def _read_cases(cases: Sequence[Case], root: Path) -> Iterator[_LabelledCase]:
+def _read_cases(cases: Sequence[Case], root: Path, max_cases: int) -> Iterator[_LabelledCase]:
     """Yield some of the cases that have label maps."""
     labelled = [case for case in cases if any(not mask.is_dicom for mask in case.masks)]
-    for case in labelled[:: math.ceil(len(labelled) / _MAX_READ_CASES) or 1]:
+    for case in labelled[:: math.ceil(len(labelled) / max_cases) or 1]:
         # Whoever reads the case for its samples counts it, with its reason.
         with contextlib.suppress(Dropped):
             yield _read_case(case, root)

@@ -26,6 +26,8 @@ _FULL_VALUES = frozenset({WHITE, 65535})
 BINARY_LABELS = frozenset({1, *_FULL_VALUES})
 """The labels that all mean "inside" in a binary mask."""
 MAX_STRUCTURES = 255
+# ASSUME: so many labels in one mask are more often objects than structures (choice).
+MANY_OBJECTS = 16
 # ASSUME: what a reader does on five cases, and never otherwise, is no disagreement (choice).
 _MIN_SYSTEMATIC_CASES = 5
 # ASSUME: labels that at most a tenth of the masks have, next to 255, may be slips (choice).
@@ -201,6 +203,7 @@ def require_binary_files(
         if len(labels) > 1:
             merged = ", ".join(dict.fromkeys(f"{mask.structure}: null" for mask in named))
             answers = [f"structures: {{{merged}}}", f"ignore: {yaml_label(labels[-1])}"]
+            answers.insert(0 if len(labels) >= MANY_OBJECTS else len(answers), "instances: true")
             if _are_greys(labels):
                 # Such as the share of readers who marked each pixel.
                 scales = {mask.reader or ONLY_READER: WHITE for mask in named}
