@@ -22,7 +22,7 @@ from quorum.folders.masks.structures import yaml_label
 from quorum.folders.parsers.findings import split_findings
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, pattern_lines
 from quorum.folders.tables.class_names import class_order, find_disease, positive_last
-from quorum.images.legend import Structure, format_label
+from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
 from quorum.images.orientation import plane_name, slice_axis
 
 _USER_KEYS = {
@@ -274,6 +274,7 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
     kind = description.legend.object_kind
     if kind:
         classes = counted(description.object_counts) or joined(description.legend.lesions)
+        classes = classes.removesuffix(f" {UNNAMED_STRUCTURE}")
         origin = description.files.origin if kind == "boxes" else origins["structures"]
         facts.append(
             Fact(kind, classes, f"{origin}; of all readers" if len(people) > 1 else origin)

@@ -26,6 +26,13 @@ _BoxesByClass: TypeAlias = dict[str, list[BoxVox]]
 _MAX_OVERHANG_VOX = 1.5
 _MAX_COORDINATE = 1e9
 
+# Each issue, and what is done about it.
+_EMPTY = ("boxes without an area", "these boxes are left out")
+_OUTSIDE = ("boxes outside their image", "these boxes are left out")
+_DUPLICATE = ("duplicate boxes", "each counts once")
+_CROPPED = ("boxes partly outside their image", "these boxes are cropped")
+_ROTATED = ("images with an EXIF rotation", "their boxes are put on the upright image; check them")
+
 
 class BoxPlacer:
     """Rounds boxes to the edges of voxels, file by file, and then gives them to their cases."""
@@ -52,24 +59,19 @@ class BoxPlacer:
             box = tuple(zip(map(int, start), map(int, stop), strict=True))
             sides_vox = edges[1] - edges[0]
             if sides_vox.min() <= 0 or sides_vox[1:].max() < 1:
-                self._cases_by_issue["boxes without an area", "they are left out"].append(case.name)
+                self._cases_by_issue[_EMPTY].append(case.name)
             elif (inside[0] == inside[1]).any():
-                self._cases_by_issue["boxes outside their image", "they are left out"].append(
-                    case.name
-                )
+                self._cases_by_issue[_OUTSIDE].append(case.name)
             elif box in placed.get(name, ()):
-                self._cases_by_issue["duplicate boxes", "each counts once"].append(case.name)
+                self._cases_by_issue[_DUPLICATE].append(case.name)
             else:
                 placed[name].append(box)
                 if np.abs(edges - inside).max() > _MAX_OVERHANG_VOX:
-                    self._cases_by_issue[
-                        "boxes partly outside their image", "they are cropped"
-                    ].append(case.name)
+                    self._cases_by_issue[_CROPPED].append(case.name)
         if file.boxes and not placed:
             raise Dropped("no usable box", f"all boxes in {path} are empty or outside the image")
         if placed and _is_rotated(case.images[0]):
-            effect = "their boxes are taken to fit the upright image: check the pictures"
-            self._cases_by_issue["images rotated by EXIF", effect].append(case.name)
+            self._cases_by_issue[_ROTATED].append(case.name)
         self._placed[path] = placed
 
     def assign(self, cases: Sequence[Case]) -> list[Case]:
@@ -95,9 +97,8 @@ def add_negatives(cases: Sequence[Case]) -> list[Case]:
     readers = dict.fromkeys(source.reader for case in cases for source in case.masks)
     results = []
     for case in cases:
-        present = {source.reading for source in case.masks} | {
-            file.reader for file in case.unusable
-        }
+        present = {source.reading for source in case.masks}
+        present.update(file.reader for file in case.unusable)
         empty = (MaskSource("", reader, coding="boxes") for reader in readers)
         lacking = (source for source in empty if source.reading not in present)
         results.append(replace(case, masks=(*case.masks, *lacking)))

@@ -239,7 +239,7 @@ def _contours(plane: _Plane, outlines: Sequence[Outline], colors: dict[str, str]
     for outline in outlines:
         mask, kind = outline.mask, outline.kind
         path = plane.object_contour(mask, kind) if kind else plane.contour(mask)
-        css_class = "consensus" if outline.is_reference else ""
+        css_class = " ".join(filter(None, [kind, "consensus" if outline.is_reference else ""]))
         lines.append(Contour(css_class, outline.label, path, outline.color or colors[outline.name]))
         if outline.has_halo:
             halos.append(Contour("halo", outline.label, path))

@@ -22,6 +22,7 @@ from quorum.folders.tables.columns import (
     find_columns,
     standard_columns,
 )
+from quorum.folders.tables.labels import label_columns
 from quorum.images.legend import UNNAMED_STRUCTURE
 
 _Layout = Literal["corners", "corner", "centre", "unclear"]
@@ -101,9 +102,17 @@ class BoxTable:
 
     @property
     def has_image_classes(self) -> bool:
-        """Whether it may as well list the images' classes: each has one row, and they differ."""
-        is_unique = self.cells[self.image_column].is_unique
-        return bool(is_unique and self.class_column and self.cells[self.class_column].nunique() > 1)
+        """Whether it is as well a table of classes or findings, on which an image's rows agree."""
+        # A list of images has each once. With unclear coordinates, the user is asked anyway.
+        is_joined = not (
+            find_column([self.image_column], IMAGE_COLUMNS) or self.layout == "unclear"
+        )
+        if not (is_joined or self.cells[self.image_column].is_unique):
+            return False
+        others = self.cells.drop(columns=[self.image_column, *self._coordinates])
+        labels = others[label_columns(others.to_dict("list"), self.settings)]
+        are_constant = labels.groupby(self.cells[self.image_column]).nunique() == 1
+        return bool((are_constant.all() & (labels.nunique() > 1)).any())
 
     def read(self, line: str) -> ImageBoxes:
         """Return the boxes of the image and reader that first appear in a line.
@@ -139,9 +148,10 @@ class BoxTable:
             raise OpenQuestionError(
                 f"{self.file.name} doesn't say whether {self.axes[0][0]} and {self.axes[1][0]} are "
                 "a box's upper left corner or its centre",
-                "to be told which",
+                "to be told which, or to leave the boxes out",
                 "box_anchor: corner",
                 "box_anchor: centre",
+                "boxes: false",
             )
         first, second = self._values.swapaxes(0, 1)
         starts = first - second / 2 if layout == "centre" else first

@@ -15,7 +15,7 @@ from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import are_masks
 from quorum.folders.files.formats import annotations, dicom
 from quorum.folders.files.formats.annotations import ImageIndex, part_in, read_head, sample_paths
-from quorum.folders.names import group_similar_paths, image_stem
+from quorum.folders.names import group_similar_paths, image_stem, is_mask_name
 from quorum.folders.parsers import boxes
 from quorum.folders.parsers.declarations import MALFORMED
 from quorum.folders.parsers.outlines import CocoFile, file_of, has_outlines
@@ -58,6 +58,7 @@ class BoxFiles:
     def __init__(self, query: FolderQuery, images: Mapping[str, FileRow] | None = None) -> None:
         self._query = query
         self._other_images = images
+        self._masks: set[str] = set()
 
     def list_files(self) -> FileTable | None:
         """Return all images, and as their masks the boxes of the format that covers the most.
@@ -78,10 +79,18 @@ class BoxFiles:
             return None
         has_readers = max(num_files.values()) > 1
         rows = [_joined_to_image(entry, has_readers=has_readers) for entry in entries]
+        boxed = {row.case for row in rows}
+        self._set_masks_aside([path for path, row in self._images.items() if row.case not in boxed])
+        images = [row for path, row in self._images.items() if path not in self._masks]
+        rows += [
+            FileRow(path, "unused", reason="masks beside boxes") for path in sorted(self._masks)
+        ]
         unused = {file_of(entry.row.path) for others in formats.values() for entry in others}
-        rows += [FileRow(path, "unused", reason="boxes in a second format") for path in unused]
+        rows += [
+            FileRow(path, "unused", reason="boxes in a second format") for path in sorted(unused)
+        ]
         return FileTable(
-            [*self._images.values(), *rows],
+            [*images, *rows],
             origin,
             patterns=self._query.settings if self._query.settings.images else None,
             has_dicom=any(map(may_be_dicom, self._images)),
@@ -91,17 +100,13 @@ class BoxFiles:
     def has_other_labels(self, table: FileTable) -> bool:
         """Return whether the folder has masks too or, beside a spreadsheet of boxes, classes."""
         query, settings = self._query, self._query.settings
-        masks = table.with_role("mask")
-        boxed = {row.case for row in masks}
-        spare = (path for path, row in self._images.items() if row.case not in boxed)
-        groups = group_similar_paths(path for path in spare if image_stem(Path(path)))
-        if any(are_masks(query.root, paths) for paths in groups[:_NUM_CHECKED_GROUPS]):
+        if self._masks or annotations.find_outlines(query):
             return True
-        if annotations.find_outlines(query) or (table.has_dicom and dicom.has_masks(query.root)):
+        if table.has_dicom and dicom.has_masks(query.root):
             return True
         if settings.findings or any(row.category for row in self._images.values()):
             return True
-        if file_of(masks[0].path) not in self._tables:
+        if file_of(table.with_role("mask")[0].path) not in self._tables:
             return False
         others = (file.read() for file in query.spreadsheets if file.name not in table.listed_in)
         return (
@@ -185,6 +190,9 @@ class BoxFiles:
         dicoms = [path for path in query.paths if path.lower().endswith((".dcm", ".dicom"))]
         stem_of = {path: annotations.stem_of(path) for path in (*query.image_paths, *dicoms)}
         counts = Counter(stem_of.values())
+        self._set_masks_aside([path for path, stem in stem_of.items() if counts[stem] > 1])
+        stem_of = {path: stem for path, stem in stem_of.items() if path not in self._masks}
+        counts = Counter(stem_of.values())
         tables = (table for table in self._tables.values() if len(table.axes) == 3)
         volumes = {name for table in tables for name in table.cells[table.image_column]}
         rows = {}
@@ -198,6 +206,13 @@ class BoxFiles:
             if image := index.find(name, origin):
                 rows[image].part = part
         return rows
+
+    def _set_masks_aside(self, paths: Sequence[str]) -> None:
+        groups = group_similar_paths(path for path in paths if image_stem(Path(path)))
+        for group in groups[:_NUM_CHECKED_GROUPS]:
+            # A single one may be a blank image.
+            if (len(group) > 1 or is_mask_name(group[0])) and are_masks(self._query.root, group):
+                self._masks.update(group)
 
     def _listed_parts(self, images: Sequence[str]) -> Iterator[tuple[str, str, str]]:
         """Yield an image's name, its part, and the file that says so. The test set comes last."""

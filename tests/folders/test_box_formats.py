@@ -1,0 +1,305 @@
+"""Boxes are read from Pascal VOC, YOLO, COCO and spreadsheets, without any setting."""
+
+import json
+
+import pytest
+from dicom_factory import ct_dataset, write_series, write_volume
+from labelled_folders import LESION, SLICE, ct, describe, follow_advice, made, photo, save
+from PIL import Image
+
+from quorum.core.errors import InputError
+from quorum.folders.description import describe_folder
+from quorum.folders.file_table import to_csv
+from quorum.folders.settings import FolderSettings
+from quorum.folders.summary import final_rows, summarize, to_yaml
+from quorum.folders.voxels.reading import read_masks
+
+# In images of 40 x 36 pixels: the class, xmin, ymin, xmax and ymax.
+CYST, MASS = ("cyst", 4, 9, 20, 18), ("mass", 10, 0, 30, 27)
+TRUTH = {"a": [CYST, MASS], "b": [MASS], "c": []}
+
+
+def write(path, *lines):
+    made(path).write_text("".join(f"{line}\n" for line in lines))
+
+
+def save_images(folder, names="abc"):
+    for name in names:
+        save(folder / f"{name}.png", photo(ord(name)))
+
+
+def write_voc(path, boxes, size=(40, 36)):
+    corners = "<xmin>{}</xmin><ymin>{}</ymin><xmax>{}</xmax><ymax>{}</ymax>"
+    item = f"<object><name>{{}}</name><bndbox>{corners}</bndbox></object>"
+    header = "<size><width>{}</width><height>{}</height></size>".format(*size)
+    write(path, "<annotation>", header, *(item.format(*box) for box in boxes), "</annotation>")
+
+
+def as_voc(root):
+    for name, boxes in TRUTH.items():
+        write_voc(root / f"Annotations/{name}.xml", boxes)
+
+
+def as_yolo(root):
+    write(root / "data.yaml", "names: {0: mass, 1: cyst}")
+    for name, boxes in TRUTH.items():
+        rows = [
+            (int(kind == "cyst"), (x0 + x1) / 80, (y0 + y1) / 72, (x1 - x0) / 40, (y1 - y0) / 36)
+            for kind, x0, y0, x1, y1 in boxes
+        ]
+        write(root / f"labels/{name}.txt", *(" ".join(map(str, row)) for row in rows))
+
+
+def as_coco(root):
+    annotations = [
+        {"image_id": name, "category_id": kind, "bbox": [x0, y0, x1 - x0, y1 - y0]}
+        for name, boxes in TRUTH.items()
+        for kind, x0, y0, x1, y1 in boxes
+    ]
+    rejected = {"image_id": "c", "category_id": "mass", "bbox": [1, 1, 5, 5], "is_dropped": True}
+    content = {
+        "categories": [{"id": name, "name": name} for name in ("mass", "cyst")],
+        "images": [{"id": name, "file_name": f"{name}.png"} for name in TRUTH],
+        "annotations": [*annotations, rejected],
+    }
+    write(root / "coco.json", json.dumps(content))
+
+
+def as_csv(root):
+    rows = [",".join(map(str, (name, *box))) for name, boxes in TRUTH.items() for box in boxes]
+    write(
+        root / "boxes.csv", "image_id,class_name,x_min,y_min,x_max,y_max", *rows, "c,No finding,,,,"
+    )
+
+
+def boxes_of(description, reader="reader"):
+    """Return each case's boxes as in `TRUTH`, with zmin and zmax after the y in a volume."""
+    assert description.legend.object_kind == "boxes"
+    boxes = {}
+    for case in description.cases:
+        masks = read_masks(case, description.root)
+        axes = (2, 1) if masks.geometry.shape[0] == 1 else (2, 1, 0)
+        if reader in masks.instances:
+            boxes[case.name] = [
+                (
+                    each.structure,
+                    *(getattr(each.mask.box[k], end) for end in ("start", "stop") for k in axes),
+                )
+                for each in masks.instances[reader]
+            ]
+    return boxes
+
+
+def summary(description):
+    return "\n".join(summarize(description))
+
+
+@pytest.mark.parametrize("write_boxes", [as_voc, as_yolo, as_coco, as_csv])
+def test_each_format_gives_the_same_boxes_also_from_what_inspect_writes(tmp_path, write_boxes):
+    save_images(tmp_path / "images")
+    write_boxes(tmp_path)
+    description = describe(tmp_path)
+    assert boxes_of(description) == TRUTH
+    assert description.legend.lesions == ("cyst", "mass")
+    assert not any(case.category for case in description.cases)
+    assert "warning" not in summary(description)
+    (tmp_path / "quorum.yaml").write_text(to_yaml(description))
+    (tmp_path / "files.csv").write_text(to_csv(final_rows(description)))
+    assert boxes_of(describe(tmp_path)) == TRUTH
+
+
+@pytest.mark.parametrize("write_boxes", [as_yolo, as_csv])
+def test_an_image_without_a_file_or_row_is_only_negative_if_the_user_says_so(tmp_path, write_boxes):
+    save_images(tmp_path / "images", "abcd")
+    save_images(tmp_path / "images/test", "e")
+    write_boxes(tmp_path)
+    description = describe_folder(tmp_path)
+    assert [case.name for case in description.excluded] == ["d"]
+    assert "missing: absent" in summary(description)
+    assert boxes_of(describe(tmp_path, missing="absent")) == TRUTH | {"d": []}
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"ImageSets/Main/test.txt": "b", "ImageSets/Segmentation/test.txt": "a"},
+        {"test.txt": "data/images/holdout/b.png"},
+        {"data.yaml": "{test: ../images/holdout,\nnames: [mass, cyst]}"},
+    ],
+)
+def test_a_published_test_set_is_kept(tmp_path, files):
+    save_images(tmp_path / "images/val", "ac")
+    save_images(tmp_path / "images/holdout", "b")
+    as_yolo(tmp_path)
+    for path, text in files.items():
+        write(tmp_path / path, text)
+    parts = {case.name: case.published_part for case in describe(tmp_path).cases}
+    assert parts == {"a": "train", "b": "test", "c": "train"}
+
+
+def test_yolo_files_beside_their_images_have_their_own_folders_classes(tmp_path):
+    for folder, classes in {"a": ("cyst", "mass"), "b": ("mass", "cyst")}.items():
+        save_images(tmp_path / folder, folder)
+        write(tmp_path / folder / "classes.txt", *classes)
+        write(tmp_path / folder / f"{folder}.txt", "0 0.5 0.5 0.5 0.5")
+    assert [boxes[0][0] for boxes in boxes_of(describe(tmp_path)).values()] == ["cyst", "mass"]
+
+
+def test_faulty_boxes_are_counted_and_named(tmp_path):
+    save_images(tmp_path, "ab")
+    faulty = [("cyst", 5, 5, 5, 9), ("cyst", 9, 9, 5, 5), ("cyst", 50, 0, 60, 9), CYST]
+    write_voc(tmp_path / "a.xml", [CYST, *faulty])
+    write_voc(tmp_path / "b.xml", [("mass", 30, 30, 50, 50)])
+    description = describe(tmp_path)
+    assert boxes_of(description) == {"a": [CYST], "b": [("mass", 30, 30, 40, 36)]}
+    for text in ("an area: 2, such as in a", "boxes outside their image: 1", "duplicate boxes: 1"):
+        assert text in summary(description)
+    assert "partly outside their image: 1, such as in b" in summary(description)
+
+
+@pytest.mark.parametrize(
+    ("write_boxes", "path", "text"),
+    [
+        (as_yolo, "labels/b.txt", "0 0.1 0.1 0.5 0.1 0.5 0.5 0.1 0.5"),
+        (as_yolo, "labels/b.txt", "7 0.5 0.5 0.1 0.1"),
+        (as_yolo, "labels/b.txt", "0 0.5 nan 0.1 0.1"),
+        (as_yolo, "labels/b.txt", "0 20 20 8 8"),
+        (as_voc, "Annotations/b.xml", '<!DOCTYPE a [<!ENTITY b "c">]><annotation>&b;</annotation>'),
+        (as_voc, "Annotations/b.xml", "<annotation><object><polygon/></object></annotation>"),
+        (as_voc, "Annotations/b.xml", "<annotation><object>"),
+    ],
+)
+def test_an_unusable_file_does_not_make_its_image_negative(tmp_path, write_boxes, path, text):
+    save_images(tmp_path / "images")
+    write_boxes(tmp_path)
+    write(tmp_path / path, text)
+    description = describe_folder(tmp_path, FolderSettings(missing="absent"))
+    assert [case.name for case in description.excluded] == ["b"]
+
+
+def test_boxes_belong_to_the_upright_image_of_the_size_that_they_state(tmp_path):
+    exif = Image.Exif()
+    exif[0x0112] = 6
+    for name, size in {"a": (36, 40), "b": (40, 36), "c": (72, 80)}.items():
+        Image.fromarray(photo(ord(name))).save(tmp_path / f"{name}.jpg", exif=exif)
+        write_voc(tmp_path / f"{name}.xml", [CYST], size)
+    description = describe_folder(tmp_path)
+    assert boxes_of(description) == {"a": [CYST]}
+    assert [case.dropped.reason for case in description.excluded] == ["other size"] * 2
+    assert "EXIF" in summary(description)
+
+
+@pytest.mark.parametrize(
+    ("columns", "cells", "answer"),
+    [
+        ("x0,y0,x1,y1", "4,9,20,18", None),
+        ("x1,y1,x2,y2", "0.1,0.25,0.5,0.5", None),
+        ("left,top,width,height", "4,9,16,9", None),
+        ("x_center,y_center,w,h", "0.3,0.375,0.4,0.25", None),
+        ("width,height,xmin,ymin,xmax,ymax", "40,36,4,9,20,18", None),
+        ("x,y,width,height", "4,9,16,9", 0),
+        ("x,y,width,height", "0.3,0.375,0.4,0.25", 1),
+        ("xmin,ymin,xmax,ymax", "10.1,25,50,50", 1),
+    ],
+)
+def test_a_tables_coordinates_are_clear_or_asked_for(tmp_path, columns, cells, answer):
+    save_images(tmp_path, "a")
+    write(tmp_path / "boxes.csv", f"filename,{columns}", f"a.png,{cells}")
+    if answer is not None:
+        follow_advice(tmp_path, "boxes.csv", answer)
+    assert boxes_of(describe(tmp_path)) == {"a": [("roi", *CYST[1:])]}
+
+
+@pytest.mark.parametrize(
+    ("cells", "answer"),
+    [
+        ("4,9,2,20,18,5", None),
+        ("-8.25,4.25,13,-0.25,8.75,19", 0),
+        ("0.25,-8.75,13,8.25,-4.25,19", 1),
+    ],
+)
+def test_boxes_in_volumes(tmp_path, cells, answer):
+    write_volume(tmp_path / "a.nii.gz", ct(0), spacing_xyz=(0.5, 0.5, 2), origin=(-10, 0, 10))
+    write(tmp_path / "boxes.csv", "case,xmin,ymin,zmin,xmax,ymax,zmax", f"a,{cells}")
+    if answer is not None:
+        follow_advice(tmp_path, "may not be in voxels", answer)
+    assert boxes_of(describe(tmp_path)) == {"a": [("roi", 4, 9, 2, 20, 18, 5)]}
+
+
+def test_a_table_names_dicom_series_by_their_folders(tmp_path):
+    write_series(tmp_path / "a/ct", range(8))
+    write(tmp_path / "boxes.csv", "case,xmin,ymin,zmin,xmax,ymax,zmax", "a,4,9,2,20,18,5")
+    assert boxes_of(describe(tmp_path)) == {"a": [("roi", 4, 9, 2, 20, 18, 5)]}
+
+
+def test_a_table_names_images_whose_channels_are_in_several_files(tmp_path):
+    for channel in ("t1", "t2"):
+        save_images(tmp_path / channel)
+    as_csv(tmp_path)
+    description = describe(tmp_path, images="{channel}/{case}.png")
+    assert (boxes_of(description), len(description.channels)) == (TRUTH, 2)
+
+
+def test_several_readers_of_dicom_radiographs(tmp_path):
+    for number in (1, 2):
+        uid = f"1.2.{number}"
+        image = ct_dataset(number, 0, Modality="DX", PatientID=f"P{number}", SeriesInstanceUID=uid)
+        image.save_as(made(tmp_path / f"train/{uid}.dicom"))
+    header = "image_id,class_name,class_id,rad_id,x_min,y_min,x_max,y_max"
+    rows = ["1.2.1,cyst,0,R1,4,9,20,18", "1.2.1,No finding,14,R2,,,,", "1.2.2,mass,1,R2,10,0,30,27"]
+    write(tmp_path / "train.csv", header, *rows)
+    description = describe(tmp_path)
+    assert boxes_of(description, "R1") == {"1.2.1": [CYST]}
+    assert boxes_of(description, "R2") == {"1.2.1": [], "1.2.2": [MASS]}
+    assert [case.patient for case in description.cases] == ["P1", "P2"]
+
+
+@pytest.mark.parametrize("patterns", [{}, {"images": "{case}.png", "masks": "{reader}/{case}.xml"}])
+def test_a_folder_per_reader(tmp_path, patterns):
+    save_images(tmp_path, "a")
+    write_voc(tmp_path / "ann/a.xml", [CYST])
+    write_voc(tmp_path / "bob/a.xml", [MASS])
+    assert boxes_of(describe(tmp_path, **patterns), "bob") == {"a": [MASS]}
+
+
+def test_a_table_of_boxes_names_patients_and_parts(tmp_path):
+    save_images(tmp_path)
+    rows = ["1,a,p1,train", "2,a,p1,train", "1,b,p1,train", "1,c,p2,test"]
+    header = "id,image,patient_id,split,xmin,ymin,xmax,ymax"
+    write(tmp_path / "boxes.csv", header, *(f"{row},1,1,9,{k + 5}" for k, row in enumerate(rows)))
+    cases = [(case.patient, case.published_part) for case in describe(tmp_path).cases]
+    assert cases == [("p1", "train"), ("p1", "train"), ("p2", "test")]
+
+
+def with_masks(root):
+    save_images(root / "images")
+    for name in TRUTH:
+        save(root / f"masks/{name}.png", LESION[SLICE])
+    as_voc(root)
+
+
+def with_class_folders(root):
+    for folder, names in {"benign": "ac", "malignant": "bd"}.items():
+        save_images(root / folder, names)
+    as_csv(root)
+
+
+def with_a_class_per_row(root):
+    save_images(root, "ab")
+    rows = ["a.png,cyst,4,9,20,18", "b.png,mass,10,0,30,27"]
+    write(root / "labels.csv", "filename,class,xmin,ymin,xmax,ymax", *rows)
+
+
+@pytest.mark.parametrize("build", [with_masks, with_class_folders, with_a_class_per_row])
+def test_masks_and_classes_come_before_boxes(tmp_path, build):
+    build(tmp_path)
+    description = describe(tmp_path)
+    assert description.legend.object_kind is None
+    assert "boxes: true" in summary(description)
+    assert boxes_of(describe_folder(tmp_path, FolderSettings(boxes=True)))["b"] == [MASS]
+
+
+def test_a_folder_without_boxes_says_so_if_they_are_asked_for(tmp_path):
+    save_images(tmp_path)
+    with pytest.raises(InputError, match="has no boxes"):
+        describe(tmp_path, boxes=True)
