@@ -12,9 +12,8 @@ from pydantic import AfterValidator, BeforeValidator, Field, PositiveFloat
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.folders.parsers.boxes import BoxUnits
 from quorum.folders.parsers.patterns import PatternEntry, compile_regex, parse_pattern
-from quorum.images.legend import colour_label
+from quorum.images.legend import BoxUnits, colour_label
 
 SETTINGS_FILE = "quorum.yaml"
 

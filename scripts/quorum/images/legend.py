@@ -10,6 +10,8 @@ Plane: TypeAlias = tuple[_Vector, _Vector, _Vector]
 
 ObjectKind: TypeAlias = Literal["instances", "boxes"]
 """How readers marked objects one by one: each with a mask of its own, or with a box."""
+BoxUnits: TypeAlias = Literal["pixels", "voxels", "fractions", "percent", "lps_mm", "ras_mm"]
+"""What the coordinates of boxes count. Fractions and percent refer to the image's size."""
 
 LABELS_PER_CLASS = 2
 """A segmenter learns a class of objects as its borders and its cores; see `quorum.images.cores`."""

@@ -11,20 +11,21 @@ import numpy as np
 from PIL import ExifTags, Image
 
 from quorum.core.arrays import FloatArray
-from quorum.core.errors import Dropped
+from quorum.core.errors import Dropped, InputError
 from quorum.folders.cases import BoxVox, Case, MaskSource
 from quorum.folders.facts import Fact, joined
 from quorum.folders.masks.readers import change_masks
-from quorum.folders.parsers.boxes import BoxUnits, ImageBoxes
+from quorum.folders.parsers.boxes import ImageBoxes
 from quorum.images.geometry import Geometry
-from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
 from quorum.images.suffixes import LOSSY_SUFFIXES
 
-_BoxesByClass: TypeAlias = dict[str, list[BoxVox]]
+_BoxesByClass: TypeAlias = dict[str, set[BoxVox]]
 
 # Tools that count from 1, or round fractions, reach this far beyond an image.
 _MAX_OVERHANG_VOX = 1.5
 _MAX_COORDINATE = 1e9
+_MAX_CLASSES = 200
 
 # Each issue, and what is done about it.
 _EMPTY = ("boxes without an area", "these boxes are left out")
@@ -48,7 +49,7 @@ class BoxPlacer:
             Dropped: If they were drawn on another image, or none of them is usable.
         """
         _require_same_image(file, Path(path).name, geometry)
-        placed: _BoxesByClass = defaultdict(list)
+        placed: _BoxesByClass = defaultdict(set)
         for name, corners in file.boxes:
             if not (name and (np.abs(corners) < _MAX_COORDINATE).all()):
                 raise Dropped("incomplete box", f"a box in {path} lacks its class or a coordinate")
@@ -65,7 +66,7 @@ class BoxPlacer:
             elif box in placed.get(name, ()):
                 self._cases_by_issue[_DUPLICATE].append(case.name)
             else:
-                placed[name].append(box)
+                placed[name].add(box)
                 if np.abs(edges - inside).max() > _MAX_OVERHANG_VOX:
                     self._cases_by_issue[_CROPPED].append(case.name)
         if file.boxes and not placed:
@@ -75,13 +76,23 @@ class BoxPlacer:
         self._placed[path] = placed
 
     def assign(self, cases: Sequence[Case]) -> list[Case]:
-        """Return the cases with a source for each reader and class, also one without boxes."""
+        """Return the cases with a source for each reader and class, also one without boxes.
+
+        Raises:
+            InputError: If there are too many classes.
+        """
         names = sorted({name for placed in self._placed.values() for name in placed})
+        if len(names) > _MAX_CLASSES:
+            raise InputError(
+                f"the boxes have {len(names)} classes: {joined(names)}",
+                f"at most {_MAX_CLASSES}",
+                "give similar boxes one name, or name a table's classes with `class_column`",
+            )
 
         def split(source: MaskSource) -> Iterator[MaskSource]:
             placed = self._placed.get(source.path, {})
             for name in names or [UNNAMED_STRUCTURE]:
-                yield replace(source, structure=name, boxes=tuple(placed.get(name, ())))
+                yield replace(source, structure=name, boxes=tuple(sorted(placed.get(name, ()))))
 
         return change_masks(cases, split)
 

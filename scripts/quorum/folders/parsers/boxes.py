@@ -7,7 +7,7 @@ The readers raise an `OSError` or one of `MALFORMED` for a damaged file.
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple
 from xml.etree import ElementTree
 
 import numpy as np
@@ -19,8 +19,7 @@ from quorum.core.files import read_text
 from quorum.core.yaml_files import load_yaml
 from quorum.folders.parsers.declarations import MALFORMED
 from quorum.folders.parsers.outlines import CocoFile
-
-BoxUnits: TypeAlias = Literal["pixels", "voxels", "fractions", "percent", "lps_mm", "ras_mm"]
+from quorum.images.legend import BoxUnits
 
 SUFFIXES = (".xml", ".txt")
 """Those of the formats with a file per image."""

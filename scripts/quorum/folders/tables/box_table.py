@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import FloatArray
-from quorum.folders.parsers.boxes import Box, BoxUnits, ImageBoxes
+from quorum.folders.parsers.boxes import Box, ImageBoxes
 from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
 from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.folders.tables.cells import is_missing
@@ -23,7 +23,7 @@ from quorum.folders.tables.columns import (
     standard_columns,
 )
 from quorum.folders.tables.labels import label_columns
-from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
 
 _Layout = Literal["corners", "corner", "centre", "unclear"]
 
