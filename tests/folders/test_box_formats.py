@@ -214,15 +214,15 @@ def test_a_tables_coordinates_are_clear_or_asked_for(tmp_path, columns, cells, a
     ("cells", "answer"),
     [
         ("4,9,2,20,18,5", None),
-        ("-8.25,4.25,13,-0.25,8.75,19", 0),
-        ("0.25,-8.75,13,8.25,-4.25,19", 1),
+        ("-8.25,4.25,13,-0.25,8.75,19", "lps_mm"),
+        ("0.25,-8.75,13,8.25,-4.25,19", "ras_mm"),
     ],
 )
 def test_boxes_in_volumes(tmp_path, cells, answer):
     write_volume(tmp_path / "a.nii.gz", ct(0), spacing_xyz=(0.5, 0.5, 2), origin=(-10, 0, 10))
     write(tmp_path / "boxes.csv", "case,xmin,ymin,zmin,xmax,ymax,zmax", f"a,{cells}")
-    if answer is not None:
-        follow_advice(tmp_path, "may not be in voxels", answer)
+    if answer:
+        follow_advice(tmp_path, f"box_units: {answer}")
     assert boxes_of(describe(tmp_path)) == {"a": [("roi", 4, 9, 2, 20, 18, 5)]}
 
 
