@@ -1,5 +1,6 @@
 """Pictures of misses and of false positives, for a study and for `quorum evaluate`."""
 
+import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
@@ -8,12 +9,13 @@ from markupsafe import Markup
 
 from quorum.agreement.lesion_scores.instances import IGNORED, Match
 from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, FOUND, MISSED
-from quorum.core.arrays import Array
+from quorum.core.arrays import Array, FloatArray
 from quorum.folders.cases import Case
 from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.images.display import choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.legend import HU, Channel, Legend, ObjectKind
+from quorum.images.lesions import MIN_COVERED_SHARE
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
 from quorum.inference.postprocessing import describe_confidence
@@ -84,7 +86,7 @@ class ScoredImage:
         box = tuple(slice(*ends) for ends in ranges)
 
         image = self.read(box)
-        outlines = self._outlines_in(box)
+        outlines = self._outlines_in(box, lesion["outcome"], center_vox)
         # The display is chosen by the first slice along z, so this slice has to be that one.
         display = choose_display(
             np.moveaxis(image, 1 + normal, 1),
@@ -99,9 +101,15 @@ class ScoredImage:
     def _case(self) -> Case:
         return Case(self.title, self.title, legend=Legend(self.channels))
 
-    def _outlines_in(self, box: tuple[slice, ...]) -> list[Outline]:
+    def _outlines_in(
+        self, box: tuple[slice, ...], outcome: str, center_vox: FloatArray
+    ) -> list[Outline]:
+        """Cut the outlines to a close-up. Of objects, only those that overlap its error remain."""
         shown = Mask.filled(self.geometry.shape, box)
-        near = (each for each in self.outlines if shown.num_shared(each.mask))
+        near = [each for each in self.outlines if shown.num_shared(each.mask)]
+        if errors := [each.mask for each in near if each.name == outcome]:
+            error = min(errors, key=lambda mask: math.dist(mask.center_vox, center_vox))
+            near = [each for each in near if error.containment(each.mask) >= MIN_COVERED_SHARE]
         return [each._replace(mask=Mask.of(each.mask.within(box))) for each in near]
 
 

@@ -165,7 +165,7 @@ def _draw_count_errors(scores: LesionScores, name: str) -> Figure:
             title,
             map(charts.Point, images["num_lesions"], errors, images["sample_id"]),
             x_label="objects in an image’s reference",
-            y_label="the model’s count minus that",
+            y_label="error of the count",
             levels={"the right number": 0},
         )
     counts = errors.clip(-_MAX_COUNT_ERROR, _MAX_COUNT_ERROR).value_counts() / scores.num_seeds

@@ -123,7 +123,8 @@ def draw_planes(
         axes = (geometry.shape.index(1),)
 
     has_objects = any(outline.kind for outline in outlines)
-    side_px = _OBJECTS_SIDE_PX if has_objects and len(axes) == 1 else _SIDE_PX
+    is_large_2d = len(axes) == 1 and max(geometry.shape) > _SIDE_PX
+    side_px = _OBJECTS_SIDE_PX if has_objects and is_large_2d else _SIDE_PX
 
     pictures = []
     for axis in axes:
