@@ -45,11 +45,16 @@ def save_model(tmp_path, monkeypatch):
         legend = Legend(
             (Channel("image", EIGHT_BIT),), (cells,), has_spacing=False, object_kind=kind
         )
-        network = {"dimensions": 2}
-        run = tiny_run_spec(network=network, crop_vox=(1, 64, 64), max_shift_vox=(0, 0, 0))
+        run = tiny_run_spec(
+            network={"dimensions": 2},
+            activation="softmax",
+            target="majority",
+            crop_vox=(1, 64, 64),
+            max_shift_vox=(0, 0, 0),
+        )
         run = run.replace(structures=["cell"], data_kind="scan", image_unit="", legend=legend)
         calibration = WholeImageCalibration(
-            thresholds=None if kind else [0.5],
+            thresholds=None,
             core_rule=CoreRule(min_probability=0.5, min_size_vox=4),
         )
         weights = create_task(run).build_network(seed=0).state_dict()

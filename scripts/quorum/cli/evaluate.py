@@ -40,11 +40,13 @@ def evaluate(
     study's, over all cases and by site. A classifier also gets its sensitivity and specificity at
     several thresholds. If the command is interrupted, run it again: it resumes.
 
+    A model of instances gets the panoptic quality and F1, and one of boxes AP50, AP and FROC.
+
     A model of cubes segments, but doesn't detect. It is given the centre of each lesion in the
     folder's masks, and scored lesion by lesion.
 
     Args:
-        folder: Images with classes or masks, in any layout that training takes.
+        folder: Images with classes, masks or boxes, in any layout that training takes.
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results: then
             images that the model learned from are recognised, and excluded.
         out_folder: It gets index.html, summary.csv, each case's scores, and the predictions.

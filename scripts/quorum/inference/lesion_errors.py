@@ -169,4 +169,5 @@ def error_gallery(
         limit=MAX_ERRORS,
         scope=scope,
         colors=describe_colors(kind),
+        has_objects=bool(kind),
     )
