@@ -161,7 +161,7 @@ def _have_fixed_places(cases: Sequence[_LabelledCase]) -> bool:
                     direction_lps = grid.direction @ step_mm[::-1] / length_mm
                     directions[reader, first, second].append(direction_lps)
     pairs = (pair for in_cases in directions.values() for pair in pairwise(in_cases))
-    return _is_usual([first @ second > _MIN_ORGANS_COSINE for first, second in pairs])
+    return _is_usual([float(first @ second) > _MIN_ORGANS_COSINE for first, second in pairs])
 
 
 def _number_lesions(cases: Iterable[_LabelledCase], min_counts: int) -> bool:

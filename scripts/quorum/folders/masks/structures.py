@@ -129,7 +129,7 @@ def refuse_void_label(files: Collection[MaskValues], legend: Legend) -> None:
     Raises:
         InputError: If one is far from all others, as 255 is where it marks voxels to ignore.
     """
-    numbered = [labels for file in files if len(labels := _foreground(file, legend)) > 1]
+    numbered = [in_file for file in files if len(in_file := _foreground(file, legend)) > 1]
     labels = sorted(set().union(*numbered))
     if labels and (labels[0] < 0 or (labels[-1] in _FULL_VALUES and 2 * labels[-2] < labels[-1])):
         void = labels[0] if labels[0] < 0 else labels[-1]
