@@ -93,8 +93,8 @@ reference:
   section: samples
   text: >-
     {% if terms.object_kind %}
-    {{ facts.max_readers|counted(terms.reader) }} marked each object ({{ facts.structures }}) with
-    {{ 'a box' if terms.object_kind == 'boxes' else 'a mask of its own' }}.
+    {{ 'Up to %d readers' % facts.max_readers if facts.max_readers > 1 else 'One reader' }} marked
+    {{ facts.structures }} one by one, with {{ 'boxes' if terms.object_kind == 'boxes' else 'masks' }}.
     {% if facts.max_readers > 1 %}
     Their objects were matched one to one. Those that at least half of an image's readers marked were
     the reference standard, each with
@@ -360,7 +360,8 @@ output:
     The model outputs objects, each with a class and a confidence. To keep touching objects apart,
     the network learned the inner and the outer part of each
     {{ "box's inscribed ellipse" if terms.object_kind == 'boxes' else 'object' }} as two labels,
-    and a watershed grew the inner parts, unless connected components did better on training samples.
+    and a watershed grew the inner parts, unless connected components did as well on training or
+    validation samples.
     {{ "Each object's bounding box was reported." if terms.object_kind == 'boxes' }}
     {% elif facts.segmentations %}
     A probability for each voxel. The mask is where it reaches a threshold.

@@ -5,4 +5,4 @@ columns:
   - run
   - sample_id
   - structure
-  - {name: fit, dtype: number, unit: null, nullable: false, meaning: "Dice with the consensus; for sparse masks, on the labelled voxels; for instances and boxes, the F1 of the objects. It is no score, because the model has learned from this case"}
+  - {name: fit, dtype: number, unit: null, nullable: false, meaning: "for instances and boxes, the F1 of the objects; otherwise the Dice with the consensus, on the labelled voxels. It is no score, because the model has learned from this case"}

@@ -47,7 +47,7 @@ _VOXEL_TABLES = (
     *("pairs", "spread", "ranks", "by_group", "sample_results", "volumes"),
     *("fifth_reader", "fifth_reader_sensitivity", "fifth_reader_power"),
 )
-_VOXEL_COLUMNS = "^(volume_.*_mm3|pairs_dice|others_dice)$"
+_VOXEL_COLUMNS = "^(volume_.*_mm3|(pairs|others|validation)_dice|round_trip_.*)$"
 
 
 class TableOrigin(NamedTuple):
@@ -154,7 +154,8 @@ class ReportInputs:
 
     def structure_label(self, name: str) -> str:
         """Return what to call a structure of the samples."""
-        labels = {UNNAMED_STRUCTURE: "the region of interest", **self.study.source.structure_labels}
+        unnamed = "objects" if self.terms.object_kind else "the region of interest"
+        labels = {UNNAMED_STRUCTURE: unnamed, **self.study.source.structure_labels}
         return labels.get(name, name.replace("_", " "))
 
     def require_samples(self) -> SampleSet:
@@ -263,12 +264,12 @@ class ReportInputs:
         if "lesion_counts" not in self.tables:
             return {}
         scores = self._lesion_scores.where("experiment", [experiment])
-        return scores.where("fold", set(scores.counts["fold"]) - {ENSEMBLE}).by_structure()
+        return scores.where("seed", set(scores.counts["seed"]) - {ENSEMBLE}).by_structure()
 
     @functools.cached_property
     def test_set_summary(self) -> pd.DataFrame:
         """The table `summary` of instances or boxes on the test set; empty if that is locked."""
-        scores = self._lesion_scores.where("fold", [ENSEMBLE])
+        scores = self._lesion_scores.where("seed", [ENSEMBLE])
         return make_table(object_summary_rows(scores), "summary")
 
     def object_f1(self, experiment: str) -> pd.Series:

@@ -161,8 +161,8 @@ def _subject(inputs: ReportInputs) -> dict[str, str]:
     """Return what the study is about: its data set, what was segmented, and by which network."""
     subject = {"Data set": inputs.study.source.title or inputs.study.source.kind}
     if inputs.structure_labels:
-        heading = capitalize(inputs.terms.object_kind or "structure")
-        subject[heading] = ", ".join(inputs.structure_labels)
+        kind = f" ({inputs.terms.object_kind})" if inputs.terms.object_kind else ""
+        subject["Structure"] = ", ".join(inputs.structure_labels) + kind
     experiment = inputs.shown_experiment
     if architecture := inputs.architecture_of(experiment):
         subject["Network"] = f"{architecture} (experiment {experiment})"

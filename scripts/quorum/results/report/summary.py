@@ -61,6 +61,7 @@ class MainResult:
         baseline: What is reached without learning from the images; higher values are better.
         other_measures: The experiment's further scores, by what the table calls them.
         caution: Why a good score may mislead, as a phrase.
+        lists_other_measures: Whether a page has them in its table, and not in a note below it.
     """
 
     experiment: str
@@ -77,6 +78,7 @@ class MainResult:
     baseline: ResultRow | None = None
     other_measures: Mapping[str, Estimate] = field(default_factory=dict)
     caution: str = ""
+    lists_other_measures: bool = False
 
     @property
     def shortfall(self) -> str:

@@ -1,6 +1,7 @@
 """The main result of each task: one sentence, one figure, one short table."""
 
 import dataclasses
+import itertools
 import math
 import re
 from dataclasses import dataclass
@@ -135,7 +136,17 @@ class MainResults(Section):
             *result.extra_headings,
             Heading("gain_value", "the model’s gain", digits, ("gain_low", "gain_high")),
         ]
-        table = make_table(name, title, [_record(row) for row in rows], headings, terms=self.terms)
+        in_table = rows
+        in_note = result.other_measures
+        if result.lists_other_measures:
+            model = ResultRow(result.measure, rows[0].estimate)
+            others = [
+                ResultRow(f"{result.measure} of {row.name}", row.estimate) for row in rows[1:]
+            ]
+            in_table = [model, *itertools.starmap(ResultRow, in_note.items()), *others]
+            in_note = {}
+        caption = rows[0].name if result.lists_other_measures else title
+        table = make_table(name, caption, list(map(_record, in_table)), headings, terms=self.terms)
         counts = ""
         if result.num_samples is not None:
             counts = self.terms.count(
@@ -143,11 +154,11 @@ class MainResults(Section):
             )
         figure = result.figure or _draw_intervals(name, title, rows)
         num_omitted = len(result.rows) - len(rows)
-        others = [
+        sentences = [
             f"{capitalize(measure)}: {_format_estimate(score)}."
-            for measure, score in result.other_measures.items()
+            for measure, score in in_note.items()
         ]
-        note = " ".join([*others, result.note])
+        note = " ".join([*sentences, result.note])
         if result.caution:
             note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):

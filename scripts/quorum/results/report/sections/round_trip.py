@@ -19,8 +19,8 @@ class RoundTrip(Section):
     def build(self) -> Content | None:
         """Return a row per structure, and one for each mask that lost a component or merged."""
         all_masks = self.tables["structure_agreement"]
-        by_class = object_losses(all_masks).rename(index=self.inputs.structure_label)
-        if len(by_class):
+        if self.terms.object_kind:
+            by_class = object_losses(all_masks).rename(index=self.inputs.structure_label)
             table = self.table("round-trip-objects", by_class.reset_index())
             return Content(describe_losses(all_masks), [table])
         masks = all_masks.dropna(subset="round_trip_dice")

@@ -4,6 +4,8 @@ import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_OBJECT_MEASURES
 from quorum.core.bootstrap import Estimate
+from quorum.pages import charts
+from quorum.pages.figures import Figure
 from quorum.results.evaluation.object_scores import ALL_CLASSES
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (
@@ -33,6 +35,7 @@ class ObjectSummary(Summary):
         model = results[results["experiment"] == experiment]
         first = model.iloc[0]
         is_comparable = results["measure"].eq(first["measure"]) & results["subset"].eq(ALL_CLASSES)
+        others = other_experiments(results[is_comparable], experiment)
         measure = LESION_MEASURES[first["measure"]]
         article, verb = ("an", "find") if kind == "boxes" else ("a", "find and outline")
         on_test_set = self.inputs.test_set_summary.merge(
@@ -44,10 +47,9 @@ class ObjectSummary(Summary):
             answer=f"{self.subject(experiment)} reaches {article} {measure} "
             f"of **{first['value']:.2f}**",
             measure=measure,
-            rows=[
-                ResultRow(experiment, estimate_in(first)),
-                *other_experiments(results[is_comparable], experiment),
-            ],
+            rows=[ResultRow(experiment, estimate_in(first)), *others],
+            figure=None if others else self._draw_distribution(experiment),
+            lists_other_measures=True,
             note=self._note(),
             num_samples=first["num_samples"],
             num_patients=first["num_patients"],
@@ -65,6 +67,11 @@ class ObjectSummary(Summary):
             elif names_classes:
                 measures[f"{self.inputs.structure_label(row['subset'])}: {name}"] = estimate_in(row)
         return measures
+
+    def _draw_distribution(self, experiment: str) -> Figure:
+        f1 = self.inputs.object_f1(experiment)
+        title = f"F1 of each {self.terms.sample}"
+        return charts.histogram("f1-distribution", title, f1, x_label="F1 with the reference")
 
     def _note(self) -> str:
         if self.inputs.require_samples().num_readers.max() < 2:
