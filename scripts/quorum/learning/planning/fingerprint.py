@@ -401,7 +401,8 @@ def _with_objects(
 
 def _thickness_vox(mask: Mask) -> FloatArray:
     """Return the mean length of a straight path through a mask, along z, y and x."""
-    return mask.num_voxels / np.array([_count_runs(mask.inside, axis) for axis in range(3)])
+    num_runs = [_count_runs(mask.inside, axis) for axis in range(3)]
+    return np.array([mask.num_voxels / count for count in num_runs])
 
 
 def _count_runs(inside: BoolArray, axis: int) -> int:
