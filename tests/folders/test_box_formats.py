@@ -303,3 +303,10 @@ def test_a_folder_without_boxes_says_so_if_they_are_asked_for(tmp_path):
     save_images(tmp_path)
     with pytest.raises(InputError, match="has no boxes"):
         describe(tmp_path, boxes=True)
+
+
+def test_boxes_of_other_images_are_named_as_the_fault(tmp_path):
+    save_images(tmp_path, "xyz")
+    as_csv(tmp_path)
+    with pytest.raises(InputError, match=r"boxes\.csv are for a"):
+        describe(tmp_path)

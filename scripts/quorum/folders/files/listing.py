@@ -76,12 +76,13 @@ def find_roles(query: FolderQuery) -> FileTable:
     if boxed and (choice or (choice is None and not boxes.has_other_labels(boxed))):
         return boxed
     if choice:
-        raise InputError(
-            f"{query.root} has no boxes that belong to its images",
-            "Pascal VOC, YOLO, COCO, or a CSV with the columns image, xmin, ymin, xmax and ymax",
-            "name the images as their files are named, or remove the setting `boxes`",
-        )
-    table = _list_without_boxes(query)
+        raise boxes.no_boxes_error()
+    try:
+        table = _list_without_boxes(query)
+    except UnclearRolesError:
+        if boxes.unmatched:
+            raise boxes.no_boxes_error() from None
+        raise
     table.unused_boxes = boxed.origin if boxed else ""
     return table
 

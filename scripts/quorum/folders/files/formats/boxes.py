@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
-from quorum.core.errors import Dropped, reading
+from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.files import read_text
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
 from quorum.folders.files import layouts
@@ -59,6 +59,8 @@ class BoxFiles:
         self._query = query
         self._other_images = images
         self._masks: set[str] = set()
+        self.unmatched: FileRow | None = None
+        """Some boxes, if `list_files` found no image for any."""
 
     def list_files(self) -> FileTable | None:
         """Return all images, and as their masks the boxes of the format that covers the most.
@@ -76,6 +78,8 @@ class BoxFiles:
         entries = formats.pop(origin)
         num_files = _files_per_image(entries)
         if not num_files:
+            rows = [entry.row for some in (entries, *formats.values()) for entry in some]
+            self.unmatched = rows[0] if rows else None
             return None
         has_readers = max(num_files.values()) > 1
         rows = [_joined_to_image(entry, has_readers=has_readers) for entry in entries]
@@ -95,6 +99,20 @@ class BoxFiles:
             patterns=self._query.settings if self._query.settings.images else None,
             has_dicom=any(map(may_be_dicom, self._images)),
             listed_in=[table.file.name for table in self._tables.values()],
+        )
+
+    def no_boxes_error(self) -> InputError:
+        """Return the error for a folder in which `list_files` found nothing."""
+        if row := self.unmatched:
+            return InputError(
+                f"no boxes belong to an image: those in {file_of(row.path)} are for {row.case}",
+                "boxes that name their images' files",
+                "correct the names, or choose a table's column of images with `join_by`",
+            )
+        return InputError(
+            f"{self._query.root} has no boxes",
+            "Pascal VOC, YOLO, COCO, or a CSV with the columns image, xmin, ymin, xmax and ymax",
+            "add them, or remove the setting `boxes`",
         )
 
     def has_other_labels(self, table: FileTable) -> bool:
