@@ -109,7 +109,7 @@ def consensus_instance(marks: Mapping[int, Instance], kind: ObjectKind) -> Insta
     votes = np.sum([each.mask.within(box) for each in instances], axis=0)
     # In a chain of barely overlapping masks, no voxel may have a majority.
     majority = Mask(shape, box, votes >= min(len(instances) / 2, votes.max()))
-    return Instance(majority.intersection(majority), structure)
+    return Instance(majority.tightened(), structure)
 
 
 def majority_instances(readers: Sequence[Sequence[Instance]], kind: ObjectKind) -> list[Instance]:

@@ -67,6 +67,11 @@ class Mask:
         )
         return type(self)(self.shape, shifted, inside)
 
+    def tightened(self) -> Self:
+        """Return a copy whose box is no larger than its voxels need."""
+        box = tight_box(self.inside, margin=0)
+        return self.part(box, self.inside[box].copy())
+
     def intersection(self, other: "Mask") -> Self:
         """Return the voxels that are in both masks."""
         shared = self.inside & other.within(self.box)

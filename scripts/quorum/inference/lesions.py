@@ -12,7 +12,6 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.images.geometry import tight_box
 from quorum.images.lesions import Spacing, find_lesions, split_components
 from quorum.images.mask import Mask
 from quorum.inference.description import SegmenterDescription
@@ -62,7 +61,7 @@ class LesionCollector:
             probability: Its probability in that box.
             runners_up: The number and the mask of each other structure, if this one weren't there.
         """
-        part = _tightened(mask)
+        part = mask.tightened()
         self._parts[structure].append(part)
         corner = [side.start for side in mask.box]
         for component in split_components(Mask.of(mask.inside)):
@@ -72,7 +71,7 @@ class LesionCollector:
             self._peaks[structure].append(_Peak(voxel.tolist(), float(values[in_box])))
         for other, inside in runners_up:
             if (shared := inside & mask.inside).any():
-                self._runners_up[structure, other].append(_tightened(replace(mask, inside=shared)))
+                self._runners_up[structure, other].append(replace(mask, inside=shared).tightened())
 
     def select(self, spacing_mm: Spacing) -> LesionSelection:
         """Keep or drop each lesion, once all tiles are added.
@@ -136,11 +135,6 @@ class _Peak(NamedTuple):
 
     voxel: list[int]
     probability: float
-
-
-def _tightened(mask: Mask) -> Mask:
-    box = tight_box(mask.inside, margin=0)
-    return mask.part(box, mask.inside[box].copy())
 
 
 def _enlarge(objects: list[PredictedObject], structure: str, holes: list[Mask]) -> list[Mask]:

@@ -28,7 +28,10 @@ class PredictedObject(Instance):
     """One object that a model has found."""
 
     confidence: float
-    """From 0 to 1. For a lesion, it is the network's highest probability in its mask."""
+    """From 0 to 1. For a lesion, it is the network's highest probability in its mask.
+
+    For an instance or a box, it is the mean probability of its core.
+    """
     is_dropped: bool = False
     """Whether post-processing has removed it from the image's masks."""
     number: int = 0

@@ -1,6 +1,7 @@
 """Segment a whole image with an ensemble, in memory that hardly grows with the structures."""
 
 import itertools
+import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -46,7 +47,7 @@ class Segmentation(NamedTuple):
     dropped_vox: dict[str, int]
     """What was dropped of each structure: an unsure organ, or unsure lesions and specks."""
     objects: list[PredictedObject]
-    """The lesions, including the dropped ones, by their numbers."""
+    """The lesions, instances or boxes, including the dropped ones, by their numbers."""
     num_specks: dict[str, int]
     """For each structure of lesions: how many of its components are below the minimum size."""
     foreground: Foreground | None = None
@@ -75,7 +76,7 @@ class Segmenter(NamedTuple):
         in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z). If an organ is dropped for its
         low confidence, the image is segmented again without it. Its voxels thus go to the next most
         probable structure: a false infarct leaves no hole in the myocardium. Lesions are kept or
-        dropped one by one, which needs no second pass.
+        dropped one by one, which needs no second pass. So are instances and boxes.
 
         Args:
             image: What to segment.
@@ -160,7 +161,8 @@ class Segmenter(NamedTuple):
         rule = MaskRule.of(model)
         confidence = rule.new_confidence(len(names))
         maps = None if storage is None else ProbabilityMaps(shape, len(names), storage)
-        foreground = Foreground(model, shape, np.array([np.divide(*m.shape) for m in weights]))
+        scale = math.prod(shape) / math.prod(matrix.shape[1] for matrix in weights)
+        foreground = Foreground(model, shape, scale)
         for outputs in runs.tiles(weights):
             tile = outputs._replace(probabilities=_by_structure(outputs.probabilities, model))
             confidence.add(tile, backend)

@@ -2,109 +2,114 @@
 
 Each core grows until it meets another, or the background: a watershed from markers (Meyer 1990,
 doi 10.1016/1047-3203(90)90014-M). All classes grow together, and an object's voxels vote on its
-class.
+class. A connected component without a core is an object too, but its confidence is low.
 """
 
 import functools
 from collections.abc import Iterator
-from typing import NamedTuple
 
 import numpy as np
 import scipy  # loads its parts on first use
 import SimpleITK as sitk
 
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule, SegmenterDescription
 from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 
-_VOXEL = np.dtype([("index", np.int64), ("core", np.float32), ("structure", np.int16)])
-
-
-class _Component(NamedTuple):
-    """A connected component of the foreground. Its arrays (z, y, x) fill the mask's box."""
-
-    mask: Mask
-    core: FloatArray
-    structures: IntArray
+_VALUES = np.dtype([("core", np.float32), ("structure", np.int16)])
 
 
 class Foreground:
-    """The voxels of an image that lie in any object. It takes no memory for the background.
+    """The voxels of an image that lie in any object, collected tile by tile.
+
+    Only these have their values kept, and only one connected component is flooded at a time.
 
     Args:
         model: A model of instances or boxes.
         shape: The size of the image's grid.
-        zoom: How many of that grid's voxels one of the network's is long, along z, y and x.
+        scale: How many of that grid's voxels are in one of the network's.
     """
 
-    def __init__(
-        self, model: SegmenterDescription, shape: tuple[int, ...], zoom: FloatArray
-    ) -> None:
+    def __init__(self, model: SegmenterDescription, shape: tuple[int, ...], scale: float) -> None:
         self._model = model
         self._shape = shape
-        self._zoom = zoom
+        self._scale = scale
         self._parts: list[Mask] = []
-        self._voxels = [np.zeros(0, _VOXEL)]
+        self._values: list[Array] = []
 
     def add(self, structure: int, mask: Mask, core: FloatArray) -> None:
         """Add a class's voxels in a tile, given the probability of any core in the mask's box."""
-        voxels = np.zeros(mask.num_voxels, _VOXEL)
-        voxels["index"] = _flat_indices(mask)
-        voxels["core"] = core[mask.inside]
-        voxels["structure"] = structure
-        self._parts.append(mask)
-        self._voxels.append(voxels)
+        values = np.empty(mask.num_voxels, _VALUES)
+        values["core"] = core[mask.inside]
+        values["structure"] = structure
+        self._parts.append(mask.tightened())
+        self._values.append(values)
 
     def split(self, rule: CoreRule | None) -> list[PredictedObject]:
         """Return the objects, once all tiles are added. Without a rule, each component is one."""
-        return [each for part in self._components for each in self._objects(part, rule)]
+        return [each for part in self._components for each in self._objects(*part, rule)]
 
     @functools.cached_property
-    def _components(self) -> list[_Component]:
-        voxels = np.concatenate(self._voxels)
-        voxels = voxels[voxels["index"].argsort()]
-        indices = voxels["index"].copy()
-        components = []
-        for mask in split_components(Mask.merge(self._shape, self._parts)) if self._parts else []:
-            in_box = np.zeros(mask.inside.shape, _VOXEL)
-            in_box[mask.inside] = voxels[indices.searchsorted(_flat_indices(mask))]
-            components.append(_Component(mask, in_box["core"], in_box["structure"]))
-        return components
+    def _components(self) -> list[tuple[Mask, Array]]:
+        """Each connected component, with the values of its voxels."""
+        if not any(map(len, self._values)):
+            return []
+        indices = np.concatenate(list(map(_flat_indices, self._parts)))
+        values = np.concatenate(self._values)[indices.argsort()]
+        indices.sort()
+        masks = split_components(Mask.merge(self._shape, self._parts))
+        return [(mask, values[indices.searchsorted(_flat_indices(mask))]) for mask in masks]
 
-    def _objects(self, component: _Component, rule: CoreRule | None) -> Iterator[PredictedObject]:
+    def _objects(
+        self, component: Mask, values: Array, rule: CoreRule | None
+    ) -> Iterator[PredictedObject]:
         model = self._model
-        numbers = component.mask.inside.astype(np.uint8)
+        in_box = np.zeros(component.inside.shape, _VALUES)
+        in_box[component.inside] = values
+        numbers = component.inside.view(np.uint8)
         if rule:
-            cores = scipy.ndimage.label(component.core > rule.min_probability)[0]
-            is_large = np.bincount(cores.ravel()) >= rule.min_size_vox * self._zoom.prod()
-            is_large[0] = False
-            if is_large.sum() > 1:
-                markers = (is_large.cumsum() * is_large)[cores]
-                numbers = _grow(markers, component.core, component.mask.inside)
+            numbers = self._grow_cores(in_box["core"], component.inside, rule)
         for number, box in enumerate(scipy.ndimage.find_objects(numbers), start=1):
-            inside = numbers[box] == number
-            mask = component.mask.part(box, inside)
-            if model.legend.object_kind == "boxes":
-                mask = Mask.filled(mask.shape, mask.box)
-            structure = int(np.bincount(component.structures[box][inside]).argmax())
-            confidence = round(float(component.core[box][inside].max()), CONFIDENCE_DECIMALS)
-            is_dropped = model.is_unsure(structure, confidence)
-            yield PredictedObject(mask, model.structures[structure], confidence, is_dropped)
+            mask = component.part(box, numbers[box] == number)
+            voxels = in_box[box][mask.inside]
+            structure = int(np.bincount(voxels["structure"]).argmax())
+            confidence = _confidence(voxels["core"])
+            yield PredictedObject(
+                mask if model.has_masks else Mask.filled(mask.shape, mask.box),
+                model.structures[structure],
+                confidence,
+                is_dropped=model.is_unsure(structure, confidence),
+            )
+
+    def _grow_cores(self, core: FloatArray, inside: BoolArray, rule: CoreRule) -> IntArray:
+        """Return a component's objects (z, y, x), numbered from 1 without gaps."""
+        cores = scipy.ndimage.label(core > rule.min_probability)[0]
+        is_marker = np.bincount(cores[inside]) >= rule.min_size_vox * self._scale
+        is_marker[0] = False
+        if is_marker.sum() < 2:
+            return inside.view(np.uint8)
+        # ITK takes no mask, so the background is a plateau that is flooded last.
+        basins = sitk.MorphologicalWatershedFromMarkers(
+            sitk.GetImageFromArray(np.where(inside, -core, 1)),
+            sitk.GetImageFromArray((is_marker.cumsum(dtype=np.uint32) * is_marker)[cores]),
+            markWatershedLine=False,
+        )
+        numbers: IntArray = sitk.GetArrayViewFromImage(basins) * inside
+        return numbers
 
 
-def _grow(markers: IntArray, core: FloatArray, inside: BoolArray) -> IntArray:
-    """Return the marker that reaches each voxel (z, y, x) first; 0 outside."""
-    basins = sitk.MorphologicalWatershedFromMarkers(
-        sitk.GetImageFromArray(np.where(inside, -core, 1)),
-        sitk.GetImageFromArray(markers.astype(np.uint32)),
-        markWatershedLine=False,
-    )
-    numbers: IntArray = sitk.GetArrayViewFromImage(basins) * inside
-    return numbers
+def _confidence(core: FloatArray) -> float:
+    """Return the mean probability of an object's core, whose voxels count by that probability.
+
+    It ranked objects better than the peak, which saturates, and than the plain mean (tuned on a
+    quarter of MoNuSeg's training images).
+    """
+    weighted_mean = float(core @ core / core.sum()) if core.any() else 0.0
+    return min(round(weighted_mean, CONFIDENCE_DECIMALS), 1.0)
 
 
 def _flat_indices(mask: Mask) -> IntArray:
-    voxels = np.argwhere(mask.inside) + [side.start for side in mask.box]
-    return np.ravel_multi_index(tuple(voxels.T), mask.shape)
+    sides = zip(mask.inside.nonzero(), mask.box, strict=True)
+    return np.ravel_multi_index([indices + side.start for indices, side in sides], mask.shape)

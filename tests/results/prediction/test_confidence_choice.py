@@ -12,9 +12,12 @@ from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import open_shards
 from quorum.data.splits.split import RunSamples
+from quorum.images.cores import paint_instances
 from quorum.images.geometry import Geometry
+from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
+from quorum.images.mask import Mask
 from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
@@ -151,3 +154,44 @@ def test_one_miss_is_worth_two_false_lesions_however_many_there_are():
     of_false = np.array([*[0.55] * 400, *[0.8] * 3])
     assert 0.55 < choose_min_confidence(of_hits, of_false) < 0.7
     assert 0.8 < choose_min_confidence(of_hits, of_false, is_counted=True) < 0.95
+
+
+class SeesCores(torch.nn.Module):
+    """The brighter a voxel is, the more surely it is a core; air is the background."""
+
+    def forward(self, inputs):
+        border = 20 * (inputs > -0.99) - 10
+        return torch.cat([border, border + 5 * inputs], dim=1)
+
+
+@pytest.mark.parametrize("gap", [0, 2])
+def test_objects_get_cores_only_if_they_touch(tmp_path, monkeypatch, gap):
+    geometry = Geometry.regular(SHAPE, (1, 1, 1))
+    legend = Legend(structures=(Structure("cell", is_lesion=True),), object_kind="instances")
+    boxes = [np.s_[1:7, 1:7, 1:7], np.s_[1:7, 1:7, 7 + gap : 13 + gap]]
+    cells = [Instance(Mask.filled(SHAPE, box), "cell") for box in boxes]
+    masks = paint_instances(cells, legend, geometry)
+    image = np.int16([-1000, -900, 400])[masks.values][None]
+    image[0, 3, 13, 3] = -900
+    with ShardWriter(tmp_path / "shard.h5", spacing_mm=(1, 1, 1), structures=["cell"]) as writer:
+        for name in "abcd":
+            sample = Sample(
+                name,
+                name,
+                image,
+                masks=masks,
+                num_readers=1,
+                geometry=geometry,
+                instances={0: cells},
+            )
+            writer.add(sample, native=sample)
+    samples = open_shards(tmp_path / "shard.h5")
+    monkeypatch.setattr(TrainedModel, "load_network", lambda *_: SeesCores())
+    run = tiny_run_spec(crop_vox=SHAPE, target="majority", activation="softmax")
+    run = run.replace(structures=["cell"], legend=legend)
+    model = TrainedModel(run, calibration=WholeImageCalibration(thresholds=None))
+
+    model = with_min_confidences(model, samples, RunSamples([0, 1, 2], [], score=[3]))
+    assert (model.calibration.core_rule is None) == bool(gap)
+    objects = WholeImageSegmenter([model], samples).segment(3).objects
+    assert [each.is_dropped for each in objects] == [False, False, True]

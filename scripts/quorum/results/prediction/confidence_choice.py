@@ -28,7 +28,10 @@ from quorum.results.prediction.predict import WholeImageSegmenter
 # ASSUME: this many cases with a structure, and as many without, cost little to predict (choice).
 _MAX_VOLUMES = 20
 _MAX_2D_IMAGES = 100
+# ASSUME: this many instances or boxes tell the rules for cores apart (choice).
 _MAX_OBJECTS = 3000
+# ASSUME: the least probabilities of a core to try, and its least sizes as shares of the median
+# core's (around the best values for MoNuSeg's and BCCD's training images).
 _CORE_PROBABILITIES = (0.5, 0.7, 0.85)
 _CORE_SHARES = (0.03, 0.1, 0.3)
 # ASSUME: a miss is as bad as two false positives, and at most one hit in 20 is given up (choice).
@@ -44,7 +47,8 @@ def with_min_confidences(
     """Return a model with a threshold for its lesions, and for each organ that some cases lack.
 
     With too few hits, or too few cases that lack an organ, the threshold is 0. Specks are dropped,
-    unless they are a notable part of the readers' own masks, as in microscopy.
+    unless they are a notable part of the readers' own masks, as in microscopy. If instances or
+    boxes touch, the model also gets the `core_rule` with the best panoptic quality.
 
     Args:
         model: A trained one, whose thresholds are replaced. Unless it segments whole images, it
@@ -206,7 +210,8 @@ def _gather_objects(
     assert kind is not None
     labelled = [index for index in _validation_first(parts) if samples.drawn_by[index].any()]
     cases, rules = _cases_and_rules(samples, labelled[: _max_cases(samples)])
-    evidence = {rule: {name: _Evidence() for name in names} for rule in rules}
+    # A model without false positives on these cases may yet have faint ones on others.
+    evidence = {rule: {name: _Evidence(of_false=[0.0]) for name in names} for rule in rules}
     segmenter = WholeImageSegmenter([model], samples)
     for index in cases:
         native = samples.native_masks(index)
@@ -247,12 +252,12 @@ def _cases_and_rules(
 
 def _panoptic_quality(classes: Iterable[_Evidence]) -> float:
     """Return the PQ of all classes' objects together, without those that would be dropped."""
-    summed_iou = num_objects = 0
+    summed_iou = num_objects = 0.0
     for seen in classes:
         of_hits, of_false = np.array(seen.of_hits), np.array(seen.of_false)
         threshold = choose_min_confidence(of_hits, of_false, is_counted=True)
-        summed_iou += np.sum(seen.ious, where=of_hits >= threshold)
-        num_objects += seen.num_lesions + np.sum(np.append(of_hits, of_false) >= threshold)
+        summed_iou += np.sum(seen.ious, where=of_hits > threshold)
+        num_objects += seen.num_lesions + np.sum(np.append(of_hits, of_false) > threshold)
     return float(2 * summed_iou / max(num_objects, 1))
 
 
