@@ -30,7 +30,7 @@ class PredictedObject(Instance):
     confidence: float
     """From 0 to 1. For a lesion, it is the network's highest probability in its mask.
 
-    For an instance or a box, it is the mean probability of its core.
+    For an instance or a box, it is its mean probability times that of its core.
     """
     is_dropped: bool = False
     """Whether post-processing has removed it from the image's masks."""

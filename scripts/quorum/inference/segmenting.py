@@ -17,7 +17,7 @@ from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import LABELS_PER_CLASS
 from quorum.images.lesions import Spacing
 from quorum.images.mask import Mask
-from quorum.images.resampling import interpolate, interpolator
+from quorum.images.resampling import interpolator
 from quorum.images.sliding_windows import Tile, Window, even_starts, stitch
 from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
@@ -167,10 +167,14 @@ class Segmenter(NamedTuple):
             tile = outputs._replace(probabilities=_by_structure(outputs.probabilities, model))
             confidence.add(tile, backend)
             if masks := list(rule.apply(tile.probabilities, backend, tile.weights)):
-                core = backend.to_numpy(outputs.probabilities[1::LABELS_PER_CLASS].sum(0))
-                core = interpolate(core, tile.weights)
+                to_target = interpolator(tile.weights)
+                core = to_target(
+                    backend.to_numpy(outputs.probabilities[1::LABELS_PER_CLASS].sum(0))
+                )
                 for number, inside in masks:
-                    foreground.add(number, Mask(shape, tile.box, inside & coverage[tile.box]), core)
+                    mask = Mask(shape, tile.box, inside & coverage[tile.box])
+                    probability = to_target(backend.to_numpy(tile.probabilities[number]))
+                    foreground.add(number, mask, probability, core)
             if maps:
                 maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
 

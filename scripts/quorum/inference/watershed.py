@@ -18,7 +18,7 @@ from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule, SegmenterDescription
 from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 
-_VALUES = np.dtype([("core", np.float32), ("structure", np.int16)])
+_VALUES = np.dtype([("probability", np.float32), ("core", np.float32), ("structure", np.int16)])
 
 
 class Foreground:
@@ -39,9 +39,10 @@ class Foreground:
         self._parts: list[Mask] = []
         self._values: list[Array] = []
 
-    def add(self, structure: int, mask: Mask, core: FloatArray) -> None:
-        """Add a class's voxels in a tile, given the probability of any core in the mask's box."""
+    def add(self, structure: int, mask: Mask, probability: FloatArray, core: FloatArray) -> None:
+        """Add a class's voxels in a tile, with its probability and any core's in the mask's box."""
         values = np.empty(mask.num_voxels, _VALUES)
+        values["probability"] = probability[mask.inside]
         values["core"] = core[mask.inside]
         values["structure"] = structure
         self._parts.append(mask.tightened())
@@ -75,7 +76,7 @@ class Foreground:
             mask = component.part(box, numbers[box] == number)
             voxels = in_box[box][mask.inside]
             structure = int(np.bincount(voxels["structure"]).argmax())
-            confidence = _confidence(voxels["core"])
+            confidence = _confidence(voxels["probability"], voxels["core"])
             yield PredictedObject(
                 mask if model.has_masks else Mask.filled(mask.shape, mask.box),
                 model.structures[structure],
@@ -100,14 +101,14 @@ class Foreground:
         return numbers
 
 
-def _confidence(core: FloatArray) -> float:
-    """Return the mean probability of an object's core, whose voxels count by that probability.
+def _confidence(probability: FloatArray, core: FloatArray) -> float:
+    """Return the mean probability of an object's voxels, times that of its core.
 
-    It ranked objects better than the peak, which saturates, and than the plain mean (tuned on a
-    quarter of MoNuSeg's training images).
+    In the second mean, each voxel counts by that probability. The product ranked objects better
+    than the peak, which saturates (tuned on a quarter of MoNuSeg's and BCCD's training images).
     """
-    weighted_mean = float(core @ core / core.sum()) if core.any() else 0.0
-    return min(round(weighted_mean, CONFIDENCE_DECIMALS), 1.0)
+    of_core = np.average(core, weights=core) if core.any() else 0
+    return min(round(float(probability.mean() * of_core), CONFIDENCE_DECIMALS), 1.0)
 
 
 def _flat_indices(mask: Mask) -> IntArray:

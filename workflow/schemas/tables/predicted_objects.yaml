@@ -5,7 +5,7 @@ columns:
   - {name: image, dtype: string, meaning: "name of the case, and of its mask"}
   - {name: structure, dtype: string, meaning: name of the structure}
   - {name: number, dtype: integer, meaning: "its number in the image, and its value in `instances`; the kept ones come first, from the largest down"}
-  - {name: confidence, dtype: number, nullable: true, meaning: "the network's highest probability in a lesion, or the mean probability at the centre of an instance or a box; it ranks them, and isn't the chance that one is real"}
+  - {name: confidence, dtype: number, nullable: true, meaning: "the network's highest probability in a lesion, or an instance's or a box's mean probability times that at its centre; it ranks them, and isn't the chance that one is real"}
   - {name: is_dropped, dtype: boolean, meaning: "whether post-processing removed it, so that it is in no mask"}
   - {name: longest_diameter_mm, dtype: number, unit: mm, nullable: true, meaning: "largest distance between two voxel centres within a slice; missing without a spacing, as all in mm are"}
   - {name: volume_ml, dtype: number, unit: ml, nullable: true, meaning: "volume; missing for 2D images"}
