@@ -6,6 +6,7 @@ from functools import partial
 import numpy as np
 import pandas as pd
 import pytest
+from labelled_folders import save
 from PIL import Image
 
 import quorum
@@ -122,6 +123,60 @@ def test_boxes_are_only_scored_as_boxes_and_the_dropped_ones_do_not_count(tmp_pa
         assert not re.search("dice|volume", text, re.IGNORECASE)
 
 
+def test_a_model_has_missed_the_classes_and_images_that_its_table_lacks(tmp_path):
+    write_boxes(tmp_path / "readers", {"ann": [(2, 12, "red"), (30, 50, "white")]})
+    model = tmp_path / "model"
+    model.mkdir()
+    table = "image,class,xmin,ymin,xmax,ymax\np0.png,red,2,5,12,15\n"
+    (model / "boxes.csv").write_text(table)
+
+    def counts():
+        pairs = quorum.compare(tmp_path / "readers", models={"net": model}).object_pairs
+        return pairs.groupby("structure")[["num_matched", "num_objects_b"]].sum().T.to_dict("list")
+
+    assert counts() == {"red": [1, 12], "white": [0, 12]}
+    (model / "quorum.yaml").write_text("missing: not_drawn")
+    assert counts() == {"red": [1, 1], "white": [0, 1]}
+    (model / "other_model.csv").write_text(table)
+    with pytest.raises(InputError, match="one model's boxes"):
+        counts()
+
+
+def write_prediction(folder, objects_by_image, classes):
+    """Write the tables of `quorum predict`."""
+    rows = []
+    for name, objects in objects_by_image.items():
+        for each in objects:
+            grid = Geometry.regular(each.mask.shape, (1, 1, 1))
+            image = np.zeros((1, *grid.shape))
+            rows.append(object_row(each, name, image, grid, units=[""], has_spacing=False))
+    write_table(make_table(rows, OBJECTS_TABLE), folder / "objects.csv", OBJECTS_TABLE)
+    rows = [
+        {"image": name, "structure": structure, "is_dropped": False}
+        for name in objects_by_image
+        for structure in classes
+    ]
+    write_table(rows, folder / "structures.csv", "segmented_images")
+
+
+def test_predicted_boxes_in_volumes_are_read_from_their_table(tmp_path):
+    shape = (6, 16, 24)
+    table = ["image,xmin,ymin,zmin,xmax,ymax,zmax"]
+    for number, name in enumerate(["found", "negative", "unread"]):
+        noise = np.random.default_rng(number).integers(0, 255, shape, np.uint8)
+        save(tmp_path / f"readers/images/{name}.nii.gz", noise)
+        table.append(f"{name}.nii.gz,12,4,1,20,9,3")
+    (tmp_path / "readers/boxes.csv").write_text("\n".join(table))
+    box = Mask.filled(shape, [slice(1, 3), slice(4, 9), slice(12, 20)])
+    kept, dropped = (
+        PredictedObject(box, "nodule", 0.5, is_dropped) for is_dropped in (False, True)
+    )
+    write_prediction(tmp_path / "model", {"found": [kept], "negative": [dropped]}, ["nodule"])
+
+    pairs = quorum.compare(tmp_path / "readers", models={"net": tmp_path / "model"}).object_pairs
+    assert pairs.set_index("case")["summed_iou"].to_dict() == {"found": 1, "negative": 0}
+
+
 def test_the_classes_of_predicted_instances_come_from_their_table(tmp_path):
     for name, spans in {"red": {1: (0, 10), 2: (10, 20)}, "white": {1: (30, 40)}}.items():
         write_png(tmp_path / "readers" / "ann" / "p1" / f"{name}.png", numbered(spans))
@@ -132,12 +187,8 @@ def test_the_classes_of_predicted_instances_come_from_their_table(tmp_path):
     with pytest.raises(InputError, match="classes"):
         compare(models={"net": model})
 
-    grid = Geometry.regular((1, *SHAPE), (1, 1, 1))
-    describe = partial(object_row, name="p1", geometry=grid, units=[""], has_spacing=False)
-    rows = [
-        describe(predicted(0, 10, name, number=number), image=np.zeros((1, *grid.shape)))
-        for number, name in enumerate(["white", "red", "red"], start=1)
-    ]
-    write_table(make_table(rows, OBJECTS_TABLE), model / "objects.csv", OBJECTS_TABLE)
+    write_png(model / "instances" / "p1.png", numbered({2: (0, 10), 3: (10, 20)}))
+    objects = [predicted(0, 10, "red", number=number) for number in (2, 3)]
+    write_prediction(model, {"p1": objects}, ["red"])
     pairs = compare(models={"net": model}).object_pairs
-    assert pairs[["num_matched", "f1"]].to_numpy().tolist() == [[2, 1], [1, 1]]
+    assert pairs[["num_matched", "f1"]].to_numpy().tolist() == [[2, 1], [0, 0]]

@@ -15,6 +15,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
+from quorum.folders.model_objects import model_folder
 from quorum.folders.settings import FolderSettings
 
 _CONSENSUS = "consensus"
@@ -51,7 +52,7 @@ def compare(
     config = ComparisonConfig.parse(settings, "the call")
     if folder is None and (models or not ratings):
         raise InputError("no folder of readers' masks was named", "masks or ratings", "add one")
-    model_folders = {name: Path(path) for name, path in (models or {}).items()}
+    model_folders = {name: model_folder(Path(path)) for name, path in (models or {}).items()}
     _check_folders([Path(folder), *model_folders.values()] if folder else [], out_folder)
     rating_table = read_ratings(Path(ratings)) if ratings else None
     case_columns = read_case_columns(Path(subgroups)) if subgroups else None

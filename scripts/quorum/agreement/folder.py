@@ -223,11 +223,7 @@ class ComparedFolder:
             if not masks.by_structure.get(structure.name, {}).keys() - self.models:
                 continue
             key["structure"] = structure.name
-            labelling = masks.by_structure[structure.name]
-            lacking = {self.letters.get(name, name) for name in masks.instances.keys() - labelling}
-            for row in objects.pair_rows(structure.name):
-                if lacking.isdisjoint([row["reader_a"], row["reader_b"]]):
-                    yield "object_pairs", row | key
+            yield from (("object_pairs", row | key) for row in objects.pair_rows(structure.name))
             if kind == "boxes":
                 is_2d = masks.geometry.shape[0] == 1
                 yield "cases", {"num_readers": len(objects.readers), "is_2d": is_2d, **key}

@@ -7,21 +7,19 @@ to their structures.
 import contextlib
 import re
 import statistics
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError, check_name
-from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
-from quorum.core.tables import read_table
 from quorum.core.walking import warn_of_unreadable
+from quorum.folders import model_objects
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.description import FolderDescription, split_segments
 from quorum.folders.facts import Fact, joined
 from quorum.folders.file_table import (
-    FileRow,
     FolderQuery,
     match_patterns,
     unsupported_format_error,
@@ -29,7 +27,6 @@ from quorum.folders.file_table import (
 )
 from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations, dicom
-from quorum.folders.files.formats.boxes import BoxFiles
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.masks import boxes, matching
@@ -50,10 +47,6 @@ from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
 from quorum.images.legend import Structure, label_name
 from quorum.images.mask import Mask
 
-# What `quorum predict` writes.
-_INSTANCES = "instances"
-_OBJECTS = "objects.csv"
-
 _NUM_COMPARED_CASES = 12
 # ASSUME: a model that mostly has over ten labels more than the readers was made for other
 # structures (choice).
@@ -68,7 +61,8 @@ def add_reader(
     The masks are SEG or RTSTRUCT files of the cases' series, label maps that are named like the
     cases, or a folder per case with a file per structure. A missing or unusable one counts as
     unlabelled. A label that no reader has becomes a structure that `is_invented`. If the readers
-    marked instances or boxes, the model's files are read as such.
+    marked instances or boxes, the model's files are read as such, and it has missed the objects of
+    a class that they lack.
 
     Raises:
         InputError: If the name is taken, no mask is usable, or the model has its own convention.
@@ -94,8 +88,8 @@ def _add_reader(
             f"there is already a reader called {name}", "a new name", "rename the model"
         )
     kind = description.legend.object_kind
-    if kind == "instances" and (folder / _INSTANCES).is_dir():
-        folder /= _INSTANCES
+    if kind == "instances" and (folder / model_objects.INSTANCES).is_dir():
+        folder /= model_objects.INSTANCES
     model = _Model(name, folder, description)
     if kind == "boxes":
         model.read_boxes(cases)
@@ -169,32 +163,17 @@ class _Model:
         self._require_a_mask()
 
     def read_boxes(self, cases: Sequence[Case]) -> None:
-        settings = read_settings(self.folder).replace(boxes=True)
-        images = {case.images[0]: FileRow(case.images[0], "image", case.name) for case in cases}
-        files = BoxFiles(FolderQuery(self.folder, settings), images)
-        table = files.list_files()
-        if table is None:
-            raise InputError(
-                f"{self.folder} has no boxes of any image in {self.description.root}",
-                "boxes in Pascal VOC, YOLO, COCO or a CSV, which name the readers' images",
-                "correct the folder, or the images' names in it",
-            )
-        path_of = {row.case: row.path for row in table.with_role("mask")}
-        if others := path_of.keys() - {case.name for case in cases}:
-            message = "warning: %s has boxes of %d other images, such as %s"
-            LOG.warning(message, self.folder, len(others), min(others))
+        files = model_objects.find_boxes(self.folder, cases)
         placed = []
         for case in cases:
-            path = path_of.get(case.name)
-            if not (path or settings.missing == "absent"):
+            if case.name not in files:
                 continue
-            file = str(self.folder / path) if path else ""
+            file, read = files[case.name]
             source = MaskSource(file, self.name, coding="boxes", is_model=True)
             model_case = replace(case, masks=(source,), unusable=())
             try:
-                if path:
-                    grid = read_grid(case, open_scans(case, self.description.root))
-                    self._placer.place(files.read(path), file, case, grid.geometry)
+                grid = read_grid(case, open_scans(case, self.description.root))
+                self._placer.place(read(), file, case, grid.geometry)
             except Dropped as fault:
                 model_case = model_case.without_file(file, fault)
             placed.append(model_case)
@@ -239,14 +218,15 @@ class _Model:
         labels = {label for source in model_case.masks for label in self._labels(source)}
         invented = {label_name(label): (label,) for label in labels.intersection(self.invented)}
         masks = [*case.masks, *self._sources(model_case, self.matches | invented)]
-        # Where any model invented a label, everybody else has an empty mask of it.
+        # Where any model invented a label, everybody else has an empty mask of it. And whoever
+        # marked a case's objects has looked for all classes.
         present = {(source.reader, source.structure) for source in masks}
         in_use = {source.structure for source in masks}
         masks += [
-            replace(source, structure=structure.name, values=())
+            replace(source, structure=structure.name, values=(), boxes=())
             for source in {source.reader: source for source in masks}.values()
             for structure in case.legend.structures
-            if structure.is_invented and structure.name in in_use
+            if case.legend.object_kind or (structure.is_invented and structure.name in in_use)
             if (source.reader, structure.name) not in present
         ]
         unusable = [
@@ -259,7 +239,8 @@ class _Model:
     def facts(self, cases: Sequence[Case]) -> Iterator[Fact]:
         topic = f"model {self.name}"
         num_cases = sum(bool(case.masks) for case in self.cases.values())
-        noun = self.description.legend.object_kind or "masks"
+        kind = self.description.legend.object_kind
+        noun = kind or "masks"
         yield Fact(topic, f"{noun} for {num_cases} of {len(cases)} cases", str(self.folder))
         for fact in self._placer.facts():
             yield fact._replace(value=f"{self.name}: {fact.value}")
@@ -289,7 +270,8 @@ class _Model:
         if lacking := [
             structure.name for structure in self.structures if structure.name not in self.matches
         ]:
-            yield Fact(f"{topic}, missing and so not scored", joined(lacking), remedy)
+            effect = "never predicted, and so missed" if kind else "missing and so not scored"
+            yield Fact(f"{topic}, {effect}", joined(lacking), remedy)
 
     def _needed_files(
         self, masks_of: Mapping[str, Sequence[MaskSource]]
@@ -504,27 +486,17 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):
             LOG.warning("warning: %s is assumed to be the mask of the only case", paths[0])
             named = {paths[0]: (cases[0].name, "")}
-    classes = _predicted_classes(folder) if description.legend.object_kind else {}
+    numbers = model_objects.numbers_by_class(folder) if description.legend.object_kind else {}
     for path, (name, structure) in named.items():
         source = MaskSource(str(folder / path), structure=structure)
         masks_of[name] += [
-            replace(source, structure=class_name, values=tuple(numbers[image_stem(Path(path))]))
-            for class_name, numbers in classes.items()
+            replace(source, structure=class_name, values=values)
+            for class_name, values in numbers.get(image_stem(Path(path)), {}).items()
         ] or [source]
     if unmatched := [path for path in paths if path not in named]:
         message = "warning: %d masks in %s belong to no case, such as %s"
         LOG.warning(message, len(unmatched), folder, unmatched[0])
     return masks_of
-
-
-def _predicted_classes(folder: Path) -> dict[str, dict[str, list[int]]]:
-    """Return the objects' numbers by class and file's stem, if `quorum predict` wrote a folder."""
-    classes: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
-    table = folder.parent / _OBJECTS
-    if folder.name == _INSTANCES and table.is_file():
-        for row in read_table(table, "predicted_objects").to_dict("records"):
-            classes[row["structure"]][safe_file_name(row["image"])].append(row["number"])
-    return classes
 
 
 def _names_another_case(stem: str, aliases: Iterable[str]) -> bool:

@@ -114,8 +114,6 @@ class Scorer:
         readers = case.legend.readers
         if (number := single_reader(self.consensus)) and len(readers) > 1:
             readers = readers[number - 1 : number]
-        if self.object_kind:
-            return [reader for reader in readers if reader in masks.instances]
         parts = [masks.by_structure.get(part, {}) for part in self.structures[name].references]
         return [reader for reader in readers if all(reader in part for part in parts)]
 
@@ -183,10 +181,9 @@ class Scorer:
         """Score instances or boxes. The picture shows all classes."""
         references = {name: match.references for name, match in self.structures.items()}
         outputs = {name: match.outputs for name, match in self.structures.items()}
-        readings = self._readers(case, masks, next(iter(self.structures)))
         readers = {
             reader: _as_scored(masks.instances[reader], references, kind)
-            for reader in _first_readings(case, readings)
+            for reader in _first_readings(case, masks.instances)
         }
         objects = _as_scored(predicted.objects, outputs, kind)
         scorer = InstanceScorer(readers, kind, list(outputs), masks.geometry, _coverage(masks))

@@ -1,0 +1,129 @@
+"""Find a model's boxes or instances, as `quorum predict` or another program has written them."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from quorum.core.errors import InputError
+from quorum.core.files import safe_file_name
+from quorum.core.logs import LOG
+from quorum.core.tables import read_table
+from quorum.folders.cases import Case
+from quorum.folders.file_table import FileRow, FolderQuery
+from quorum.folders.files.formats.boxes import BoxFiles
+from quorum.folders.files.pairing import case_aliases, find_case
+from quorum.folders.parsers.boxes import Box, ImageBoxes
+from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.settings import SETTINGS_FILE, read_settings
+from quorum.pages.formatting import Record, python_rows
+
+# What `quorum predict` writes.
+INSTANCES = "instances"
+_COCO = "coco.json"
+_OBJECTS = "objects.csv"
+_STRUCTURES = "structures.csv"
+
+
+class BoxFile(NamedTuple):
+    """Where a model's boxes in one image are, and how to read them. That may raise `Dropped`."""
+
+    path: str
+    read: Callable[[], ImageBoxes]
+
+
+def model_folder(path: Path) -> Path:
+    """Return a path as it is, unless it is the COCO file of `quorum predict`: then its folder."""
+    return path.parent if path.name == _COCO and path.with_name(_OBJECTS).is_file() else path
+
+
+def numbers_by_class(folder: Path) -> dict[str, dict[str, tuple[int, ...]]]:
+    """Return the objects' numbers by file's stem and class, if a folder is Quorum's `INSTANCES`."""
+    predicted = _read_prediction(folder.parent) if folder.name == INSTANCES else {}
+    return {
+        stem: {name: tuple(row["number"] for row in rows) for name, rows in by_class.items()}
+        for stem, by_class in predicted.items()
+    }
+
+
+def find_boxes(folder: Path, cases: Sequence[Case]) -> dict[str, BoxFile]:
+    """Return a model's boxes by the name of each case that it has read.
+
+    Raises:
+        InputError: If it has none for any case, or two sets for one.
+    """
+    named = _predicted_boxes(folder, cases) or _listed_boxes(folder, cases)
+    files: dict[str, BoxFile] = {}
+    for name, file in named:
+        if name in files:
+            raise InputError(
+                f"both {files[name].path} and {file.path} have boxes of {name}",
+                "one model's boxes",
+                "give each model a folder of its own",
+            )
+        files[name] = file
+    names = {case.name for case in cases}
+    if names.isdisjoint(files):
+        raise InputError(
+            f"{folder} has no boxes of any of the readers' images",
+            "boxes in Pascal VOC, YOLO, COCO or a CSV, which name these images",
+            "correct the folder, or the images' names in it",
+        )
+    if others := files.keys() - names:
+        message = "warning: %s has boxes of %d other images, such as %s"
+        LOG.warning(message, folder, len(others), min(others))
+    return files
+
+
+def _predicted_boxes(folder: Path, cases: Sequence[Case]) -> list[tuple[str, BoxFile]]:
+    aliases = case_aliases(cases)
+    named = []
+    for stem, by_class in _read_prediction(folder).items():
+        name, other_words = find_case(f"{stem}.png", aliases) or (stem, "")
+        rows = (row for of_class in by_class.values() for row in of_class)
+        boxes = [Box(row["structure"], np.reshape(row["box_vox"], (2, 3))) for row in rows]
+        file = BoxFile(f"{folder / _OBJECTS}#{stem}", partial(ImageBoxes, boxes))
+        named.append((stem if other_words.isdigit() else name, file))
+    return named
+
+
+def _listed_boxes(folder: Path, cases: Sequence[Case]) -> list[tuple[str, BoxFile]]:
+    settings = read_settings(folder).replace(boxes=True)
+    images = {case.images[0]: FileRow(case.images[0], "image", case.name) for case in cases}
+    files = BoxFiles(FolderQuery(folder, settings), images)
+    table = files.list_files()
+    if table is None:
+        return []
+    rows = table.with_role("mask")
+    named = [
+        (row.case, BoxFile(str(folder / row.path), partial(files.read, row.path))) for row in rows
+    ]
+    # COCO lists each image that was read. In the other formats, one without a box leaves no trace.
+    missing = settings.missing or ("not_drawn" if has_outlines(rows[0].path) else "absent")
+    unnamed = {case.name for case in cases}.difference(row.case for row in rows)
+    if unnamed and missing == "absent":
+        LOG.warning(
+            "warning: %s has no file or row for %d images, so the model has found nothing in them; "
+            "if it hasn't read them, add `missing: not_drawn` to that folder's %s",
+            folder,
+            len(unnamed),
+            SETTINGS_FILE,
+        )
+        named += [(name, BoxFile("", partial(ImageBoxes, []))) for name in unnamed]
+    return named
+
+
+def _read_prediction(folder: Path) -> dict[str, dict[str, list[Record]]]:
+    """Return the kept objects by file's stem and class, if `quorum predict` wrote a folder."""
+    if not ((folder / _OBJECTS).is_file() and (folder / _STRUCTURES).is_file()):
+        return {}
+    objects: dict[str, dict[str, list[Record]]] = {}
+    for row in python_rows(read_table(folder / _STRUCTURES, "segmented_images")):
+        objects.setdefault(safe_file_name(row["image"]), {})[row["structure"]] = []
+    for row in python_rows(read_table(folder / _OBJECTS, "predicted_objects")):
+        if not row["is_dropped"]:
+            by_class = objects.setdefault(safe_file_name(row["image"]), {})
+            by_class.setdefault(row["structure"], []).append(row)
+    return objects
