@@ -25,9 +25,10 @@ _RULES = {
     "boxes": (
         "Boxes are matched one to one within their class, the most confident first. An object is "
         "found at an IoU of at least {iou:g}, also in the FROC curve. AP50 is the average "
-        "precision at an IoU of 0.5, and AP its mean from 0.5 to 0.95, as in COCO. The FROC score "
-        "is the mean sensitivity at ⅛, ¼, ½, 1, 2, 4 and 8 false positives per image. These "
-        "include the dropped boxes. A diameter is that of a ball or disc as large as the box."
+        "precision at an IoU of 0.5, and AP its mean from 0.5 to 0.95, as in COCO. In 3D, AP10 is "
+        "that at 0.1. The FROC score is the mean sensitivity at ⅛, ¼, ½, 1, 2, 4 and 8 false "
+        "positives per image. These include the dropped boxes. A diameter is that of a ball or "
+        "disc as large as the box."
     ),
 }
 _COMMON_RULES = (

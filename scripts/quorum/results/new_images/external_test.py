@@ -5,7 +5,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from quorum.agreement.consensus import single_reader
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.folders.cases import Case
@@ -150,7 +149,7 @@ def prepare_test(
         classifier=classifier,
         classes=match_classes(folder, classifier) if classifier else {},
         structures=structures,
-        consensus=predictor.cards[0].consensus or "majority",
+        consensus="majority" if object_kind else predictor.cards[0].consensus or "majority",
         lesions=lesions,
         unit=length_unit(folder),
         object_kind=object_kind,
@@ -363,6 +362,4 @@ def _describe_matches(scorer: Scorer, folder: FolderDescription) -> Iterator[str
     if pairs:
         yield f"the folder's labels are matched with the model's: {', '.join(pairs)}"
     if scorer.structures and len(readers := folder.legend.readers) > 1:
-        is_majority = scorer.object_kind and not single_reader(scorer.consensus)
-        consensus = "majority" if is_majority else scorer.consensus
-        yield f"the reference is the consensus `{consensus}` of {joined(readers)}"
+        yield f"the reference is the consensus `{scorer.consensus}` of {joined(readers)}"
