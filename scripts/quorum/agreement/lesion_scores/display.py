@@ -77,9 +77,9 @@ def describe_scores(scores: LesionScores, structure: str) -> str:
     """Return the counts in words, after the structure's name if one is given."""
     images = scores.images
     totals = images.filter(like="num_").sum() / scores.num_seeds
-    counts = totals[["num_found", "num_lesions", "num_false_positives"]]
+    num_found, num_true, num_false = totals[["num_found", "num_lesions", "num_false_positives"]]
     num_images = format_count(images["sample_id"].nunique(), "image")
-    text = f"{describe_counts(*counts, noun=scores.noun)} in {num_images}"
+    text = f"{describe_counts(num_found, num_true, num_false, scores.noun)} in {num_images}"
     if scores.num_seeds > 1:
         text += f", on average over {scores.num_seeds} seeds"
     if parts := [

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Collection
-from dataclasses import astuple, dataclass, replace
+from dataclasses import dataclass, replace
 
 import numpy as np
 import pandas as pd
@@ -194,13 +194,12 @@ class LesionScores:
             means = means.drop(columns="ap10", errors="ignore")
         with_objects = images["patient_id"].to_numpy(str).repeat(images["num_lesions"])
         num_samples, num_patients = images[["sample_id", "patient_id"]].nunique()
+        estimates = {
+            name: bounded_estimate(means[name].to_numpy(), [with_objects]) for name in means
+        }
         return {
-            name: CohortEstimate(
-                *astuple(bounded_estimate(means[name].to_numpy(), [with_objects])),
-                num_samples,
-                num_patients,
-            )
-            for name in means.columns
+            name: CohortEstimate(each.value, each.low, each.high, num_samples, num_patients)
+            for name, each in estimates.items()
         }
 
 

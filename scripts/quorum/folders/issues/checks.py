@@ -32,6 +32,11 @@ from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import are_strokes, skipped_in_structures
 
+SCATTERED_OBJECTS = (
+    "many objects consist of separate parts, as if the masks' labels were classes; each label "
+    "counts as one object, so give every object a number of its own"
+)
+
 # ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
 _MIN_READERS_DICE = 0.3
 _MIN_SHARE_OF_OTHERS = 0.5
@@ -222,10 +227,7 @@ def check_instances(cases: Sequence[Case], read_masks: ReadMasks) -> list[str]:
             objects += [each.mask for instances in by_reader.values() for each in instances]
     if not objects or are_connected(objects):
         return []
-    return [
-        "many objects consist of separate parts, as if the masks' labels were classes; each label "
-        "counts as one object, so give every object a number of its own"
-    ]
+    return [SCATTERED_OBJECTS]
 
 
 def check_touching_outlines(cases: Sequence[Case], read: ReadByReader) -> list[str]:

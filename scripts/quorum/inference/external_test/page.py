@@ -280,7 +280,7 @@ class ExternalTestPage(ReviewPage):
             lines += [
                 describe_dropped(shown.name, shown.removed, shown.confidence)
                 for shown, row in zip(case.structures, segmented, strict=True)
-                if row["is_dropped"]
+                if row["is_dropped"] and shown.confidence is not None
             ]
         return lines
 

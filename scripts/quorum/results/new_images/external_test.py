@@ -10,6 +10,7 @@ from quorum.core.files import sha256_text
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.facts import joined
+from quorum.folders.issues.checks import SCATTERED_OBJECTS
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
@@ -109,7 +110,11 @@ def describe_for(
         segmenter = models.predictor.segmenter
         has_instances = segmenter and segmenter.model.legend.object_kind == "instances"
         if has_instances and read_settings(root, settings).instances is None:
-            settings = settings.replace(instances=True)
+            folder = describe_folder(root, settings.replace(instances=True), threads=threads)
+            # Otherwise they are plain masks, in which all objects would count as one.
+            if SCATTERED_OBJECTS not in folder.warnings:
+                folder.require_cases()
+                return folder
         folder = describe_folder(root, settings, threads=threads)
         folder.require_cases()
         return folder
