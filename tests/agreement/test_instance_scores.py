@@ -1,6 +1,7 @@
 """Instances and boxes are scored one to one, as the field's own tools score them."""
 
 import numpy as np
+import pandas as pd
 import pytest
 from pycocotools.coco import COCO
 from pycocotools.cocoeval import COCOeval
@@ -132,6 +133,16 @@ def test_panoptic_quality_and_f1_are_those_of_monai():
     assert measures["panoptic_quality"] == pytest.approx(summed_iou / mean_count)
     assert measures["f1"] == pytest.approx(num_found / mean_count)
     assert measures["count_error"] == pytest.approx((num_false - num_missed) / len(images))
+
+
+@pytest.mark.parametrize("kind", ["instances", "boxes"])
+def test_a_second_seed_with_the_same_predictions_changes_no_score_or_interval(kind):
+    generator = np.random.default_rng(1)
+    scores = score([random_boxes(generator) for _ in range(12)], kind).where("structure", ["red"])
+    tables = (pd.concat([rows, rows.assign(seed=1)]) for rows in (scores.lesions, scores.counts))
+    once, twice = (pd.DataFrame(k.measures().values()) for k in (scores, LesionScores(*tables)))
+    assert once["low"].notna().all()
+    pd.testing.assert_frame_equal(once, twice)
 
 
 def test_merging_two_instances_finds_neither():

@@ -1,7 +1,8 @@
 """How well two readers, or a model and a reader, agree on instances or boxes.
 
-Their objects are matched one to one, and then pooled over the cases. The panoptic quality is that
-of Kirillov 2019 (arXiv 1801.00868).
+Their objects are matched as for the majority that a model learns from, and then pooled over the
+cases. Unlike in `lesion_scores`, neither side is the reference, and a poor outline is still a
+match. The panoptic quality is that of Kirillov 2019 (arXiv 1801.00868), and the same as there.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -270,14 +270,22 @@ def object_path(inside: BoolArray, corners: Array, view: View, *, is_box: bool) 
         rows, columns = np.delete(corners_px, normal, axis=1).T
         top, bottom = view.side_px - rows if normal else rows
         left, right = columns + view.left_of(normal)
-        if is_box:
-            paths.append(f"M{left:.1f} {top:.1f}H{right:.1f}V{bottom:.1f}H{left:.1f}Z")
-            continue
         depth = (position + 0.5 - start) / (stop - start)
         plane = inside.take(int(depth * inside.shape[normal]), normal)
-        zoom_xy = np.divide((right - left, bottom - top), plane.shape[::-1])
-        paths.append(plane_contour(plane, start_xy=(left, top), zoom_xy=zoom_xy))
+        paths.append(object_contour(plane, (left, top, right, bottom), is_box=is_box))
     return "".join(paths)
+
+
+def object_contour(plane: BoolArray, edges_px: Sequence[float], *, is_box: bool) -> str:
+    """Return a box's rectangle, or the contour of an instance's plane (rows, columns) within it.
+
+    `edges_px` are the box's left, top, right and bottom in the picture.
+    """
+    left, top, right, bottom = edges_px
+    if is_box:
+        return f"M{left:.1f} {top:.1f}H{right:.1f}V{bottom:.1f}H{left:.1f}Z"
+    zoom_xy = np.divide((right - left, bottom - top), plane.shape[::-1])
+    return plane_contour(plane, start_xy=(left, top), zoom_xy=zoom_xy)
 
 
 def plane_contour(

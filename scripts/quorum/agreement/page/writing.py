@@ -92,6 +92,7 @@ def write_page(
         "scales": rating_scales(comparison),
         "description": source.facts if source else (),
         "sections": sections,
+        "has_several_structures": comparison.cases["structure"].nunique() > 1,
         "figures": figures,
         "object_kind": comparison.object_kind,
         "object_sentences": object_sentences(comparison),

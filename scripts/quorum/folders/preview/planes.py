@@ -21,6 +21,7 @@ from quorum.pages.pictures import (
     NUM_READER_COLORS,
     Contour,
     Picture,
+    object_contour,
     plane_contour,
     structure_color,
 )
@@ -207,10 +208,8 @@ class _Plane:
         zoom = self._size_px / np.take(self._shape, self._orientation.order[1:])
         margins_px = (self._side_px - self._size_px) // 2
         (top, left), (bottom, right) = upright.reshape(2, 3)[:, 1:] * zoom + margins_px
-        if kind == "boxes":
-            return f"M{left:.1f} {top:.1f}H{right:.1f}V{bottom:.1f}H{left:.1f}Z"
         is_inside = self._orientation.apply(mask.within(list(map(slice, start, stop))))
-        return plane_contour(is_inside[0], start_xy=(left, top), zoom_xy=zoom[::-1])
+        return object_contour(is_inside[0], (left, top, right, bottom), is_box=kind == "boxes")
 
 
 def _choose_display(case: Case, image: Array, masks: Sequence[Mask]) -> Display:

@@ -87,6 +87,7 @@ def compare_experiments(
     """
     if lesion_counts and read_table(lesion_counts[0], "lesion_counts")["object_kind"].notna().any():
         counts = read_runs(lesion_counts, "lesion_counts")
+        require_same_cohort(counts)
         by_object = LesionScores(read_tables(lesions, "lesion_scores"), counts)
         write_table(object_summary_rows(by_object), out_summary, "summary")
         write_table([], out_offsets, "offsets")
