@@ -145,6 +145,22 @@ def test_yolo_files_beside_their_images_have_their_own_folders_classes(tmp_path)
     assert [boxes[0][0] for boxes in boxes_of(describe(tmp_path)).values()] == ["cyst", "mass"]
 
 
+def test_yolos_parts_may_have_images_of_the_same_name(tmp_path):
+    for number, part in enumerate(["train", "val"]):
+        save(tmp_path / f"images/{part}/1.png", photo(number))
+        write(tmp_path / f"labels/{part}/1.txt", f"{number} 0.5 0.5 0.5 0.5")
+    classes = [boxes[0][0] for boxes in boxes_of(describe(tmp_path)).values()]
+    assert classes == ["class 0", "class 1"]
+
+
+def test_a_table_in_a_parts_folder_with_one_box_per_image_and_unpadded_names(tmp_path):
+    for number in (1, 2):
+        save(tmp_path / f"train/00{number}.png", photo(number))
+    rows = ["1,cyst,4,9,20,18", "2,mass,10,0,30,27"]
+    write(tmp_path / "train/_annotations.csv", "filename,class,xmin,ymin,xmax,ymax", *rows)
+    assert boxes_of(describe(tmp_path)) == {"001": [CYST], "002": [MASS]}
+
+
 def test_faulty_boxes_are_counted_and_named(tmp_path):
     save_images(tmp_path, "ab")
     faulty = [("cyst", 5, 5, 5, 9), ("cyst", 9, 9, 5, 5), ("cyst", 50, 0, 60, 9), CYST]
@@ -197,6 +213,8 @@ def test_boxes_belong_to_the_upright_image_of_the_size_that_they_state(tmp_path)
         ("left,top,width,height", "4,9,16,9", None),
         ("x_center,y_center,w,h", "0.3,0.375,0.4,0.25", None),
         ("width,height,xmin,ymin,xmax,ymax", "40,36,4,9,20,18", None),
+        ("width,height,x,y,w,h", "40,36,4,9,16,9", 0),
+        ("width,height,left,top,box_width,box_height", "40,36,4,9,16,9", None),
         ("x,y,width,height", "4,9,16,9", 0),
         ("x,y,width,height", "0.3,0.375,0.4,0.25", 1),
         ("xmin,ymin,xmax,ymax", "10.1,25,50,50", 1),
@@ -290,7 +308,42 @@ def with_a_class_per_row(root):
     write(root / "labels.csv", "filename,class,xmin,ymin,xmax,ymax", *rows)
 
 
-@pytest.mark.parametrize("build", [with_masks, with_class_folders, with_a_class_per_row])
+def with_a_table_of_classes(root):
+    save_images(root, "ab")
+    write(root / "labels.csv", "image,class", "a.png,benign", "b.png,malignant")
+    as_yolo(root)
+
+
+def with_nnunets_masks(root):
+    for name in TRUTH:
+        save(root / f"imagesTr/{name}_0000.png", photo(ord(name)))
+        save(root / f"labelsTr/{name}.png", LESION[SLICE])
+    as_csv(root)
+
+
+def with_rectangular_outlines(root):
+    save_images(root, "b")
+    outline = [[10, 0, 30, 0, 30, 27, 10, 27]]
+    mass = {"image_id": 0, "category_id": 0, "bbox": [10, 0, 20, 27], "segmentation": outline}
+    content = {
+        "categories": [{"id": 0, "name": "mass"}],
+        "images": [{"id": 0, "file_name": "b.png", "width": 40, "height": 36}],
+        "annotations": [mass],
+    }
+    write(root / "coco.json", json.dumps(content))
+
+
+@pytest.mark.parametrize(
+    "build",
+    [
+        with_masks,
+        with_nnunets_masks,
+        with_rectangular_outlines,
+        with_class_folders,
+        with_a_class_per_row,
+        with_a_table_of_classes,
+    ],
+)
 def test_masks_and_classes_come_before_boxes(tmp_path, build):
     build(tmp_path)
     description = describe(tmp_path)

@@ -24,6 +24,7 @@ from pycocotools import mask as coco_mask
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
+from quorum.folders.summary import to_yaml
 from quorum.folders.voxels.reading import read_masks
 
 PLANE = SHAPE[1:]
@@ -158,6 +159,21 @@ def test_nndetection_declares_instances_and_their_classes(tmp_path):
     assert description.legend.lesions == ("tumour", "cyst")
     assert objects_of(description) == [("cyst", 126), ("cyst", 1120)]
     assert objects_of(description, 1) == []
+    (tmp_path / "quorum.yaml").write_text(to_yaml(description))
+    assert objects_of(describe(tmp_path)) == objects_of(description)
+
+
+def test_the_settings_that_inspect_writes_keep_the_objects(tmp_path):
+    save_pairs(tmp_path, [squares([1, 2, 9])], photo, ".png")
+    description = describe(tmp_path, instances=True, structures={"nucleus": None})
+    (tmp_path / "quorum.yaml").write_text(to_yaml(description))
+    assert objects_of(describe(tmp_path)) == [("nucleus", 9)] * 3
+
+
+def test_a_mask_that_was_brushed_in_cvat_is_no_crowd(tmp_path):
+    runs = {"size": PLANE, "counts": [0, 5, PLANE[0] * PLANE[1] - 5]}
+    save_coco(tmp_path, {"segmentation": runs, "iscrowd": 1, "attributes": {"occluded": False}})
+    assert objects_of(describe(tmp_path, instances=True)) == [("type 1", 5)]
 
 
 def test_cocos_objects_overlap_and_its_crowds_are_ignored(tmp_path):

@@ -297,7 +297,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         if draft.is_missing_absent and not query.settings.missing:
             warnings += checks.check_partial_labels(cases, draft.surveys)
         if query.settings.instances is None:
-            warnings += checks.check_touching_outlines(cases, read)
+            warnings += checks.check_outlines(cases, read)
         warnings += checks.check_strokes(cases, read)
     warnings += _header_warnings(draft.surveys.values())
     warnings += class_warnings({case.category for case in draft.cases if case.category})

@@ -25,8 +25,11 @@ from quorum.folders.tables.class_names import class_order, find_disease, positiv
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
 from quorum.images.orientation import plane_name, slice_axis
 
+# The labels of objects only number them, so these stay as the user gave them.
+_OBJECT_KEYS = {"structures", "background", "ignore", "missing"}
 _USER_KEYS = {
     "files",
+    "instances",
     "boxes",
     "box_anchor",
     "box_units",
@@ -148,23 +151,23 @@ def to_yaml(description: FolderDescription) -> str:
         f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",
     ]
     lines += pattern_lines(description.files.patterns or settings)
-    user_settings = settings.model_dump(include=_USER_KEYS, exclude_none=True)
+    keys = _USER_KEYS | _OBJECT_KEYS if legend.object_kind else _USER_KEYS
+    user_settings = settings.model_dump(include=keys, exclude_none=True)
     lines += [f"{key}: {_quoted(value)}" for key, value in user_settings.items()]
     if legend.channels:
         lines.append("channels:")
         lines += [
             f"  {_quoted(channel.name)}: {_quoted(channel.unit)}" for channel in legend.channels
         ]
-    if legend.structures:
+    if legend.structures and not legend.object_kind:
         lines.append("structures:")
         for structure in legend.structures:
             rule = (settings.structures or {}).get(structure.name)
             text = _quoted(rule) if isinstance(rule, str) else _labels(structure.values)
             lines.append(f"  {_quoted(structure.name)}: {text}")
-        if legend.object_kind != "boxes":
-            lines.append(f"lesions: {_quoted(legend.lesions)}")
-            lines.append(f"background: {_labels(legend.background)}")
-            lines.append(f"ignore: {_labels(legend.ignored)}")
+        lines.append(f"lesions: {_quoted(legend.lesions)}")
+        lines.append(f"background: {_labels(legend.background)}")
+        lines.append(f"ignore: {_labels(legend.ignored)}")
         lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
     return "\n".join(lines) + "\n"
 

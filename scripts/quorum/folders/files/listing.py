@@ -71,20 +71,7 @@ def find_roles(query: FolderQuery) -> FileTable:
         return boxes.recognise(table)
     if query.settings.masks:
         return boxes.recognise(_list_without_boxes(query))
-    choice = query.settings.boxes
-    boxed = boxes.list_files()
-    if boxed and (choice or (choice is None and not boxes.has_other_labels(boxed))):
-        return boxed
-    if choice:
-        raise boxes.no_boxes_error()
-    try:
-        table = _list_without_boxes(query)
-    except UnclearRolesError:
-        if boxes.unmatched:
-            raise boxes.no_boxes_error() from None
-        raise
-    table.unused_boxes = boxed.origin if boxed else ""
-    return table
+    return _list_boxes_or_other_labels(boxes, query)
 
 
 def list_files(query: FolderQuery) -> FileTable:
@@ -117,6 +104,29 @@ def list_files(query: FolderQuery) -> FileTable:
         for path in query.paths
         if path not in listed
     ]
+    return table
+
+
+def _list_boxes_or_other_labels(boxes: BoxFiles, query: FolderQuery) -> FileTable:
+    """Return the boxes if the user asks for them, or if there are neither masks nor classes."""
+    boxed = boxes.list_files()
+    if query.settings.boxes:
+        if not boxed:
+            raise boxes.no_boxes_error()
+        return boxed
+    may_use_boxes = boxed and query.settings.boxes is None and not boxes.has_masks(boxed)
+    if boxed and may_use_boxes and not boxes.has_classes(boxed):
+        return boxed
+    try:
+        table = _list_without_boxes(query)
+    except InputError as error:
+        # What looked like the images' classes can't be read as such.
+        if boxed and may_use_boxes:
+            return boxed
+        if boxes.unmatched and isinstance(error, UnclearRolesError):
+            raise boxes.no_boxes_error() from None
+        raise
+    table.unused_boxes = boxed.origin if boxed else ""
     return table
 
 

@@ -24,7 +24,7 @@ from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.files.patients import ASSUMED, patients_in_names
 from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.names import group_similar_paths, image_stem
-from quorum.folders.parsers.outlines import has_outlines, read_outlines
+from quorum.folders.parsers.outlines import has_only_rectangles, has_outlines, read_outlines
 from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
@@ -230,18 +230,20 @@ def check_instances(cases: Sequence[Case], read_masks: ReadMasks) -> list[str]:
     return [SCATTERED_OBJECTS]
 
 
-def check_touching_outlines(cases: Sequence[Case], read: ReadByReader) -> list[str]:
-    """Return a hint if some cases have more outlines of a class than connected components."""
+def check_outlines(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
+    """Yield a hint if the outlines are rectangles, and one if those of a class touch."""
     outlined = [case for case in cases if any(map(has_outlines, case.mask_files))]
+    if outlined and has_only_rectangles(outlined[0].mask_files[0]):
+        yield "the outlines are rectangles; if they stand for boxes, add the line `boxes: true`"
     for case in _sample_evenly(outlined, _CASES_FOR_TOUCHING):
         for source in case.masks:
             mask = read(case).get(source.reader, {}).get(source.structure)
             if mask and _count_outlines(source) > len(split_components(mask)):
-                return [
+                yield (
                     "add the line `instances: true` to keep apart the outlines that touch, "
                     f"such as those of {case.name}"
-                ]
-    return []
+                )
+                return
 
 
 def has_sparse_masks(case: Case, read_masks: ReadMasks) -> bool:

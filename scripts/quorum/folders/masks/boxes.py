@@ -29,6 +29,10 @@ _MAX_CLASSES = 200
 
 # Each issue, and what is done about it.
 _EMPTY = ("boxes without an area", "these boxes are left out")
+_FLAT = (
+    "boxes without a slice",
+    "these boxes are left out; zmax must be the slice after a box, and not its last one",
+)
 _OUTSIDE = ("boxes outside their image", "these boxes are left out")
 _DUPLICATE = ("duplicate boxes", "each counts once")
 _CROPPED = ("boxes partly outside their image", "these boxes are cropped")
@@ -59,7 +63,9 @@ class BoxPlacer:
             stop = np.maximum(np.rint(inside[1]), start + 1)
             box = tuple(zip(map(int, start), map(int, stop), strict=True))
             sides_vox = edges[1] - edges[0]
-            if sides_vox.min() <= 0 or sides_vox[1:].max() < 1:
+            if sides_vox[0] == 0:
+                self._cases_by_issue[_FLAT].append(case.name)
+            elif sides_vox.min() <= 0 or sides_vox[1:].max() < 1:
                 self._cases_by_issue[_EMPTY].append(case.name)
             elif (inside[0] == inside[1]).any():
                 self._cases_by_issue[_OUTSIDE].append(case.name)

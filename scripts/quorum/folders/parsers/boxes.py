@@ -18,7 +18,7 @@ from quorum.core.errors import reading
 from quorum.core.files import read_text
 from quorum.core.yaml_files import load_yaml
 from quorum.folders.parsers.declarations import MALFORMED
-from quorum.folders.parsers.outlines import CocoFile
+from quorum.folders.parsers.outlines import CocoFile, is_crowd
 from quorum.images.legend import BoxUnits
 
 SUFFIXES = (".xml", ".txt")
@@ -89,7 +89,7 @@ def read_coco_boxes(file: CocoFile, image_id: str) -> ImageBoxes:
     """Return the boxes of one image in a COCO file."""
     boxes = []
     for name, annotation in file.boxes.get(image_id, ()):
-        if annotation.get("iscrowd"):
+        if is_crowd(annotation):
             raise ValueError("a box holds a crowd, and not one object")
         start, size = np.array(annotation["bbox"], float).reshape(2, 2)
         boxes.append(Box(name, np.array([start, start + size])))

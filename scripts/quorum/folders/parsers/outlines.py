@@ -5,6 +5,7 @@ image's id: `annotations.json#12`.
 """
 
 import base64
+import contextlib
 import functools
 import io
 import math
@@ -12,6 +13,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
@@ -97,6 +99,25 @@ def file_of(path: str) -> str:
     return match["file"] if match else path
 
 
+def is_crowd(annotation: Block) -> bool:
+    """Return whether one of COCO's annotations holds many objects.
+
+    CVAT sets `iscrowd` for every object that was brushed. Its exports have `attributes`.
+    """
+    return bool(annotation.get("iscrowd")) and "attributes" not in annotation
+
+
+def has_only_rectangles(path: str) -> bool:
+    """Return whether a mask is in a COCO file whose outlines are all upright rectangles."""
+    if not has_outlines(path) or file_of(path) == path:
+        return False
+    with contextlib.suppress(InputError, *MALFORMED):
+        entries = chain.from_iterable(read_coco(Path(file_of(path))).boxes.values())
+        outlines = [entry["segmentation"] for _, entry in entries if entry.get("segmentation")]
+        return bool(outlines) and all(map(_is_rectangle, outlines))
+    return False
+
+
 def read_outlines(path: str, *, is_numbered: bool = False) -> Outlines:
     """Return the masks in a labelme file, or those of one image in a COCO file.
 
@@ -158,11 +179,11 @@ def _draw_coco(file: CocoFile, image_id: str, is_numbered: bool) -> Outlines:
 
     if is_numbered:
         named = [(name, entry) for name, group in by_category.items() for entry in group]
-        crowds = [entry["segmentation"] for _, entry in named if entry.get("iscrowd")]
+        crowds = [entry["segmentation"] for _, entry in named if is_crowd(entry)]
         objects = (
             (name, _coco_pixels(entry["segmentation"], shape))
             for name, entry in named
-            if not entry.get("iscrowd")
+            if not is_crowd(entry)
         )
         return _number_objects(objects, _coco_union(crowds, shape))
     layers = np.zeros((max(len(by_category), 1), *shape), np.uint8)
@@ -191,6 +212,11 @@ def _number_objects(objects: Iterable[tuple[str, _Pixels]], is_ignored: BoolArra
             segments.append(NamedLabel(name, index, number))
     layers[0][is_ignored] = IGNORED
     return Outlines(np.stack(layers), tuple(segments))
+
+
+def _is_rectangle(segmentation: _Segmentation) -> bool:
+    polygons = _coco_polygons([segmentation])
+    return len(polygons) == 1 and all(len(set(values)) == 2 for values in polygons[0].T)
 
 
 def _coco_polygons(segmentations: Sequence[_Segmentation]) -> list[FloatArray]:

@@ -28,7 +28,8 @@ from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
 _Layout = Literal["corners", "corner", "centre", "unclear"]
 
 _START = ("{a}min|min{a}|{a}start|{start}", "{a}0", "{a}1")
-_SIZE = ("{size}|{a}size|size{a}",)
+# Beside another width, the column `width` is the image's.
+_SIZE = ("b?box{size}", "{letter}|{a}size|size{a}", "{size}")
 # The names of the two columns that each axis has, the preferred ones first.
 _LAYOUTS: tuple[tuple[_Layout, tuple[str, ...], tuple[str, ...]], ...] = (
     ("corners", _START, ("{a}max|max{a}|{a}end|{stop}", "{a}2", "{a}1")),
@@ -37,9 +38,9 @@ _LAYOUTS: tuple[tuple[_Layout, tuple[str, ...], tuple[str, ...]], ...] = (
     ("unclear", ("(coord)?{a}",), _SIZE),
 )
 _AXES = (
-    {"a": "x", "start": "left", "stop": "right", "size": "w|width"},
-    {"a": "y", "start": "top", "stop": "bottom", "size": "h|height"},
-    {"a": "z", "start": "startslice", "stop": "endslice", "size": "d|depth"},
+    {"a": "x", "start": "left", "stop": "right", "letter": "w", "size": "width"},
+    {"a": "y", "start": "top", "stop": "bottom", "letter": "h", "size": "height"},
+    {"a": "z", "start": "startslice", "stop": "endslice", "letter": "d", "size": "depth"},
 )
 _READER_COLUMNS = ("(reader|rad|radiologist|rater|annotator|observer)(id|name)?",)
 _CLASS_COLUMNS = ("(class|label|category)name", *CLASS_COLUMNS, "(class|category)id|(cell)?type")
@@ -103,11 +104,9 @@ class BoxTable:
     @property
     def has_image_classes(self) -> bool:
         """Whether it is as well a table of classes or findings, on which an image's rows agree."""
-        # A list of images has each once. With unclear coordinates, the user is asked anyway.
-        is_joined = not (
-            find_column([self.image_column], IMAGE_COLUMNS) or self.layout == "unclear"
-        )
-        if not (is_joined or self.cells[self.image_column].is_unique):
+        # A list of images has each once, unlike a table that is joined by another ID.
+        lists_images = find_column([self.image_column], IMAGE_COLUMNS)
+        if lists_images and not self.cells[self.image_column].is_unique:
             return False
         others = self.cells.drop(columns=[self.image_column, *self._coordinates])
         labels = others[label_columns(others.to_dict("list"), self.settings)]

@@ -233,6 +233,8 @@ class ImageIndex:
                 # instances_train.json annotates the images in train.
                 any(f"_{folder}" in f"_{annotation.stem}" for folder in image.parent.parts),
                 num_shared(image.parts, annotation.parts),
+                # labels/val/1.txt annotates images/val/1.png.
+                len(set(image.parent.parts) & set(annotation.parent.parts)),
                 image.stem == annotation.stem,
             )
 

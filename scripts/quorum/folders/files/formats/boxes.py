@@ -13,7 +13,7 @@ from quorum.core.files import read_text
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import are_masks
-from quorum.folders.files.formats import annotations, dicom
+from quorum.folders.files.formats import annotations, dicom, nnunet
 from quorum.folders.files.formats.annotations import ImageIndex, part_in, read_head, sample_paths
 from quorum.folders.names import group_similar_paths, image_stem, is_mask_name
 from quorum.folders.parsers import boxes
@@ -115,23 +115,28 @@ class BoxFiles:
             "add them, or remove the setting `boxes`",
         )
 
-    def has_other_labels(self, table: FileTable) -> bool:
-        """Return whether the folder has masks too or, beside a spreadsheet of boxes, classes."""
-        query, settings = self._query, self._query.settings
-        if self._masks or annotations.find_outlines(query):
+    def has_masks(self, table: FileTable) -> bool:
+        """Return whether the folder has masks too, given the result of `list_files`."""
+        if self._masks or annotations.find_outlines(self._query):
             return True
-        if table.has_dicom and dicom.has_masks(query.root):
+        return table.has_dicom and dicom.has_masks(self._query.root)
+
+    def has_classes(self, table: FileTable) -> bool:
+        """Return whether whole images have classes too, given the result of `list_files`."""
+        query = self._query
+        others = (file.read() for file in query.spreadsheets if file.name not in table.listed_in)
+        if (
+            query.settings.findings
+            or any(row.category for row in self._images.values())
+            or any(label_columns(cells.to_dict("list"), query.settings) for cells in others)
+            or (table.has_dicom and dicom.has_classes(query.root))
+        ):
             return True
-        if settings.findings or any(row.category for row in self._images.values()):
-            return True
+        # Files of boxes are often sorted into folders that aren't classes, such as batches.
         if file_of(table.with_role("mask")[0].path) not in self._tables:
             return False
-        others = (file.read() for file in query.spreadsheets if file.name not in table.listed_in)
-        return (
-            all(sheet.has_image_classes for sheet in self._tables.values())
-            or any(label_columns(cells.to_dict("list"), settings) for cells in others)
-            or (table.has_dicom and dicom.has_classes(query.root))
-            or bool(layouts.list_masks_or_classes(replace(query, needs_images=True)))
+        return all(sheet.has_image_classes for sheet in self._tables.values()) or bool(
+            layouts.list_masks_or_classes(replace(query, needs_images=True))
         )
 
     def recognise(self, table: FileTable) -> FileTable:
@@ -205,6 +210,10 @@ class BoxFiles:
             return dict(self._other_images)
         if query.settings.images:
             return {row.path: row for row in match_patterns(query, query.settings)}
+        # Its masks are named like the cases, but its images aren't.
+        if table := nnunet.list_files(query):
+            self._masks.update(row.path for row in table.with_role("mask"))
+            return {row.path: row for row in table.with_role("image")}
         dicoms = [path for path in query.paths if path.lower().endswith((".dcm", ".dicom"))]
         stem_of = {path: annotations.stem_of(path) for path in (*query.image_paths, *dicoms)}
         counts = Counter(stem_of.values())
@@ -252,13 +261,13 @@ class BoxFiles:
 
     @functools.cached_property
     def _cases(self) -> dict[str, FileRow]:
-        return {row.case or row.patient: row for row in self._images.values()}
+        return {_unpadded(row.case or row.patient): row for row in self._images.values()}
 
     def _entry(self, path: str, image_name: str, **fields: str) -> _Entry:
         name = image_name.replace("\\", "/")
         image = self._images.get(self._index.find(name, file_of(path)) or "")
         row = FileRow(path, "mask", name, coding="boxes", **fields)  # type: ignore[arg-type]
-        return _Entry(row, image or self._cases.get(PurePosixPath(name).name))
+        return _Entry(row, image or self._cases.get(_unpadded(PurePosixPath(name).name)))
 
     def _file_entries(self, suffix: str, signature: re.Pattern[str]) -> list[_Entry]:
         """Return the files that have boxes or are named like an image, if any has boxes."""
@@ -281,6 +290,11 @@ class BoxFiles:
         for path, table in self._tables.items():
             for line, name, fields in table.list_groups():
                 yield self._entry(f"{path}#{line}", name, **fields)
+
+
+def _unpadded(name: str) -> str:
+    """Return a number without its leading zeros, which spreadsheets lose."""
+    return re.sub(r"^0+(?=\d+$)", "", name)
 
 
 def _files_per_image(entries: Sequence[_Entry]) -> Counter[str]:
