@@ -244,6 +244,16 @@ def test_boxes_in_volumes(tmp_path, cells, answer):
     assert boxes_of(describe(tmp_path)) == {"a": [("roi", 4, 9, 2, 20, 18, 5)]}
 
 
+@pytest.mark.parametrize(
+    ("cells", "units"), [("4,9,2,20,18,5", "voxels"), ("-9,1.75,-8.75,-3,9.75,-4.25", "lps_mm")]
+)
+def test_boxes_in_a_sagittal_volume_with_reversed_axes(tmp_path, cells, units):
+    direction = [[0, 0, -1], [1, 0, 0], [0, -1, 0]]
+    write_volume(tmp_path / "a.nii.gz", ct(0), spacing_xyz=(0.5, 0.5, 2), direction=direction)
+    write(tmp_path / "boxes.csv", "case,xmin,ymin,zmin,xmax,ymax,zmax", f"a,{cells}")
+    assert boxes_of(describe(tmp_path, box_units=units)) == {"a": [("roi", 4, 9, 2, 20, 18, 5)]}
+
+
 def test_a_table_names_dicom_series_by_their_folders(tmp_path):
     write_series(tmp_path / "a/ct", range(8))
     write(tmp_path / "boxes.csv", "case,xmin,ymin,zmin,xmax,ymax,zmax", "a,4,9,2,20,18,5")

@@ -4,6 +4,8 @@ import json
 
 import numpy as np
 import pytest
+from dicom_factory import write_series
+from image_folders import make_seg
 from labelled_folders import (
     CORE,
     LABELS,
@@ -147,6 +149,13 @@ def test_numbered_segments_are_objects_of_one_class(tmp_path):
     save(tmp_path / "images/a.nii", ct(0))
     segments = {"Nodule 1": (0, 1), "Nodule 2": (1, 1)}
     save_segments(tmp_path / "masks/a.seg.nrrd", [ORGAN, CORE], segments)
+    assert objects_of(describe(tmp_path, instances=True)) == [("Nodule", 40), ("Nodule", 1120)]
+
+
+@pytest.mark.parametrize("names", [("Nodule 1", "Nodule 2"), ("Nodule", "Nodule")])
+def test_each_segment_of_a_dicom_seg_is_an_object(tmp_path, names):
+    paths = write_series(tmp_path / "ct", range(8), ct(0), FrameOfReferenceUID="1.2.4")
+    make_seg(paths, np.stack([ORGAN, CORE], axis=-1), labels=names).save_as(tmp_path / "seg.dcm")
     assert objects_of(describe(tmp_path, instances=True)) == [("Nodule", 40), ("Nodule", 1120)]
 
 

@@ -85,6 +85,13 @@ def dataset(**elements):
     return item
 
 
+def test_numbered_rois_that_touch_are_instances_of_one_class(root):
+    save_contours(root, GTV_1=[square(2, 6)], GTV_2=[square(5, 8)], GTV_3=None)
+    (sample,) = samples_in(root, instances=True)
+    objects = [(each.structure, each.mask.num_voxels) for each in sample.instances[0]]
+    assert objects == [("GTV", 16), ("GTV", 9)]
+
+
 def test_a_mask_on_the_grid_of_the_second_channel(root):
     """nnU-Net 1267."""
     declare(root, {"roi": 1}, ["PET", "CT"])

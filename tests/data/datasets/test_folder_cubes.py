@@ -81,6 +81,28 @@ def test_a_cube_holds_its_lesion_and_only_the_readers_who_marked_it(tmp_path, is
         assert np.median(cube.image[cube.readers > 0]) == pytest.approx(40, abs=8)
 
 
+def test_instances_that_touch_get_a_cube_each(tmp_path):
+    write_folder(tmp_path, {})
+    first, second = ball(CENTERS[0], 4), ball((12, 16, 16), 3)
+    for reader, numbers in {"ann": (1, 2), "bob": (7, 3)}.items():
+        for number in range(2):
+            mask = np.select([first, second], numbers).astype(np.uint8)
+            save(mask, tmp_path / f"masks_{reader}/p{number}.nii.gz")
+    (tmp_path / "quorum.yaml").write_text("instances: true")
+    source = open_folder(tmp_path)
+    listed = source.list_samples({})
+    context = ReadContext(grid=SamplesConfig(shape_vox=(40, 40, 40)))
+    volumes = [source.read_sample(each, context).labels["consensus_native_mm3"] for each in listed]
+    assert sorted(volumes) == [(second & ~first).sum()] * 2 + [first.sum()] * 2
+
+
+def test_boxes_are_refused(tmp_path):
+    write_folder(tmp_path, {})
+    (tmp_path / "boxes.csv").write_text("case,xmin,ymin,zmin,xmax,ymax,zmax\np0,4,9,2,20,18,5")
+    with pytest.raises(InputError, match="the folder has boxes"):
+        open_folder(tmp_path).list_samples({})
+
+
 @pytest.mark.parametrize(("step", "reason"), [(9, "empty consensus"), (6, None)])
 def test_masks_that_only_touch_have_no_consensus(step, reason):
     masks = [Mask.of(ball((12, 16, 10 + reader * step), 4)) for reader in range(3)]

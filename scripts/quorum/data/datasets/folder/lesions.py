@@ -36,6 +36,7 @@ from quorum.folders.voxels.reading import (
     read_masks,
 )
 from quorum.images.geometry import Geometry
+from quorum.images.instances import Instance, match_instances
 from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure
 from quorum.images.lesions import MarkedLesion, match_readers
 from quorum.images.mask import Mask
@@ -58,7 +59,7 @@ class LesionCase(Case):
 
     structure: str
     number: int
-    """Its place among the structure's `match_readers`, from 0."""
+    """Its place among the lesions of `find_case_lesions`, from 0."""
     marked_by: tuple[str, ...]
     extent_mm: tuple[float, ...]
     """The size of the box around its readers' masks, along z, y and x of an axial scan."""
@@ -95,9 +96,11 @@ def describe_cts(
         return replace(description, origins={**description.origins, "structures": origin})
 
     given = read_settings(root, settings)
-    # Either way, there is a cube for each lesion, so the question isn't asked.
-    settings = settings.replace(instances=bool(given.instances))
-    are_declared = given.instances or given.structures or read_declaration(root).structures
+    declared = read_declaration(root)
+    if given.instances is None:
+        # Either way, there is a cube for each lesion, so the question isn't asked.
+        settings = settings.replace(instances=declared.has_instances)
+    are_declared = given.instances or given.structures or declared.structures
     try:
         description = describe_folder(root, settings, threads=threads)
     except (OpenQuestionError, UnclearRolesError) as question:
@@ -226,7 +229,10 @@ def find_case_lesions(
     readers = [names[reading] for reading in readings]
     if not readers:
         raise Dropped("no mask", f"nobody labelled {structure} in it")
-    lesions = match_readers([by_reader[name] for name in readers], masks.geometry.spacing_mm)
+    if case.legend.object_kind:
+        lesions = _match_objects([masks.instances[name] for name in readers], structure)
+    else:
+        lesions = match_readers([by_reader[name] for name in readers], masks.geometry.spacing_mm)
     if not lesions:
         raise Dropped("no lesion", "its masks are empty")
     return ScanLesions(readers, lesions, masks)
@@ -298,10 +304,26 @@ class LesionReader:
         return _with_ignored(replace(sample, labels=labels), found.masks)
 
 
+def _match_objects(readers: Sequence[Sequence[Instance]], structure: str) -> list[MarkedLesion]:
+    """Return each instance of a class as a lesion of its own, also where it touches another."""
+    of_class = [[each for each in objects if each.structure == structure] for objects in readers]
+    lesions = []
+    for marks in match_instances(of_class):
+        masks = [each.mask for each in marks.values()]
+        empty = Mask.merge(masks[0].shape, ())
+        by_reader = tuple(marks[k].mask if k in marks else empty for k in range(len(readers)))
+        smallest_vox = min(mask.num_voxels for mask in masks)
+        union = Mask.merge(empty.shape, masks)
+        lesions.append(MarkedLesion(union, by_reader, smallest_vox, is_speck=False))
+    return lesions
+
+
 def _require_cts(description: FolderDescription) -> None:
     description.require_cases()
     channels = description.channels
     expected = "CT volumes with masks, to cut cubes from"
+    if description.legend.object_kind == "boxes":
+        raise InputError("the folder has boxes", expected, _WHOLE_IMAGES)
     if all(survey.shape_vox[0] == 1 for survey in description.surveys.values()):
         raise InputError("the folder has 2D images", expected, _WHOLE_IMAGES)
     if len(channels) != 1:
