@@ -10,10 +10,12 @@ from labelled_folders import save
 from PIL import Image
 
 import quorum
+from quorum.agreement.folder import ComparedFolder
 from quorum.agreement.objects import CaseObjects
 from quorum.cli import main
 from quorum.core.errors import InputError
 from quorum.core.tables import make_table, write_table
+from quorum.folders.settings import FolderSettings
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.legend import Legend, Structure
@@ -69,6 +71,19 @@ def test_touching_instances_are_matched_however_readers_number_them(tmp_path):
     assert "no fifth-reader verdict" in (tmp_path / "out" / "index.html").read_text()
     consensus = np.asarray(Image.open(tmp_path / "out" / "consensus" / "instances" / "p1.png"))
     assert len({*consensus[10, [5, 15, 35, 50]]} - {0}) == 4
+
+
+def test_a_model_of_plain_masks_gets_a_warning_among_instances(tmp_path):
+    cells = numbered({1: (0, 10), 2: (20, 30), 3: (40, 50)})
+    for case in ("p1", "p2"):
+        write_png(tmp_path / "readers" / "ann" / f"{case}.png", cells)
+        write_png(tmp_path / "plain" / f"{case}.png", cells.clip(0, 1))
+        write_png(tmp_path / "numbered" / f"{case}.png", cells)
+    models = {name: tmp_path / name for name in ("plain", "numbered")}
+    settings = FolderSettings.parse({"instances": True, "masks": "{reader}/{case}.png"}, "test")
+    facts = ComparedFolder.describe(tmp_path / "readers", models, settings, "kept").facts
+    (warning,) = (fact for fact in facts if "separate parts" in fact)
+    assert "the masks of plain" in warning
 
 
 def test_an_object_with_two_classes_is_unmatched_in_both():

@@ -10,6 +10,7 @@ import statistics
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError, check_name
@@ -29,6 +30,7 @@ from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations, dicom
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
+from quorum.folders.issues.checks import check_instances
 from quorum.folders.masks import boxes, matching
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
 from quorum.folders.masks.matching import MaskKey, Matches
@@ -248,6 +250,10 @@ class _Model:
             yield fact._replace(topic=f"{topic}, {fact.topic}")
         for warning in conflict_warnings({}, self.files):
             yield Fact("warning", warning, f"the masks of {self.name}")
+        if kind == "instances":
+            read = partial(read_masks, root=self.description.root)
+            for warning in check_instances(list(map(self._only_own_masks, cases)), read):
+                yield Fact("warning", warning, f"the masks of {self.name}")
 
         usual = {
             structure.name: {structure.name, *structure.values} for structure in self.structures
@@ -272,6 +278,9 @@ class _Model:
         ]:
             effect = "never predicted, and so missed" if kind else "missing and so not scored"
             yield Fact(f"{topic}, {effect}", joined(lacking), remedy)
+
+    def _only_own_masks(self, case: Case) -> Case:
+        return replace(case, masks=tuple(mask for mask in case.masks if mask.reader == self.name))
 
     def _needed_files(
         self, masks_of: Mapping[str, Sequence[MaskSource]]

@@ -247,10 +247,10 @@ def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:
     for line in pattern_lines(table.patterns or description.settings):
         key, _, text = line.partition(": ")
         yield Fact(key, text, "proposed" if table.is_guessed else "yours")
-    if merged := {row.case for row in table.with_role("mask") if row.merge}:
-        num_files = Counter(row.case for row in table.with_role("mask") if row.case in merged)
-        if count := sum(number > 1 for number in num_files.values()):
-            yield Fact("merged", f"the mask files of {count} cases", "merge: true")
+    num_files = Counter((row.case, row.reader) for row in table.with_role("mask") if row.merge)
+    merged = {case for (case, _), number in num_files.items() if number > 1}
+    if merged and not description.legend.object_kind:
+        yield Fact("merged", f"the mask files of {len(merged)} cases", "merge: true")
 
 
 def _unused_facts(description: FolderDescription) -> Iterator[Fact]:
