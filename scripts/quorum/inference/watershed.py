@@ -69,7 +69,7 @@ class Foreground:
         model = self._model
         in_box = np.zeros(component.inside.shape, _VALUES)
         in_box[component.inside] = values
-        numbers = component.inside.view(np.uint8)
+        numbers: IntArray = component.inside.view(np.uint8)
         if rule:
             numbers = self._grow_cores(in_box["core"], component.inside, rule)
         for number, box in enumerate(scipy.ndimage.find_objects(numbers), start=1):
@@ -113,4 +113,5 @@ def _confidence(probability: FloatArray, core: FloatArray) -> float:
 
 def _flat_indices(mask: Mask) -> IntArray:
     sides = zip(mask.inside.nonzero(), mask.box, strict=True)
-    return np.ravel_multi_index([indices + side.start for indices, side in sides], mask.shape)
+    voxels = [indices + side.start for indices, side in sides]
+    return np.asarray(np.ravel_multi_index(voxels, mask.shape))
