@@ -281,7 +281,7 @@ def check_content(
         ),
         _expect_none("geometry finite", scope, without_position, "no position"),
         Check(
-            "masks covered",
+            f"{samples.legend.object_kind or 'masks'} covered",
             scope,
             uncovered_share <= _MAX_UNCOVERED_SHARE,
             uncovered_share,

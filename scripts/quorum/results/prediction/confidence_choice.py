@@ -67,7 +67,7 @@ def with_min_confidences(
     if model.run.legend.object_kind:
         by_rule = _gather_objects(model, samples, parts)
         core_rule = max(by_rule, key=lambda rule: _panoptic_quality(by_rule[rule].values()))
-        LOG.info("cores: %s", core_rule or "not needed")
+        LOG.info("splitting of touching objects: %s", core_rule or "not needed")
         calibration = calibration.replace(core_rule=core_rule)
         evidence = by_rule[core_rule]
     else:
