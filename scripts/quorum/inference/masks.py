@@ -281,11 +281,13 @@ class SegmentedImage:
     def _shown_row(self, number: int, row: Record) -> StructureRow:
         unit = self._size_unit
         name = row["structure"]
+        confidence = row.get("confidence")
+        if row["is_dropped"] and self._model.has_masks:
+            confidence = max(self._dropped_confidences(number))
         if self.legend.object_kind:
             kept = describe_counts(row["num_lesions"], called="object") or "not found"
             dropped = describe_counts(row["num_dropped_lesions"], called="object")
-            confidence, dice = row.get("confidence"), row.get("dice_between_runs")
-            return StructureRow(name, kept, dropped, confidence, dice)
+            return StructureRow(name, kept, dropped, confidence, row.get("dice_between_runs"))
         size = unit.describe(row["num_voxels"]) if row["num_voxels"] else "not found"
         removed = unit.describe(row["removed_voxels"]) if row["removed_voxels"] else ""
         if self._model.is_lesion(number):
@@ -294,9 +296,6 @@ class SegmentedImage:
                 size = f"{kept}, {size}"
             if dropped := describe_counts(row["num_dropped_lesions"], num_dropped_specks):
                 removed = f"{dropped}, {removed}"
-        confidence = (
-            max(self._dropped_confidences(number)) if row["is_dropped"] else row["confidence"]
-        )
         return StructureRow(name, size, removed, confidence, row["dice_between_runs"])
 
     def _expected_quality(self, sizes_vox: Sequence[int]) -> float:

@@ -33,7 +33,7 @@ _MAX_OBJECTS = 3000
 # ASSUME: the least probabilities of a core to try, and its least sizes as shares of the median
 # core's (around the best values for MoNuSeg's and BCCD's training images).
 _CORE_PROBABILITIES = (0.35, 0.5, 0.7)
-_CORE_SHARES = (0.03, 0.1, 0.3)
+_CORE_SHARES = (0.03, 0.1)
 # ASSUME: a miss is as bad as two false positives, and at most one hit in 20 is given up (choice).
 _COST_OF_MISS = 2
 _MAX_LOST_SHARE = 0.05
