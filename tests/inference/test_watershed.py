@@ -105,6 +105,11 @@ def test_without_a_core_rule_each_connected_component_is_one_object():
     assert result.objects.query("not is_dropped")["structure"].tolist() == ["red"]
 
 
+def test_a_description_of_objects_needs_their_classes():
+    with pytest.raises(InputError, match="classes of its objects"):
+        predictor_of("boxes", legend=Legend(object_kind="boxes"))
+
+
 def predict_folder(predictor, images, out, num_images=None):
     loaded = for_whole_images(predictor, [], Outputs("none", False, False))
     cases = list_images(images, predictor.models[0])[:num_images]

@@ -68,8 +68,8 @@ def test_each_object_has_a_core_of_its_own_and_comes_back(tmp_path, save_folder,
     samples = open_shards(tmp_path / "results/shard00.h5")
     assert label_components(samples.label_map(0).values == 2).max() == 3
     (objects,) = samples.native_masks(0).instances.values()
-    masks = [each.mask.to_array() for each in objects]
-    assert np.array_equal(masks, [numbers == number for number in (1, 2, 3)])
+    masks = {each.mask.to_array().tobytes() for each in objects}
+    assert masks == {(numbers == number).tobytes() for number in (1, 2, 3)}
     predictor = load_predictor(tmp_path / "results/train_model/unet")
     assert predictor.predict(tmp_path / "data/images/c0.nii.gz").objects is not None
 
@@ -95,13 +95,28 @@ def test_a_reoriented_sample_has_the_majoritys_objects_and_keeps_each_readers(tm
     )
 
 
+@pytest.mark.parametrize("slice_mm", [1, 3])
+def test_objects_drawn_on_every_few_slices_have_borders_within_these(tmp_path, slice_mm):
+    numbers = np.full((9, 24, 32), 255, np.uint8)
+    numbers[::4] = numbers_of()
+    save_instances(tmp_path / "data", numbers)
+    (tmp_path / "data/quorum.yaml").write_text("instances: true\nignore: [255]")
+    root = tmp_path / "data"
+    samples = make_single_shard(tmp_path, kind="folder", root=root, spacing_mm=(slice_mm, 1, 1))
+
+    first_slice = samples.label_map(0).values[0]
+    assert first_slice[8, 1:14].tolist() == [0, 1, 1, 2, 2, 2, 2, 2, 2, 1, 1, 1, 1]
+    # The rule for cores is chosen on these.
+    assert len(samples.native_masks(0).instances[0]) == 3
+
+
 def test_boxes_that_are_hidden_or_vanish_are_counted(tmp_path):
     save_boxes(tmp_path / "data", numbers_of(), [np.s_[0:1, 3:13, 3:11]])
     make_single_shard(tmp_path, kind="folder", root=tmp_path / "data", spacing_mm=(1, 2, 2))
     masks = read_table(shard_outputs(tmp_path)["out_structure_agreement"], "structure_agreement")
     (warning,) = lost_object_warnings(masks)
     assert "2 merged or hidden and 2 vanished, of 8 objects" in warning
-    assert masks["round_trip_dice"].isna().all()
+    assert masks.filter(regex="dice|volume").isna().all(axis=None)
 
 
 @pytest.mark.parametrize(("name", "value"), [("box", 99), ("box", -1), ("structure", -1)])
@@ -119,6 +134,7 @@ def test_damaged_objects_in_a_shard_are_refused(tmp_path, name, value):
     [
         {"train_model": {"activation": "sigmoid"}},
         {"train_model": {"target": "per_reader"}},
+        {"consensus": "reader1"},
         {"experiments": ["prob_unet"]},
         {"experiments": ["threshold"]},
         {"train_nnunet": {"schedules": ["small"]}, "run_folds": [0]},

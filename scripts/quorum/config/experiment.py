@@ -58,6 +58,30 @@ class Experiment(Settings):
         """Whether it is one of several that a sweep compares."""
         return SWEEP_SEPARATOR in self.name
 
+    def check_objects(self) -> None:
+        """Check that a segmenter with these settings can learn instances or boxes.
+
+        Raises:
+            InputError: If it can't.
+        """
+        settings = self.settings
+        conflicts = {
+            "method": (settings.method != "network", "network"),
+            "network": (settings.network.num_sampled_masks > 0, "auto"),
+            "activation": (settings.activation != "softmax", "softmax"),
+            "target": (settings.target not in ("majority", "soft"), "majority"),
+            "consensus": (self.consensus != "majority", "majority"),
+            "largest_component": (bool(settings.largest_component), "[]"),
+            "try_largest_component": (bool(settings.try_largest_component), "[]"),
+        }
+        for key, (is_unsuited, suitable) in conflicts.items():
+            if is_unsuited and key not in settings.auto:
+                raise InputError(
+                    f"the value of {key} only suits plain masks, not instances or boxes",
+                    "one network that learns the majority's objects, with a softmax",
+                    f"set {key} to {suitable}",
+                )
+
 
 class ExperimentFile(Settings):
     """A file in config/experiments."""

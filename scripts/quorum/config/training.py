@@ -419,28 +419,6 @@ class TrainingConfig(AugmentationSettings):
             )
         )
 
-    def check_objects(self) -> None:
-        """Check that a segmenter with these settings can learn instances or boxes.
-
-        Raises:
-            InputError: If it can't.
-        """
-        conflicts = {
-            "method": (self.method != "network", "network"),
-            "network": (self.network.num_sampled_masks > 0, "auto"),
-            "activation": (self.activation != "softmax", "softmax"),
-            "target": (self.target not in ("majority", "soft"), "majority"),
-            "largest_component": (bool(self.largest_component), "[]"),
-            "try_largest_component": (bool(self.try_largest_component), "[]"),
-        }
-        for key, (is_unsuited, suitable) in conflicts.items():
-            if is_unsuited and key not in self.auto:
-                raise InputError(
-                    f"the value of {key} only suits plain masks, not instances or boxes",
-                    "one network that learns the majority's objects, with a softmax",
-                    f"set it to {suitable}, or choose another experiment",
-                )
-
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""
         plugins: list[type] = [LOSSES.get(name) for name in self.losses]

@@ -180,6 +180,8 @@ class SegmenterDescription(ModelDescription):
             _require_shape(self.thresholds, self.num_runs, len(self.structures))
         if len(self.legend.structures) not in (0, len(self.structures)):
             raise ValueError("the legend has other structures than the network")
+        if self.legend.object_kind and len(self.legend.lesions) != len(self.structures):
+            raise ValueError("the legend doesn't list the classes of its objects")
         return self
 
 

@@ -122,7 +122,7 @@ class SegmentedImage:
         reoriented = segmentation.masks
         values = np.ascontiguousarray(image.orientation.undo(reoriented.values))
         self.masks = LabelMap(values, reoriented.table).without(~image.original.coverage)
-        if self._has_labels:
+        if self._has_labels and self._model.has_masks:
             self.masks = LabelMap(self.masks.values, self._as_label_file(self.masks.table))
 
     @property

@@ -265,7 +265,7 @@ class Study:
         errors = errors_of(
             lambda: self._check_fields(settings),
             lambda: self._check_crops(settings),
-            lambda: self._check_objects(settings),
+            lambda: self._check_objects(self.experiment(name)),
             lambda: _check_network_kind(settings),
             lambda: strategy.check(settings) if strategy else None,
             settings.check,
@@ -311,10 +311,10 @@ class Study:
                 "or increase make_samples.shape_vox",
             )
 
-    def _check_objects(self, settings: TrainingConfig) -> None:
+    def _check_objects(self, experiment: Experiment) -> None:
+        conflicts = errors_of(experiment.check_objects)
         # The folder is only listed if its labels matter.
-        conflicts = errors_of(settings.check_objects) if settings.task.predicts_masks else []
-        if conflicts and self._has_objects():
+        if conflicts and experiment.settings.task.predicts_masks and self._has_objects():
             raise_together(conflicts)
 
     def _check_nnunet_labels(self) -> None:

@@ -6,9 +6,9 @@ columns:
   - patient_id
   - {name: structure, dtype: string, unit: null, nullable: false, meaning: "segmented structure, as named in the data set"}
   - {name: num_readers, dtype: integer, unit: null, nullable: false, meaning: "how many readers drew the structure, each counted by their first reading; if none did it has no row"}
-  - {name: volume_any_mm3, dtype: number, unit: mm³, nullable: false, meaning: "volume segmented by at least one reader; for photographs, in pixels"}
-  - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: false, meaning: volume segmented by at least half of them}
-  - {name: volume_all_mm3, dtype: number, unit: mm³, nullable: false, meaning: volume segmented by all of them}
+  - {name: volume_any_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume segmented by at least one reader; for photographs, in pixels; boxes have no volumes or Dice"}
+  - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: true, meaning: volume segmented by at least half of them}
+  - {name: volume_all_mm3, dtype: number, unit: mm³, nullable: true, meaning: volume segmented by all of them}
   - {name: pairs_dice, dtype: number, unit: null, nullable: true, meaning: "Dice between two readers, mean over pairs; missing if there is only one reader or nobody segmented anything"}
   - {name: others_dice, dtype: number, unit: null, nullable: true, meaning: "Dice of one reader with the majority of the others, mean over readers"}
   - {name: window, dtype: numbers, unit: null, nullable: true, meaning: "range of intensities inside its masks: 0.5th and 99.5th percentile, of all channels; empty if they are"}

@@ -16,7 +16,13 @@ from quorum.images.legend import Legend
 from quorum.images.mask import Mask
 from quorum.images.orientation import Orientation
 from quorum.images.resampling import resample_all
-from quorum.images.sample_grid import coverage_to_grid, image_to_grid, keeps_voxels, sample_grid
+from quorum.images.sample_grid import (
+    as_stored,
+    coverage_to_grid,
+    image_to_grid,
+    keeps_voxels,
+    sample_grid,
+)
 
 FOREGROUND_LOCATIONS = box_field("places", "some segmented voxels, equally many per structure")
 """The field of whole images around which training crops are centred."""
@@ -112,7 +118,13 @@ def with_cores(stored: Sample, native: Sample, legend: Legend) -> Sample:
     """
     assert legend.object_kind
     majority = majority_instances(list(native.instances.values()), legend.object_kind)
-    painted = paint_instances(majority, legend, native.grid, stored.grid)
+    if sparse_masks := native.sparse_masks:
+        # Interpolating would erase the objects of a lone slice.
+        painted = paint_instances(majority, legend, native.grid, ignored=native.ignored)
+        geometry = as_stored(native.grid, stored.grid)
+        painted, _ = sparse_masks._replace(label_map=painted).resampled(geometry, stored.grid)
+    else:
+        painted = paint_instances(majority, legend, native.grid, stored.grid, native.ignored)
     # `LabelMap.without` would renumber the values.
     values = painted.values if stored.ignored is None else painted.values * ~stored.ignored
     table = painted.table.astype(reader_dtype(len(legend.readers))) * native.reader_bits

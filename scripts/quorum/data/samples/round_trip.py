@@ -119,7 +119,7 @@ def count_lost_objects(
         return [RoundTrip()] * len(structures)
     objects = majority_instances(list(native.instances.values()), kind)
     geometry = as_stored(native.grid, grid)
-    numbers, is_core = place_instances(objects, kind, geometry, grid)
+    numbers, is_core = place_instances(objects, kind, geometry, grid, native.ignored)
     with_core = set(np.unique(numbers[is_core]).tolist())
     if geometry is not grid:
         numbers = resample_numbers(numbers, grid, geometry)

@@ -378,11 +378,12 @@ class _ErrorKeepingFile(io.FileIO):
 
 
 def _needs_native_masks(native: Sample, stored: Sample) -> bool:
-    """Return whether an image can be scored, and its files have objects or other voxels."""
+    """Return whether an image has objects, or can be scored and has been resampled."""
+    if native.instances:
+        return True
     if native.masks is None or not native.num_readers or native.is_sparse:
         return False
-    is_resampled = (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
-    return is_resampled or bool(native.instances)
+    return (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
 
 
 def _mismatch_error(sample: Sample, actual: str, expected: object) -> InputError:

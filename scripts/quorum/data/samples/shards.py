@@ -345,7 +345,7 @@ class SampleSet:
     def native_masks(self, index: int) -> NativeMasks:
         """Return the masks that a sample is scored against: for a whole image, those of its files.
 
-        Cubes, sparse masks and shards that `lacks_native_masks` give the sample's own.
+        Cubes, sparse plain masks and shards that `lacks_native_masks` give the sample's own.
         """
         geometry = self.native_geometry(index)
         drawn_by = self.drawn_by[index]

@@ -12,9 +12,9 @@ from numpy.typing import ArrayLike
 from quorum.config.types import Axis, Shape, Spacing
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
+from quorum.images.cores import have_contact, is_in_core
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import (
-    LABELS_PER_CLASS,
     RELATIVE,
     UNNAMED_STRUCTURE,
     ObjectKind,
@@ -24,7 +24,6 @@ from quorum.images.legend import (
 from quorum.images.lesions import (
     equivalent_diameter_mm,
     find_lesions,
-    label_components,
     split_components,
 )
 from quorum.images.mask import Mask
@@ -290,7 +289,7 @@ def measure_structures(
         name: [] for name in names or [UNNAMED_STRUCTURE]
     }
     for label_map, spacing_mm in cases:
-        needs_cores = bool(object_kind) and _have_contact(label_map)
+        needs_cores = bool(object_kind) and have_contact(label_map)
         for structure, name in enumerate(measurements):
             reader_bits = int(np.bitwise_or.reduce(label_map.table[:, structure]))
             # The table of objects also has rows for the classes that an image lacks.
@@ -299,7 +298,7 @@ def measure_structures(
                 mask = label_map.mask(structure, first_reader)
                 measured = _measure(mask, np.array(spacing_mm))
                 if object_kind:
-                    is_core = label_map.values[mask.box] == LABELS_PER_CLASS * (structure + 1)
+                    is_core = mask.inside & is_in_core(label_map.values[mask.box])
                     cores = replace(mask, inside=is_core) if needs_cores else mask
                     measured = _with_objects(measured, mask, cores, np.array(spacing_mm))
                 measurements[name].append(measured)
@@ -374,13 +373,6 @@ def _measure(mask: Mask, spacing_mm: FloatArray) -> _Measurement:
         offset=(mask.center_vox + 0.5) / mask.shape - 0.5,
         lesion_diameters_mm=diameters_mm,
     )
-
-
-def _have_contact(painted: LabelMap) -> bool:
-    """Return whether any objects of `paint_instances` touch, so that only cores tell them apart."""
-    is_inside = painted.values > 0
-    is_core = is_inside & (painted.values % LABELS_PER_CLASS == 0)
-    return bool(label_components(is_core).max() > label_components(is_inside).max())
 
 
 def _with_objects(

@@ -15,7 +15,7 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
-from quorum.images.legend import LABELS_PER_CLASS
+from quorum.images.cores import have_contact, is_in_core
 from quorum.images.lesions import Lesions, find_lesions, is_covered, label_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule
@@ -231,17 +231,17 @@ def _cases_and_rules(
 ) -> tuple[Sequence[int], list[CoreRule | None]]:
     """Return as many of some cases as have enough objects, and the rules to try on them."""
     sizes_vox: list[int] = []
-    num_components = 0
+    do_any_touch = False
     chosen = []
     for index in cases:
-        labels = samples.label_map(index).values
-        cores = label_components((labels > 0) & (labels % LABELS_PER_CLASS == 0))
+        painted = samples.label_map(index)
+        cores = label_components(is_in_core(painted.values))
         sizes_vox += np.bincount(cores[cores > 0])[1:].tolist()
-        num_components += label_components(labels > 0).max()
+        do_any_touch = do_any_touch or have_contact(painted)
         chosen.append(index)
         if len(sizes_vox) >= _MAX_OBJECTS:
             break
-    if len(sizes_vox) <= num_components:
+    if not do_any_touch:
         return chosen, [None]
     return chosen, [None] + [
         CoreRule(min_probability=probability, min_size_vox=round(share * np.median(sizes_vox)))

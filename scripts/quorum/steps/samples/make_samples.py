@@ -246,19 +246,25 @@ def _agreement_rows(
     else:
         round_trips = measure_round_trip(sample, stored, grid, structures, writer.legend.lesions)
     voxel_mm3 = math.prod(sample.spacing_mm)
-    return [
-        {
+    rows = []
+    for number, structure in enumerate(structures):
+        readers = writer.legend.first_readings(reader_indices(sample.readers_of(number)))
+        if not readers:
+            continue
+        row: Row = {
             "sample_id": sample.sample_id,
             "patient_id": sample.patient_id,
             "structure": structure,
             "num_readers": len(readers),
-            **asdict(reader_agreement(masks.table[:, number], masks.counts, readers, voxel_mm3)),
             **asdict(round_trips[number]),
             "window": structure_window(sample, number),
         }
-        for number, structure in enumerate(structures)
-        if (readers := writer.legend.first_readings(reader_indices(sample.readers_of(number))))
-    ]
+        if kind != "boxes":
+            row |= asdict(
+                reader_agreement(masks.table[:, number], masks.counts, readers, voxel_mm3)
+            )
+        rows.append(row)
+    return rows
 
 
 def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterator[Row]:

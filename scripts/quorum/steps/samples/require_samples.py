@@ -42,9 +42,8 @@ def require_samples(
         raise no_samples_error(dropped_table)
     data_set = read_description(description)
     masks = read_tables(structure_agreement, "structure_agreement")
-    for warning in lost_lesion_warnings(masks, data_set.legend.lesions) + lost_object_warnings(
-        masks
-    ):
+    warnings = lost_lesion_warnings(masks, data_set.legend.lesions) + lost_object_warnings(masks)
+    for warning in warnings:
         LOG.warning("warning: %s", warning)
     if data_set.source.refuses_losses:
         require_no_losses(sample_table, masks)

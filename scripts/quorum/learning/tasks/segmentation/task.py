@@ -287,12 +287,7 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
         if run.legend.object_kind:
-            self.settings.check_objects()
-            if run.consensus != "majority":
-                what = (
-                    f"consensus is {run.consensus}, but objects are scored against the majority's"
-                )
-                raise InputError(what, "majority", "remove the setting consensus")
+            run.experiment.check_objects()
         for name in self.settings.largest_component:
             check_name(name, run.structures, "structure", "correct train_model.largest_component")
         for name in self.settings.try_largest_component:
