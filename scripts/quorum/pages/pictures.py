@@ -271,7 +271,7 @@ def object_path(inside: BoolArray, corners: Array, view: View, *, is_box: bool) 
         top, bottom = view.side_px - rows if normal else rows
         left, right = columns + view.left_of(normal)
         depth = (position + 0.5 - start) / (stop - start)
-        plane = inside.take(int(depth * inside.shape[normal]), normal)
+        plane = np.moveaxis(inside, normal, 0)[int(depth * inside.shape[normal])]
         paths.append(object_contour(plane, (left, top, right, bottom), is_box=is_box))
     return "".join(paths)
 
