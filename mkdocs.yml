@@ -58,6 +58,7 @@ nav:
           - guides/deidentify.md
       - Train:
           - guides/own-images.md
+          - guides/objects.md
           - guides/cubes.md
           - guides/few-cases.md
           - guides/predict.md
