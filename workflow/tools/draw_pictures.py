@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
+from draw_object_limits import draw_object_limits
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
@@ -128,6 +129,7 @@ def draw_pictures(
     for shot in shots.values():
         _run_if_missing(shot, runs)
 
+    draw_object_limits(out_folder / "object_limits.png")
     if "report" in shots:
         held_out = _read_held_out(ResultsFolder(runs / _NODULES))
         _draw_gallery(held_out).savefig(out_folder / "nodules.png")
