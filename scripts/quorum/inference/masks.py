@@ -235,10 +235,7 @@ class SegmentedImage:
         lesions = [structure for structure in legend.structures if structure.is_lesion]
         for structure in [None] if is_one_file else lesions:
             objects = self._objects_of(structure.name) if structure else self.objects
-            numbers = instance_map(objects, self.masks.shape)
-            path = writer.write_instances(folder, numbers, structure)
-            if path.suffix == ".png" and numbers.dtype == np.uint8:
-                _add_palette(path, range(1, int(numbers.max()) + 1))
+            writer.write_instances(folder, instance_map(objects, self.masks.shape), structure)
 
     def _objects_of(self, structure: str) -> list[PredictedObject]:
         return [each for each in self.objects if each.structure == structure]

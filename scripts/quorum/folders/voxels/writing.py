@@ -116,13 +116,12 @@ class MaskWriter:
             else:
                 write_volume(path, values, self._geometry, method)
 
-    def write_instances(self, folder: Path, numbers: IntArray, structure: Structure | None) -> Path:
-        """Write an instance map (z, y, x) of one structure, or of all, and return its path."""
+    def write_instances(self, folder: Path, numbers: IntArray, structure: Structure | None) -> None:
+        """Write an instance map (z, y, x) of one structure, or of all."""
         # A PNG holds at most 16 bits.
         needs_tiff = self._format == ".png" and numbers.max() > np.iinfo(np.uint16).max
         path = self._path(folder, ".tif" if needs_tiff else self._format, structure)
         write_labels(path, numbers, self._geometry)
-        return path
 
     def _path(self, folder: Path, suffix: str, structure: Structure | None = None) -> Path:
         path = folder / f"{self._name}{suffix}"
