@@ -169,6 +169,5 @@ def test_a_model_of_boxes_reports_no_mask(images, tmp_path, num_runs):
 def test_a_2d_file_holds_any_number_of_instances(tmp_path, largest, suffix):
     numbers = np.array([[[0, 1, largest]]], np.min_scalar_type(largest))
     writer = MaskWriter("a", Legend(), Geometry.regular(numbers.shape, (1, 1, 1)), ".png")
-    path = writer.write_instances(tmp_path, numbers, None)
-    assert path.suffix == suffix
-    assert np.array_equal(Image.open(path), numbers[0])
+    writer.write_instances(tmp_path, numbers, None)
+    assert np.array_equal(Image.open(tmp_path / f"a{suffix}"), numbers[0])
