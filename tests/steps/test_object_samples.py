@@ -1,5 +1,7 @@
 """Touching objects go from a folder through a shard and a training step, and stay apart."""
 
+from types import SimpleNamespace
+
 import h5py
 import nibabel
 import numpy as np
@@ -11,6 +13,7 @@ from sample_steps import make_single_shard, shard_outputs
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.data.samples.grid import majority_objects
 from quorum.data.samples.round_trip import lost_object_warnings
 from quorum.data.samples.sample import ImageSize
 from quorum.data.samples.shards import open_shards
@@ -93,6 +96,17 @@ def test_a_reoriented_sample_has_the_majoritys_objects_and_keeps_each_readers(tm
     assert np.array_equal(
         samples.consensus(0, "majority")[0], np.isin(samples.image(0)[0], [10, 11])
     )
+
+
+def test_a_reader_who_labels_an_image_twice_has_one_vote():
+    legend = Legend(
+        readers=("ann", "ann again", "bob"),
+        repeats={"ann again": ("ann", "again")},
+        object_kind="boxes",
+    )
+    box = Instance(Mask.filled((1, 9, 9), np.s_[0:1, 2:5, 2:5]), "cell")
+    sample = SimpleNamespace(instances={0: [], 1: [], 2: [box]})
+    assert majority_objects(sample, legend) == [box]
 
 
 @pytest.mark.parametrize("slice_mm", [1, 3])

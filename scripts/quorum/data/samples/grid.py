@@ -10,7 +10,7 @@ from quorum.data.samples.fields import SampleField, box_field
 from quorum.data.samples.sample import Sample
 from quorum.images.cores import paint_instances
 from quorum.images.geometry import Geometry, tight_box
-from quorum.images.instances import majority_instances
+from quorum.images.instances import Instance, majority_instances
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
@@ -106,6 +106,13 @@ def to_grid(
     )
 
 
+def majority_objects(sample: Sample, legend: Legend) -> list[Instance]:
+    """Return the objects that a model learns. As in the scores, only first readings vote."""
+    assert legend.object_kind
+    readers = legend.first_readings(sorted(sample.instances))
+    return majority_instances([sample.instances[reader] for reader in readers], legend.object_kind)
+
+
 def with_cores(stored: Sample, native: Sample, legend: Legend) -> Sample:
     """Return a resampled sample whose masks are the majority's objects, as borders and cores.
 
@@ -116,8 +123,7 @@ def with_cores(stored: Sample, native: Sample, legend: Legend) -> Sample:
         native: The sample before that, with its `instances`.
         legend: It has an `object_kind`.
     """
-    assert legend.object_kind
-    majority = majority_instances(list(native.instances.values()), legend.object_kind)
+    majority = majority_objects(native, legend)
     if sparse_masks := native.sparse_masks:
         # Interpolating would erase the objects of a lone slice.
         painted = paint_instances(majority, legend, native.grid, ignored=native.ignored)

@@ -14,12 +14,12 @@ from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import FloatArray, ReaderBits
 from quorum.core.errors import InputError
 from quorum.core.overlap import dice_of_counts
+from quorum.data.samples.grid import majority_objects
 from quorum.data.samples.sample import Sample
 from quorum.images.cores import place_instances
 from quorum.images.geometry import Geometry
-from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import ObjectKind
+from quorum.images.legend import Legend
 from quorum.images.lesions import find_lesions, is_covered
 from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all, resample_numbers
@@ -100,9 +100,7 @@ def measure_round_trip(
     ]
 
 
-def count_lost_objects(
-    native: Sample, grid: Geometry, structures: Sequence[str], kind: ObjectKind
-) -> list[RoundTrip]:
+def count_lost_objects(native: Sample, grid: Geometry, legend: Legend) -> list[RoundTrip]:
     """Count the majority's objects of each class, and those that merge or vanish in a shard.
 
     An object is kept if it has a core, and still matches its mask or box on the files' grid.
@@ -112,12 +110,13 @@ def count_lost_objects(
     Args:
         native: The sample before resampling, with the axes of the stored one.
         grid: Its geometry in the shard.
-        structures: The names of the classes.
-        kind: Whether the objects are masks or boxes.
+        legend: It has an `object_kind`.
     """
+    kind = legend.object_kind
+    structures = [structure.name for structure in legend.structures]
     if native.is_sparse:
         return [RoundTrip()] * len(structures)
-    objects = majority_instances(list(native.instances.values()), kind)
+    objects = majority_objects(native, legend)
     geometry = as_stored(native.grid, grid)
     numbers, is_core = place_instances(objects, kind, geometry, grid, native.ignored)
     with_core = set(np.unique(numbers[is_core]).tolist())

@@ -217,7 +217,8 @@ def _gather_objects(
         native = samples.native_masks(index)
         foreground = segmenter.segment(index, native).foreground
         assert foreground is not None
-        readers = {str(reader): objects for reader, objects in native.instances.items()}
+        first_readings = samples.legend.first_readings(native.instances)
+        readers = {str(reader): native.instances[reader] for reader in first_readings}
         scorer = InstanceScorer(readers, kind, names, native.geometry, native.coverage)
         for rule in rules:
             matches = scorer.match(foreground.split(rule))

@@ -242,7 +242,7 @@ def _agreement_rows(
     if masks is None or sample.num_readers == 0 or not structures:
         return []
     if kind := writer.legend.object_kind:
-        round_trips = count_lost_objects(sample, grid, structures, kind)
+        round_trips = count_lost_objects(sample, grid, writer.legend)
     else:
         round_trips = measure_round_trip(sample, stored, grid, structures, writer.legend.lesions)
     voxel_mm3 = math.prod(sample.spacing_mm)
