@@ -144,6 +144,7 @@ def test_a_study_of_boxes_reports_average_precisions_and_no_mask_dice_or_volume(
     assert re.search(r"cyst: AP50 +0.505 \(", pages["results.txt"])
     assert re.search(r"stone: FROC score +1.000 \(", pages["results.txt"])
     assert "AP50" in pages["model_card.md"]
+    assert "averaged over the classes" in pages["methods.md"]
     for name, page in pages.items():
         if name != "provenance.html":
             text = re.sub(r"<style.*?</style>|<[^>]*>", " ", page, flags=re.DOTALL)

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.agreement.fifth_reader.wording import Statement
-from quorum.agreement.lesion_scores.display import describe_rules
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
@@ -326,8 +325,7 @@ class StudyFacts:
     @property
     def object_rules(self) -> str:
         """How instances or boxes were scored; "" for other data."""
-        scores = next(iter(self.inputs.lesion_scores(self.main_name).values()), None)
-        return describe_rules(scores) if scores and scores.kind else ""
+        return self.inputs.lesion_rules if self.samples.legend.object_kind else ""
 
     @functools.cached_property
     def correction(self) -> str | None:

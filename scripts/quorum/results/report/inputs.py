@@ -10,6 +10,7 @@ from typing import Annotated, NamedTuple, TypeAlias
 
 import pandas as pd
 
+from quorum.agreement.lesion_scores.display import describe_rules
 from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.arrays import FloatArray
@@ -271,6 +272,11 @@ class ReportInputs:
         """The table `summary` of instances or boxes on the test set; empty if that is locked."""
         scores = self._lesion_scores.where("seed", [ENSEMBLE])
         return make_table(object_summary_rows(scores), "summary")
+
+    @property
+    def lesion_rules(self) -> str:
+        """How the lesions, instances or boxes were scored; "" if there are no such scores."""
+        return describe_rules(self._lesion_scores) if "lesion_counts" in self.tables else ""
 
     def object_f1(self, experiment: str) -> pd.Series:
         """Return the F1 of each held-out sample that has instances or boxes, true or predicted."""

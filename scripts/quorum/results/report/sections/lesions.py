@@ -2,7 +2,7 @@
 
 import functools
 
-from quorum.agreement.lesion_scores.display import describe_rules, describe_scores, draw_charts
+from quorum.agreement.lesion_scores.display import describe_scores, draw_charts
 from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, MISSED
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES
 from quorum.core.arrays import Array
@@ -47,7 +47,7 @@ class Lesions(Section):
         values = {
             "model": inputs.display_name(experiment),
             "sentences": sentences,
-            "rules": describe_rules(next(iter(by_structure.values()))),
+            "rules": inputs.lesion_rules,
             "gallery": error_gallery(self._close_ups(experiment), kind=self.terms.object_kind),
         }
         if self.terms.object_kind:
