@@ -25,6 +25,7 @@ from quorum.inference.objects import OBJECTS_TABLE
 from quorum.inference.page import ReviewPage
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.segmenting import Segmenter
+from quorum.inference.watershed import Foreground
 from quorum.results.new_images.many_images import for_whole_images
 
 CLASSES = (Structure("red", is_lesion=True), Structure("white", is_lesion=True))
@@ -171,3 +172,18 @@ def test_a_2d_file_holds_any_number_of_instances(tmp_path, largest, suffix):
     writer = MaskWriter("a", Legend(), Geometry.regular(numbers.shape, (1, 1, 1)), ".png")
     writer.write_instances(tmp_path, numbers, None)
     assert np.array_equal(Image.open(tmp_path / f"a{suffix}"), numbers[0])
+
+
+def test_a_small_object_doesnt_grow_along_its_neighbours_rim():
+    large, small = disc(32, 30, 24, "red"), disc(32, 59, 6, "white")
+    inside = Mask.merge(SHAPE, [large.mask, small.mask])
+    # The rim is faintly more like a core than the trough inside it.
+    core = np.full(SHAPE, 1e-3)
+    core[disc(32, 30, 20, "red").mask.to_array()] = 1e-4
+    for each in (disc(32, 30, 12, "red"), disc(32, 59, 3, "white")):
+        core[each.mask.to_array()] = 0.9
+    model = predictor_of("instances").segmenter.model
+    foreground = Foreground(model, SHAPE, scale=1)
+    foreground.add(0, inside, np.ones(inside.inside.shape), core[inside.box])
+    _, ious = pairwise_iou([large, small], foreground.split(model.core_rule))
+    assert max(ious.values()) > 0.5

@@ -18,6 +18,10 @@ from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule, SegmenterDescription
 from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 
+# Along a border, a core's probability is all but 0. Rounded, it is flooded by distance there.
+# Otherwise the faintest slope would lead a small object around its large neighbour's rim.
+_FLOOD_DECIMALS = 1
+
 _VALUES = np.dtype([("probability", np.float32), ("core", np.float32), ("structure", np.int16)])
 
 
@@ -93,7 +97,7 @@ class Foreground:
             return inside.view(np.uint8)
         # ITK takes no mask, so the background is a plateau that is flooded last.
         basins = sitk.MorphologicalWatershedFromMarkers(
-            sitk.GetImageFromArray(np.where(inside, -core, 1)),
+            sitk.GetImageFromArray(np.where(inside, -core.round(_FLOOD_DECIMALS), 1)),
             sitk.GetImageFromArray((is_marker.cumsum(dtype=np.uint32) * is_marker)[cores]),
             markWatershedLine=False,
         )
