@@ -21,7 +21,7 @@ from quorum.inference.batch import Batch
 from quorum.inference.description import CoreRule, SegmenterDescription
 from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
-from quorum.inference.objects import OBJECTS_TABLE
+from quorum.inference.objects import OBJECTS_TABLE, PredictedObject, object_row
 from quorum.inference.page import ReviewPage
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.segmenting import Segmenter
@@ -187,3 +187,11 @@ def test_a_small_object_doesnt_grow_along_its_neighbours_rim():
     foreground.add(0, inside, np.ones(inside.inside.shape), core[inside.box])
     _, ious = pairwise_iou([large, small], foreground.split(model.core_rule))
     assert max(ious.values()) > 0.5
+
+
+def test_under_a_microscope_lengths_keep_their_digits():
+    nucleus = PredictedObject(disc(30, 41, 5, "red").mask, "red", confidence=1)
+    grid = Geometry.regular(SHAPE, (1, 0.0008, 0.0008))
+    row = object_row(nucleus, "a", np.ones((1, *SHAPE)), grid, units=[EIGHT_BIT], has_spacing=True)
+    assert row["longest_diameter_mm"] == 0.008
+    assert row["center_lps_mm"] == [0.0328, 0.024, 0]

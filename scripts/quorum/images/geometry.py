@@ -219,6 +219,11 @@ class Geometry:
         return _triple(len(axis) for axis in self.axes)
 
     @property
+    def decimals(self) -> int:
+        """How many decimals a length in mm needs on this grid: 2, and more under a microscope."""
+        return max(2, 1 + round(-float(np.log10(min(self.spacing_mm)))))
+
+    @property
     def spacing_mm(self) -> tuple[float, float, float]:
         """The median spacing along z, y and x."""
         return _triple(axis.spacing_mm for axis in self.axes)

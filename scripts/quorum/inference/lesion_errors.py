@@ -65,7 +65,7 @@ class ScoredImage:
         return CloseUp(
             self._draw_around(error),
             label="missed" if is_missed else "false positive",
-            size=f"{error['diameter_mm']:.1f} {unit}",
+            size=f"{error['diameter_mm']:.{self.geometry.decimals - 1}f} {unit}",
             confidence="" if confidence is None else describe_confidence(confidence),
             is_dropped=is_missed and confidence is not None,
         )

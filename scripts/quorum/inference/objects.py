@@ -88,8 +88,8 @@ def object_row(
         "box_vox": [*starts[::-1].tolist(), *stops[::-1].tolist()],
     }
     if has_spacing:
-        row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(2).tolist()
-        row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(2).tolist()
+        row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(geometry.decimals).tolist()
+        row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(geometry.decimals).tolist()
     if is_box:
         return row
 
@@ -100,7 +100,7 @@ def object_row(
     # The diameter is measured in the scanner's slices, however the file orders its axes.
     upright = upright_orientation(geometry)
     spacing_mm = np.take(geometry.spacing_mm, upright.order) if has_spacing else np.ones(3)
-    diameter = round(long_axis_mm(upright.apply(mask.inside), spacing_mm[1:]), 2)
+    diameter = round(long_axis_mm(upright.apply(mask.inside), spacing_mm[1:]), geometry.decimals)
     if not has_spacing:
         return row | {"longest_diameter_px": diameter}
 

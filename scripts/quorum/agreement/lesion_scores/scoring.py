@@ -188,11 +188,11 @@ def lesion_row(
     """Return an object's columns of the table `lesion_scores`, given one or more masks of it."""
     diameters_mm = [equivalent_diameter_mm(mask, geometry.spacing_mm) for mask in drawings]
     center_vox = Mask.merge(geometry.shape, drawings).center_vox
-    center_mm = geometry.index_to_lps(center_vox).round(2).tolist()
+    center_mm = geometry.index_to_lps(center_vox).round(geometry.decimals).tolist()
     return {
         "outcome": outcome,
         "confidence": None if math.isnan(confidence) else confidence,
-        "diameter_mm": round(statistics.median(diameters_mm), 2),
+        "diameter_mm": round(statistics.median(diameters_mm), geometry.decimals),
         **dict(zip(CENTER_COLUMNS, center_mm, strict=True)),
     }
 
