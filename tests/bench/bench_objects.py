@@ -12,10 +12,13 @@ first has `instances: true` in its quorum.yaml. For boxes, `--coco` has the held
     Br35H    `traindata` and `valdata` of https://github.com/mkang315/RCS-YOLO
 
 The predictions are scored here, without Quorum's code. For instances, a figure is a mean over
-images. The guide's pictures are from `quorum evaluate` on the held-out folders of BBBC050 and BCCD.
+images. Boxes are scored again without the held-out images that are copies of training images.
+The guide's pictures are from `quorum evaluate` on the held-out folders of BBBC050 and BCCD.
 """
 
 import argparse
+import contextlib
+import io
 import json
 import subprocess
 import sys
@@ -23,8 +26,12 @@ from pathlib import Path
 
 import numpy as np
 import SimpleITK as sitk
+from PIL import Image
 from pycocotools.coco import COCO
 from pycocotools.cocoeval import COCOeval
+
+THUMBNAIL_SIZE = (48, 48)
+COPY_CORRELATION = 0.99
 
 
 def quorum(folder: Path, *arguments: object) -> None:
@@ -37,13 +44,13 @@ def read_numbers(path: Path) -> np.ndarray:
     return np.unique(np.append(0, values), return_inverse=True)[1][1:]
 
 
-def score_instances(truth: np.ndarray, predicted: np.ndarray) -> tuple[float, float]:
-    """Return the aggregated Jaccard index (Kumar 2017), and the Cell Tracking Challenge's SEG."""
+def score_instances(truth: np.ndarray, predicted: np.ndarray) -> tuple[float, float, float]:
+    """Return AJI (Kumar 2017), the Cell Tracking Challenge's SEG, and PQ (Kirillov 2019)."""
     counts = np.zeros((truth.max() + 1, predicted.max() + 1))
     np.add.at(counts, (truth, predicted), 1)
     true_sizes, predicted_sizes, shared = counts.sum(1)[1:], counts.sum(0)[1:], counts[1:, 1:]
     if not shared.any():
-        return 0, 0
+        return 0, 0, 0
     union = true_sizes[:, None] + predicted_sizes - shared
     iou = shared / union
     is_hit = shared.any(axis=1)
@@ -51,11 +58,34 @@ def score_instances(truth: np.ndarray, predicted: np.ndarray) -> tuple[float, fl
     unmatched = true_sizes[~is_hit].sum() + np.delete(predicted_sizes, best[1]).sum()
     aji = shared[best].sum() / (union[best].sum() + unmatched)
     seg = iou[shared > true_sizes[:, None] / 2].sum() / len(true_sizes)
-    return aji, seg
+    panoptic_quality = iou[iou > 0.5].sum() / np.mean(iou.shape)
+    return aji, seg, panoptic_quality
 
 
-def print_box_scores(truth_file: Path, predicted_file: Path) -> None:
-    """Print COCO's summary. Images and classes are matched by their names."""
+def thumbnail(path: Path) -> np.ndarray:
+    """Return a small grey image, scaled so that the dot product of two is their correlation."""
+    small = Image.open(path).convert("L").resize(THUMBNAIL_SIZE, Image.Resampling.BOX)
+    centered = np.asarray(small, float) - np.mean(small)
+    return centered / np.linalg.norm(centered)
+
+
+def subsets_of(held_out: Path, training: Path) -> dict[str, set[str]]:
+    """Return the names of all held-out images, and of those that aren't copies of training ones."""
+    known = np.array([thumbnail(path) for path in training.iterdir()])
+    mirrored = np.concatenate([known, known[:, ::-1], known[:, :, ::-1]])
+    images = {path.name: thumbnail(path) for path in held_out.iterdir()}
+    subsets = {"all": set(images)}
+    for title, others in {"without copies": known, "without mirrored copies": mirrored}.items():
+        subsets[title] = {
+            name
+            for name, image in images.items()
+            if np.tensordot(others, image).max() <= COPY_CORRELATION
+        }
+    return subsets
+
+
+def score_boxes(truth_file: Path, predicted_file: Path, names: set[str]) -> tuple[float, float]:
+    """Return COCO's AP50 and AP on some images. Images and classes are matched by their names."""
     truth = COCO(truth_file)
     predicted = json.loads(predicted_file.read_text())
     image_ids = {image["file_name"]: number for number, image in truth.imgs.items()}
@@ -67,9 +97,12 @@ def print_box_scores(truth_file: Path, predicted_file: Path) -> None:
         for box in predicted["annotations"]
     ]
     scorer = COCOeval(truth, truth.loadRes(boxes), "bbox")
+    scorer.params.imgIds = [image_ids[name] for name in names]
     scorer.evaluate()
     scorer.accumulate()
     scorer.summarize()
+    ap, ap50 = scorer.stats[:2]
+    return ap50, ap
 
 
 def main() -> None:
@@ -89,13 +122,16 @@ def main() -> None:
     quorum(folder, "predict", images, "--models", study, "--out-folder", f"{name}_predicted")
     predicted = folder / f"{name}_predicted"
     if options.coco:
-        print_box_scores(options.coco, predicted / "coco.json")
+        for title, names in subsets_of(images, options.training / "images").items():
+            with contextlib.redirect_stdout(io.StringIO()):
+                ap50, ap = score_boxes(options.coco, predicted / "coco.json", names)
+            print(f"{title}, {len(names)} images: AP50 {ap50:.3f}, AP {ap:.3f}")
         return
     scores = [
         score_instances(read_numbers(path), read_numbers(predicted / "instances" / path.name))
         for path in sorted(options.held_out.glob("masks/*"))
     ]
-    print("AJI {:.3f}, SEG {:.3f}".format(*np.mean(scores, axis=0)))
+    print("AJI {:.3f}, SEG {:.3f}, panoptic quality {:.3f}".format(*np.mean(scores, axis=0)))
 
 
 if __name__ == "__main__":
