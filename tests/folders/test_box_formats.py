@@ -153,6 +153,17 @@ def test_yolos_parts_may_have_images_of_the_same_name(tmp_path):
     assert classes == ["class 0", "class 1"]
 
 
+@pytest.mark.parametrize("run", ["runs/detect/predict", "yolov5/runs/detect/exp2"])
+def test_yolos_own_predictions_and_plots_are_not_learned(tmp_path, run):
+    save_images(tmp_path / "images")
+    as_yolo(tmp_path)
+    save_images(tmp_path / run, "az")
+    write(tmp_path / run / "labels/a.txt", "0 0.5 0.5 0.2 0.2")
+    description = describe(tmp_path)
+    assert boxes_of(description) == TRUTH
+    assert "2 outside the layout" in summary(description)
+
+
 def test_a_table_in_a_parts_folder_with_one_box_per_image_and_unpadded_names(tmp_path):
     for number in (1, 2):
         save(tmp_path / f"train/00{number}.png", photo(number))

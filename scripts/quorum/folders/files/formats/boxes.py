@@ -22,11 +22,14 @@ from quorum.folders.parsers.outlines import CocoFile, file_of, has_outlines
 from quorum.folders.parsers.spreadsheets import sniff_csv
 from quorum.folders.tables.box_table import BoxTable
 from quorum.folders.tables.labels import label_columns
+from quorum.images.suffixes import IMAGE_SUFFIXES
 
 _VOC = re.compile(r"<annotation\b.*<bndbox>", re.DOTALL)
 _YOLO = re.compile(r"\A\W*(?=.*\.\d)[\d.]+(?:[ \t]+-?[01][\d.e+-]*){4}[ \t\r]*$", re.MULTILINE)
 _YOLO_CLASSES = ("classes.txt", ".names", "_darknet.labels")
 _YAML_NAMES = re.compile(r"^names\s*:", re.MULTILINE)
+# YOLO writes its plots and predictions here, and a prediction looks just like a label.
+_YOLO_RESULTS = re.compile(r"(?:^|/)runs/(?:detect|segment|train|val)/")
 # Pascal VOC's other folders of lists belong to other tasks.
 _PART_LIST = re.compile(
     r"(?:.*ImageSets/Main/|(?!.*ImageSets/)(?:.*/)?)(train|trainval|val|valid|test)\.txt"
@@ -169,9 +172,14 @@ class BoxFiles:
             raise Dropped("unreadable", f"{path} can't be read as boxes ({error})") from error
 
     @functools.cached_property
+    def _paths(self) -> list[str]:
+        """Those of the folder's files, except YOLO's results."""
+        return [path for path in self._query.paths if not _YOLO_RESULTS.search(path)]
+
+    @functools.cached_property
     def _tables(self) -> dict[str, BoxTable]:
         query = self._query
-        nested = [path for path in query.paths if "/" in path and path.lower().endswith(".csv")]
+        nested = [path for path in self._paths if "/" in path and path.lower().endswith(".csv")]
         files = [(file.path.name, file) for file in query.spreadsheets]
         files += [
             (path, file) for path in sample_paths(nested) if (file := sniff_csv(query.root / path))
@@ -187,7 +195,7 @@ class BoxFiles:
 
     @functools.cached_property
     def _yolo_declarations(self) -> dict[str, boxes.YoloDeclaration]:
-        root, paths = self._query.root, self._query.paths
+        root, paths = self._query.root, self._paths
         yamls = sample_paths([path for path in paths if path.endswith((".yaml", ".yml"))])
         declaring = [path for path in yamls if _YAML_NAMES.search(read_head(root / path))]
         declaring += [path for path in paths if path.endswith(_YOLO_CLASSES)]
@@ -214,8 +222,9 @@ class BoxFiles:
         if table := nnunet.list_files(query):
             self._masks.update(row.path for row in table.with_role("mask"))
             return {row.path: row for row in table.with_role("image")}
-        dicoms = [path for path in query.paths if path.lower().endswith((".dcm", ".dicom"))]
-        stem_of = {path: annotations.stem_of(path) for path in (*query.image_paths, *dicoms)}
+        suffixes = (*IMAGE_SUFFIXES, ".dcm", ".dicom")
+        paths = [path for path in self._paths if path.lower().endswith(suffixes)]
+        stem_of = {path: annotations.stem_of(path) for path in paths}
         counts = Counter(stem_of.values())
         self._set_masks_aside([path for path, stem in stem_of.items() if counts[stem] > 1])
         stem_of = {path: stem for path, stem in stem_of.items() if path not in self._masks}
@@ -244,9 +253,7 @@ class BoxFiles:
     def _listed_parts(self, images: Sequence[str]) -> Iterator[tuple[str, str, str]]:
         """Yield an image's name, its part, and the file that says so. The test set comes last."""
         root = self._query.root
-        lists = {
-            path: match[1] for path in self._query.paths if (match := _PART_LIST.fullmatch(path))
-        }
+        lists = {path: match[1] for path in self._paths if (match := _PART_LIST.fullmatch(path))}
         for path, part in sorted(lists.items(), key=lambda item: item[1] == "test"):
             with reading(root / path, "a list of images", "correct it"):
                 lines = read_text(root / path, _MAX_LIST_MB, "utf-8-sig").splitlines()
@@ -275,7 +282,7 @@ class BoxFiles:
         def has_boxes(path: str) -> bool:
             return bool(signature.search(read_head(self._query.root / path)))
 
-        paths = [path for path in self._query.paths if path.lower().endswith(suffix)]
+        paths = [path for path in self._paths if path.lower().endswith(suffix)]
         if not any(map(has_boxes, paths[:: len(paths) // _NUM_SEARCHED_FILES + 1])):
             return []
         entries = (self._entry(path, path[: -len(suffix)]) for path in paths)
