@@ -26,7 +26,7 @@ from pycocotools import mask as coco_mask
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
-from quorum.folders.summary import to_yaml
+from quorum.folders.summary import summarize, to_yaml
 from quorum.folders.voxels.reading import read_masks
 
 PLANE = SHAPE[1:]
@@ -124,6 +124,17 @@ def test_a_file_per_object_is_asked_about(tmp_path):
     follow_advice(tmp_path, "several mask files")
     assert objects_of(describe(tmp_path), 1) == [("roi", 20), ("roi", 42), ("roi", 224)]
     assert describe(tmp_path, instances=False).legend.object_kind is None
+
+
+def test_the_cases_of_one_patient_stay_together_with_a_file_per_object(tmp_path):
+    cases = [f"patient{patient}_slice{index}" for patient in range(6) for index in (1, 2)]
+    for number, case in enumerate(cases):
+        save(tmp_path / f"{case}/images/{case}.png", photo(number))
+        for index, mask in enumerate([LESION, CORE][: 1 + number % 2]):
+            save(tmp_path / f"{case}/masks/mask_{index}.png", np.uint8(255) * mask[SLICE])
+    description = describe(tmp_path, instances=True)
+    assert len({case.patient for case in description.cases}) == 6
+    assert "masks: '{case}/masks/*' (proposed)" in summarize(description)
 
 
 def test_files_of_numbered_lesions_are_asked_about(tmp_path):

@@ -244,9 +244,10 @@ def _shortcut_facts(description: FolderDescription) -> Iterator[Fact]:
 
 def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:
     table = description.files
-    for line in pattern_lines(table.patterns or description.settings):
+    patterns = table.patterns or description.settings
+    for line in pattern_lines(patterns):
         key, _, text = line.partition(": ")
-        yield Fact(key, text, "proposed" if table.is_guessed else "yours")
+        yield Fact(key, text, "yours" if patterns == description.settings else "proposed")
     num_files = Counter((row.case, row.reader) for row in table.with_role("mask") if row.merge)
     merged = {case for (case, _), number in num_files.items() if number > 1}
     if merged and not description.legend.object_kind:

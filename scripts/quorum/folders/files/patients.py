@@ -75,7 +75,7 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         is_serial = not row.case or (row.case != name and _SERIAL_NUMBER.fullmatch(row.case))
         row.patient = row.patient or (name if is_serial else row.case)
 
-    has_own_patterns = table.patterns and not table.is_guessed
+    has_own_patterns = table.patterns == query.settings
     if table.patient_origin == ASSUMED and not has_own_patterns:
         _join_by_names(heads.values(), table)
     if table.patient_origin == ASSUMED:
