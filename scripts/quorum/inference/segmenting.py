@@ -156,29 +156,13 @@ class Segmenter(NamedTuple):
         storage: IO[bytes] | None,
     ) -> Segmentation:
         """Do `segment` for instances or boxes. The masks are the unions of the kept ones."""
-        model, backend = self.model, self.networks.backend
-        shape, names = coverage.shape, model.structures
-        rule = MaskRule.of(model)
-        confidence = rule.new_confidence(len(names))
+        shape, names = coverage.shape, self.model.structures
         maps = None if storage is None else ProbabilityMaps(shape, len(names), storage)
         scale = math.prod(shape) / math.prod(matrix.shape[1] for matrix in weights)
-        foreground = Foreground(model, shape, scale)
-        for outputs in runs.tiles(weights):
-            tile = outputs._replace(probabilities=_by_structure(outputs.probabilities, model))
-            confidence.add(tile, backend)
-            if masks := list(rule.apply(tile.probabilities, backend, tile.weights)):
-                to_target = interpolator(tile.weights)
-                core = to_target(
-                    backend.to_numpy(outputs.probabilities[1::LABELS_PER_CLASS].sum(0))
-                )
-                for number, inside in masks:
-                    mask = Mask(shape, tile.box, inside & coverage[tile.box])
-                    probability = to_target(backend.to_numpy(tile.probabilities[number]))
-                    foreground.add(number, mask, probability, core)
-            if maps:
-                maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
+        foreground = Foreground(self.model, shape, scale)
+        confidences = self._collect_foreground(runs.tiles(weights), coverage, foreground, maps)
 
-        objects = numbered(foreground.split(model.core_rule))
+        objects = numbered(foreground.split(self.model.core_rule))
         builder = LabelMapBuilder(shape, len(names))
         dropped_vox: Counter[str] = Counter()
         for each in objects:
@@ -193,12 +177,38 @@ class Segmenter(NamedTuple):
             maps,
             runs.agreements(),
             removals=[],
-            confidences=confidence.by_structure(),
+            confidences=confidences,
             dropped_vox=dropped_vox,
             objects=objects,
             num_specks={},
             foreground=foreground,
         )
+
+    def _collect_foreground(
+        self,
+        tiles: Iterable[Tile],
+        coverage: BoolArray,
+        foreground: Foreground,
+        maps: ProbabilityMaps | None,
+    ) -> list[float]:
+        """Add tiles of borders and cores to `foreground` and `maps`; return the confidences."""
+        model, backend = self.model, self.networks.backend
+        rule = MaskRule.of(model)
+        confidence = rule.new_confidence(len(model.structures))
+        for outputs in tiles:
+            tile = outputs._replace(probabilities=_by_structure(outputs.probabilities, model))
+            confidence.add(tile, backend)
+            if masks := list(rule.apply(tile.probabilities, backend, tile.weights)):
+                to_target = interpolator(tile.weights)
+                cores_of_all_classes = outputs.probabilities[1::LABELS_PER_CLASS].sum(0)
+                core = to_target(backend.to_numpy(cores_of_all_classes))
+                for number, inside in masks:
+                    mask = Mask(coverage.shape, tile.box, inside & coverage[tile.box])
+                    probability = to_target(backend.to_numpy(tile.probabilities[number]))
+                    foreground.add(number, mask, probability, core)
+            if maps:
+                maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
+        return confidence.by_structure()
 
     def _assemble(
         self, tiles: Iterable[Tile], coverage: BoolArray, storage: IO[bytes] | None

@@ -280,8 +280,22 @@ def _require_distinct_roles(name: str, rows: Sequence[FileRow], table: FileTable
                 "one file or series for each case and channel",
                 "tell them apart, for example with {case} or {channel}",
             )
-        if not (row.merge or other.merge):
-            raise _unmerged_error(name, other, row, table)
+        if row.merge or other.merge:
+            continue
+        mask_patterns = table.patterns.masks if table.patterns else None
+        if mask_patterns and not row.structure:
+            raise _objects_question(name)
+        raise _unmerged_error(name, other, row, table)
+
+
+def _objects_question(name: str) -> OpenQuestionError:
+    return OpenQuestionError(
+        f"{name} has several mask files, as if each object had its own",
+        "to be told whether they are separate objects or parts of one mask (readers need a "
+        "pattern with {reader})",
+        "instances: true",
+        "instances: false",
+    )
 
 
 def _unmerged_error(name: str, first: FileRow, second: FileRow, table: FileTable) -> InputError:
@@ -289,14 +303,6 @@ def _unmerged_error(name: str, first: FileRow, second: FileRow, table: FileTable
     expected = "a {reader}, {repeat} or {structure} that tells them apart, or to merge them"
     if not (table.patterns and table.patterns.masks):
         return InputError(what, expected, "fill in one of these columns, or merge with yes")
-    if not first.structure:
-        return OpenQuestionError(
-            f"{name} has several mask files, as if each object had its own",
-            "to be told whether they are separate objects or parts of one mask (readers need a "
-            "pattern with {reader})",
-            "instances: true",
-            "instances: false",
-        )
     merged = [
         {**(entry if isinstance(entry, dict) else {"pattern": entry}), "merge": True}
         for entry in table.patterns.masks
