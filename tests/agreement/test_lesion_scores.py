@@ -119,6 +119,15 @@ def test_the_curve_includes_dropped_lesions_and_seeds_add_no_patients():
         assert estimate.as_row() == pytest.approx(one_seed[name].as_row())
 
 
+def test_the_ranges_of_size_shrink_under_a_microscope():
+    lesions = joined(cubes(0, side=10), cubes(20))
+    scores = score_patients({"ann": lesions}, [])
+    tiny = scores.lesions.assign(diameter_mm=scores.lesions["diameter_mm"] / 1000)
+    chart = draw_charts(LesionScores(tiny, scores.counts), "lesions", "", "mm")[1]
+    assert "below 0.005 mm" in chart.description
+    assert "0.01 to 0.02 mm" in chart.description
+
+
 def test_intervals_rest_on_patients_and_allow_for_unseen_errors():
     many = cubes(*range(0, 100, 5))
     perfect = [PredictedObject(many, "roi", 1)]

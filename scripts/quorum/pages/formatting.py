@@ -45,6 +45,13 @@ def format_interval(
     return f"{text} ({format_number(low, digits)} to {format_number(high, digits)})"
 
 
+def enough_digits(value: float | None, digits: int) -> int:
+    """Return `digits`, or more if a value would look like 0, as lengths under a microscope do."""
+    if not value or not abs(value) < 10**-digits:
+        return digits
+    return 1 - math.floor(math.log10(abs(value)))
+
+
 def format_percent(share: float) -> str:
     """Return a share (0 to 1) as whole percent, but with one decimal between 90 and 100 %."""
     digits = 1 if 0.9 < share < 1 else 0

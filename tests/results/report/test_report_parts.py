@@ -14,7 +14,7 @@ from matplotlib.textpath import TextPath
 
 from quorum.core.bootstrap import Estimate
 from quorum.pages import charts, figures, pictures
-from quorum.pages.formatting import format_interval
+from quorum.pages.formatting import enough_digits, format_interval
 from quorum.pages.templating import read_style
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.checks import volume_errors
@@ -137,6 +137,11 @@ def test_a_table_shows_labels_and_rounded_values_but_its_csv_keeps_raw_ones():
 
 def test_a_value_without_an_interval_is_formatted_alone():
     assert format_interval(0.5, None, None) == "0.500"
+
+
+@pytest.mark.parametrize(("value", "digits"), [(None, 1), (0, 1), (0.7, 1), (0.0029, 4)])
+def test_a_tiny_length_gets_more_digits(value, digits):
+    assert enough_digits(value, 1) == digits
 
 
 def test_assumptions_are_found_with_their_lines(tmp_path):

@@ -117,11 +117,16 @@ class LesionScores:
     def by_size(self) -> dict[tuple[float, float], CohortEstimate]:
         """Return the sensitivity in each range of diameters [mm] that has lesions.
 
-        Its `num_samples` is the number of these lesions.
+        Its `num_samples` is the number of these lesions. If all would be in the first range, as
+        under a microscope, the ranges shrink by powers of ten.
         """
         lesions = self.lesions[self.lesions["outcome"].isin([FOUND, MISSED])]
         lesions = lesions.assign(num_lesions=1, num_found=lesions["outcome"].eq(FOUND).astype(int))
-        ranges = pd.cut(lesions["diameter_mm"].astype(float), _SIZE_EDGES, right=False)
+        diameters = lesions["diameter_mm"].astype(float)
+        edges = np.array(_SIZE_EDGES)
+        while 0 < diameters.max() < edges[1]:
+            edges /= 10
+        ranges = pd.cut(diameters, edges, right=False)
         return {
             (size.left, size.right): replace(
                 _sensitivity(_sum_by_image(rows)), num_samples=len(rows) // self.num_seeds

@@ -19,6 +19,7 @@ from quorum.pages.figures import Figure
 from quorum.pages.formatting import (
     Record,
     capitalize,
+    enough_digits,
     format_count,
     format_interval,
     format_number,
@@ -172,7 +173,7 @@ class StructureSection:
         dice = f"a mean Dice of {_estimate(row, 'dice', 3)}"
         if row["hd95_mm"] is None:
             return dice
-        hd95 = f"an HD95 of {_estimate(row, 'hd95_mm', 1)} {self.units.length}"
+        hd95 = f"an HD95 of {_hd95(row)} {self.units.length}"
         if num_omitted := row["num_cases_without_distance"]:
             hd95 += f", which omits the empty masks in {format_count(num_omitted, 'case')}"
         return f"{dice} and {hd95}"
@@ -260,7 +261,7 @@ class StructureSection:
                 "Cases": format_number(row["num_cases"]),
                 "Dice": _estimate(row, "dice", 3),
                 **({"Dice within": _estimate(row, "dice_within", 3)} if has_repeats else {}),
-                f"HD95, {self.units.length}": _estimate(row, "hd95_mm", 1),
+                f"HD95, {self.units.length}": _hd95(row),
                 "Cases without HD95": format_number(row["num_cases_without_distance"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
@@ -372,6 +373,10 @@ def ratings_table(comparison: Comparison) -> Table:
 
 def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:
     return {model: python_rows(rows) for model, rows in tests.groupby("name", sort=False)}
+
+
+def _hd95(row: Record) -> str:
+    return _estimate(row, "hd95_mm", enough_digits(row["hd95_mm"], 1))
 
 
 def _estimate(row: Record, column: str, digits: int) -> str:

@@ -49,7 +49,13 @@ from quorum.inference.lesion_errors import describe_colors, error_gallery, worst
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.results import CaseResult
-from quorum.pages.formatting import Record, format_count, format_interval, python_rows
+from quorum.pages.formatting import (
+    Record,
+    enough_digits,
+    format_count,
+    format_interval,
+    python_rows,
+)
 from quorum.pages.result_table import measure_name, result_lines
 from quorum.pages.templating import open_templates, read_style
 
@@ -238,7 +244,8 @@ class ExternalTestPage(ReviewPage):
         for row in python_rows(rows):
             first_cells = {"label": row["of"], "measure": self._measure_name(row["measure"])}
             cells = lines.setdefault((row["of"], row["measure"]), first_cells)
-            value = format_interval(row["value"], row["low"], row["high"], 2)
+            digits = enough_digits(row["value"], 2) if row["measure"].endswith("_mm") else 2
+            value = format_interval(row["value"], row["low"], row["high"], digits)
             if row["site"]:
                 cells[f"site {row['site']}"] = f"{value}, n = {row['num_patients']}"
                 continue
@@ -246,7 +253,7 @@ class ExternalTestPage(ReviewPage):
             cells["external (95 % CI)"] = value
             if has_internal:
                 cells["internal"] = format_interval(
-                    row["internal"], row["internal_low"], row["internal_high"], 2
+                    row["internal"], row["internal_low"], row["internal_high"], digits
                 )
                 if row["internal_patients"]:
                     cells["internal"] += f", n = {row['internal_patients']}"
