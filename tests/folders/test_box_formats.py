@@ -17,6 +17,10 @@ from quorum.folders.voxels.reading import read_masks
 # In images of 40 x 36 pixels: the class, xmin, ymin, xmax and ymax.
 CYST, MASS = ("cyst", 4, 9, 20, 18), ("mass", 10, 0, 30, 27)
 TRUTH = {"a": [CYST, MASS], "b": [MASS], "c": []}
+ROTATED_VOC = """<annotation><object><name>mass</name>
+<bndbox><xmin>10</xmin><ymin>0</ymin><xmax>30</xmax><ymax>27</ymax></bndbox>
+<attributes><attribute><name>rotation</name><value>30.0</value></attribute></attributes>
+</object></annotation>"""
 
 
 def write(path, *lines):
@@ -124,7 +128,10 @@ def test_an_image_without_a_file_or_row_is_only_negative_if_the_user_says_so(tmp
     [
         {"ImageSets/Main/test.txt": "b", "ImageSets/Segmentation/test.txt": "a"},
         {"test.txt": "data/images/holdout/b.png"},
+        {"ImageSets/Main/Test.txt": "b"},
         {"data.yaml": "{test: ../images/holdout,\nnames: [mass, cyst]}"},
+        {"data.yaml": "{train: /colab/images/val, test: /colab/images/holdout,\nnames: [m, c]}"},
+        {"data.yaml": "{test: held.txt,\nnames: [m, c]}", "held.txt": "./images/holdout/b.png"},
     ],
 )
 def test_a_published_test_set_is_kept(tmp_path, files):
@@ -135,6 +142,72 @@ def test_a_published_test_set_is_kept(tmp_path, files):
         write(tmp_path / path, text)
     parts = {case.name: case.published_part for case in describe(tmp_path).cases}
     assert parts == {"a": "train", "b": "test", "c": "train"}
+
+
+def test_a_test_set_that_is_declared_but_absent_takes_no_images(tmp_path):
+    save_images(tmp_path / "train/images")
+    as_yolo(tmp_path)
+    write(tmp_path / "data.yaml", "train: ../train/images", "test: ../test/images", "names: [m, c]")
+    assert {case.published_part for case in describe(tmp_path).cases} == {"train"}
+
+
+def test_roboflows_augmented_copies_of_an_image_are_one_patient(tmp_path):
+    for number, source in enumerate("aab"):
+        name = f"{source}_jpg.rf.{number:032x}"
+        save(tmp_path / f"images/{name}.png", photo(number))
+        write(tmp_path / f"labels/{name}.txt", "0 0.5 0.5 0.5 0.5")
+    assert [case.patient for case in describe(tmp_path).cases] == ["a_jpg", "a_jpg", "b_jpg"]
+
+
+def test_a_second_format_adds_the_images_that_the_first_lacks(tmp_path):
+    save_images(tmp_path / "images")
+    as_yolo(tmp_path)
+    as_voc(tmp_path)
+    (tmp_path / "Annotations/a.xml").unlink()
+    (tmp_path / "labels/b.txt").unlink()
+    description = describe(tmp_path, missing="absent")
+    assert boxes_of(description) == TRUTH
+    assert "1 boxes in a second format" in summary(description)
+
+
+def test_files_that_name_yolos_classes_differently_are_refused(tmp_path):
+    save_images(tmp_path / "images")
+    as_yolo(tmp_path)
+    write(tmp_path / "classes.txt", "mass", "cyst", "stone")
+    assert boxes_of(describe(tmp_path)) == TRUTH
+    write(tmp_path / "coco128.yaml", "names: [person, bicycle]")
+    with pytest.raises(InputError, match="class 0 is person or mass"):
+        describe(tmp_path)
+
+
+def test_a_table_may_have_any_column_of_classes_and_zeros_for_a_negative(tmp_path):
+    save_images(tmp_path)
+    rows = [",".join(map(str, (name, *box))) for name, boxes in TRUTH.items() for box in boxes]
+    write(tmp_path / "boxes.csv", "image,Befund,xmin,ymin,xmax,ymax", *rows, "c,,0,0,0,0")
+    assert boxes_of(describe(tmp_path, class_column="Befund")) == TRUTH
+    with pytest.raises(InputError, match="befund"):
+        describe(tmp_path, class_column="Befnud")
+
+
+def test_a_box_that_cvat_rotated_is_not_taken_for_an_upright_one(tmp_path):
+    save_images(tmp_path / "images")
+    as_coco(tmp_path)
+    content = json.loads((tmp_path / "coco.json").read_text())
+    for annotation, rotation in zip(content["annotations"], [0.0, 0.0, 30.0], strict=False):
+        annotation["attributes"] = {"rotation": rotation}
+    write(tmp_path / "coco.json", json.dumps(content))
+    assert [case.name for case in describe_folder(tmp_path).excluded] == ["b"]
+
+
+def test_a_coco_file_that_was_split_into_parts_is_no_second_reader(tmp_path):
+    save_images(tmp_path / "images")
+    as_coco(tmp_path)
+    content = json.loads((tmp_path / "coco.json").read_text())
+    for part, images in {"train": content["images"][1:], "test": content["images"][:1]}.items():
+        write(tmp_path / f"{part}.json", json.dumps(content | {"images": images}))
+    description = describe(tmp_path)
+    assert boxes_of(description) == TRUTH
+    assert [case.published_part for case in description.cases] == ["test", "train", "train"]
 
 
 def test_yolo_files_beside_their_images_have_their_own_folders_classes(tmp_path):
@@ -194,6 +267,7 @@ def test_faulty_boxes_are_counted_and_named(tmp_path):
         (as_voc, "Annotations/b.xml", '<!DOCTYPE a [<!ENTITY b "c">]><annotation>&b;</annotation>'),
         (as_voc, "Annotations/b.xml", "<annotation><object><polygon/></object></annotation>"),
         (as_voc, "Annotations/b.xml", "<annotation><object>"),
+        (as_voc, "Annotations/b.xml", ROTATED_VOC),
     ],
 )
 def test_an_unusable_file_does_not_make_its_image_negative(tmp_path, write_boxes, path, text):
@@ -354,12 +428,20 @@ def with_rectangular_outlines(root):
     write(root / "coco.json", json.dumps(content))
 
 
+def with_labelmes_rectangles(root):
+    save_images(root, "b")
+    mass = {"label": "mass", "shape_type": "rectangle", "points": [[30, 0], [10, 27]]}
+    content = {"shapes": [mass], "imagePath": "b.png", "imageWidth": 40, "imageHeight": 36}
+    write(root / "b.json", json.dumps(content))
+
+
 @pytest.mark.parametrize(
     "build",
     [
         with_masks,
         with_nnunets_masks,
         with_rectangular_outlines,
+        with_labelmes_rectangles,
         with_class_folders,
         with_a_class_per_row,
         with_a_table_of_classes,

@@ -183,6 +183,20 @@ def test_nndetection_declares_instances_and_their_classes(tmp_path):
     assert objects_of(describe(tmp_path)) == objects_of(description)
 
 
+def test_a_task_of_nndetection_is_read_as_it_is_laid_out(tmp_path):
+    (tmp_path / "dataset.json").write_text('{"labels": {"0": "cyst"}, "modalities": {"0": "CT"}}')
+    raw = tmp_path / "raw_splitted"
+    for number, part in enumerate(["Tr", "Ts"]):
+        save(raw / f"images{part}/case{number}_0000.nii.gz", ct(number))
+        save(raw / f"labels{part}/case{number}.nii.gz", LABELS)
+        (raw / f"labels{part}/case{number}.json").write_text('{"instances": {"1": 0, "2": 0}}')
+    description = describe(tmp_path)
+    assert objects_of(description) == [("cyst", 126), ("cyst", 1120)]
+    assert [case.published_part for case in description.cases] == ["train", "test"]
+    with pytest.raises(InputError, match="only a part of a task"):
+        describe(raw)
+
+
 def test_the_settings_that_inspect_writes_keep_the_objects(tmp_path):
     save_pairs(tmp_path, [squares([1, 2, 9])], photo, ".png")
     description = describe(tmp_path, instances=True, structures={"nucleus": None})

@@ -194,6 +194,8 @@ class FileTable:
     """The labels that are 1, 0 or nan for unknown, each with how its cells were read."""
     label_facts: list[Fact] = field(default_factory=list)
     """What was merged, left out or doubted among the classes."""
+    box_columns: Sequence[str] = ()
+    """Those of its spreadsheets of boxes. They describe the boxes, and not the cases."""
     unused_boxes: str = ""
     """The format of its boxes, if they aren't used because the folder has other labels."""
 

@@ -304,8 +304,12 @@ def test_folders_with_one_image_each_are_not_mistaken_for_classes(tmp_path):
         read(tmp_path)
 
 
-def test_folders_of_modalities_are_not_mistaken_for_classes(tmp_path):
-    for name in ("T1/P1", "T1/P2", "T2/P1", "T2/P2"):
+@pytest.mark.parametrize(
+    "names",
+    [("T1/P1", "T1/P2", "T2/P1", "T2/P2"), ("subset0/a", "subset0/b", "subset1/c", "subset1/d")],
+)
+def test_folders_of_modalities_or_batches_are_not_mistaken_for_classes(tmp_path, names):
+    for name in names:
         write(tmp_path / f"{name}.nii.gz", VOLUME)
     with pytest.raises(InputError, match="unclear which files"):
         read(tmp_path)

@@ -34,6 +34,8 @@ _MIN_PATIENTS_BY_PATTERN = {
     re.compile(rf"^(.*?\d)[_ -]?(?:{_VIEWS})[_ -]?\d*$", re.I): 2,
     re.compile(r"^((?:case|pt?|id)[_-]?\d+)(?:[_ -]|$)", re.I): 2,
     re.compile(r"^(?!site|cent|hosp|batch|class|grade)(.*\d)[_ -]\d+$", re.I): 6,
+    # Roboflow names an image's augmented copies like this.
+    re.compile(r"^(.+)\.rf\.[0-9a-f]{32}$"): 2,
 }
 # Each folder may number its files anew, so such a name is no patient's.
 _SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.IGNORECASE)

@@ -1,10 +1,11 @@
-"""Read the boxes of one image from a file of Pascal VOC, YOLO or COCO.
+"""Read the boxes of one image from a file of Pascal VOC, YOLO, COCO or labelme.
 
 globox isn't used for this: it reads files of any size, expands XML's entities, and fails for a
 whole file if one box is reversed. Unlike these readers, it has no 3D boxes, class names or splits.
 The readers raise an `OSError` or one of `MALFORMED` for a damaged file.
 """
 
+import posixpath
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
@@ -14,10 +15,10 @@ import numpy as np
 import yaml
 
 from quorum.core.arrays import FloatArray
-from quorum.core.errors import reading
+from quorum.core.errors import InputError, reading
 from quorum.core.files import read_text
 from quorum.core.yaml_files import load_yaml
-from quorum.folders.parsers.declarations import MALFORMED
+from quorum.folders.parsers.declarations import MALFORMED, read_json_object
 from quorum.folders.parsers.outlines import CocoFile, is_crowd
 from quorum.images.legend import BoxUnits
 
@@ -44,10 +45,12 @@ class ImageBoxes(NamedTuple):
 
 
 class YoloDeclaration(NamedTuple):
-    """The classes' names by their numbers, and how the folders of test images end: `/holdout/`."""
+    """What YOLO's data.yaml or classes.txt says."""
 
     names: dict[int, str]
-    test_folders: list[str]
+    """Those of the classes, by their numbers."""
+    test_sets: list[str]
+    """How the paths of the test images' folders or lists end, such as `holdout/images`."""
 
 
 def read_voc(path: Path) -> ImageBoxes:
@@ -64,6 +67,7 @@ def read_voc(path: Path) -> ImageBoxes:
         raise ValueError("it isn't in Pascal VOC's format")
     boxes = []
     for item in root.findall("object"):
+        _require_upright(item.findtext("attributes/attribute[name='rotation']/value"))
         corners = [[item.findtext(f"bndbox/{tag}", "") for tag in tags] for tags in _VOC_CORNERS]
         boxes.append(Box(item.findtext("name", "").strip(), np.array(corners, float)))
     size_px = tuple(float(root.findtext(f"size/{side}") or 0) for side in ("width", "height"))
@@ -91,10 +95,26 @@ def read_coco_boxes(file: CocoFile, image_id: str) -> ImageBoxes:
     for name, annotation in file.boxes.get(image_id, ()):
         if is_crowd(annotation):
             raise ValueError("a box holds a crowd, and not one object")
+        _require_upright((annotation.get("attributes") or {}).get("rotation"))
         start, size = np.array(annotation["bbox"], float).reshape(2, 2)
         boxes.append(Box(name, np.array([start, start + size])))
     image = file.images[image_id]
     return ImageBoxes(boxes, size_px=tuple(float(image.get(k) or 0) for k in ("width", "height")))
+
+
+def read_labelme_boxes(path: Path) -> ImageBoxes:
+    """Return the rectangles in one of labelme's files, which may have no other shapes."""
+    try:
+        content = read_json_object(path)
+    except InputError as error:
+        raise ValueError(error.what) from error
+    boxes = []
+    for shape in content["shapes"]:
+        if shape.get("shape_type") != "rectangle":
+            raise ValueError("a shape isn't a rectangle")
+        points = np.array(shape["points"], float).reshape(-1, 2)
+        boxes.append(Box(str(shape["label"]), np.array([points.min(axis=0), points.max(axis=0)])))
+    return ImageBoxes(boxes, size_px=(float(content["imageWidth"]), float(content["imageHeight"])))
 
 
 def read_yolo_declaration(path: Path) -> YoloDeclaration:
@@ -114,8 +134,24 @@ def read_yolo_declaration(path: Path) -> YoloDeclaration:
         # Without a test set, many files name another part's folder there.
         if test in (content.get("train"), content.get("val")):
             test = []
-        folders = [test] if isinstance(test, str) else test
+        paths = [test] if isinstance(test, str) else test
         return YoloDeclaration(
             names={int(number): str(name).strip() for number, name in pairs},
-            test_folders=[f"/{folder.strip('./')}/" for folder in folders],
+            test_sets=[_own_end(each, str(content.get("train"))) for each in paths],
         )
+
+
+def _own_end(path: str, training_path: str) -> str:
+    """Return a path without the folders that it shares with the training set's.
+
+    These are often another machine's, such as /content on Colab.
+    """
+    path, training_path = (each.replace("\\", "/").strip("./") for each in (path, training_path))
+    shared = posixpath.commonpath([posixpath.dirname(path), training_path])
+    return path.removeprefix(shared).lstrip("/")
+
+
+def _require_upright(rotation_degrees: str | float | None) -> None:
+    """CVAT exports a rotated box as it was before, with the angle as an attribute."""
+    if float(rotation_degrees or 0) % 180:
+        raise ValueError("a box is rotated")

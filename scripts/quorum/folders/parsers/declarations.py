@@ -14,6 +14,8 @@ from quorum.images.legend import colour_label
 
 DATASET_JSON = "dataset.json"
 """nnU-Net's description of a data set, in version 1 or 2."""
+NNDETECTION_FOLDER = "raw_splitted"
+"""Where nnDetection keeps imagesTr and labelsTr. Its dataset.json is beside this folder."""
 MALFORMED = (AttributeError, LookupError, OverflowError, RecursionError, TypeError, ValueError)
 """What a JSON file of the wrong shape causes."""
 
@@ -62,8 +64,9 @@ def read_declaration(root: Path) -> Declaration:
     background = labels.pop("background", (0,))
     structures = {name: values for name, values in labels.items() if values != background}
     with reading(path, "nnU-Net's format", "correct it", MALFORMED):
-        # Version 1 calls them modalities.
-        channels = dict(content.get("channel_names") or content.get("modality") or {})
+        # Version 1 and nnDetection call them modalities.
+        keys = ("channel_names", "modality", "modalities")
+        channels = dict(next(filter(None, map(content.get, keys)), {}))
         class_order = tuple(map(int, content.get("regions_class_order") or ()))
         if len(class_order) not in (0, len(structures)):
             raise ValueError("regions_class_order needs one label per region")
@@ -134,7 +137,7 @@ def _parse_labels(labels: object, path: Path) -> dict[str, tuple[int, ...]]:
 
 
 def _has_instances(root: Path) -> bool:
-    parents = (root, root / "raw_splitted")
+    parents = (root, root / NNDETECTION_FOLDER)
     folders = [folder for parent in parents for folder in visible_folders(parent)]
     return any(
         read_instance_classes(mask) is not None

@@ -108,10 +108,13 @@ def is_crowd(annotation: Block) -> bool:
 
 
 def has_only_rectangles(path: str) -> bool:
-    """Return whether a mask is in a COCO file whose outlines are all upright rectangles."""
-    if not has_outlines(path) or file_of(path) == path:
+    """Return whether a mask is in a COCO or labelme file that only has upright rectangles."""
+    if not has_outlines(path):
         return False
     with contextlib.suppress(InputError, *MALFORMED):
+        if file_of(path) == path:
+            shapes = read_json_object(Path(path))["shapes"]
+            return {shape.get("shape_type") for shape in shapes} == {"rectangle"}
         entries = chain.from_iterable(read_coco(Path(file_of(path))).boxes.values())
         outlines = [entry["segmentation"] for _, entry in entries if entry.get("segmentation")]
         return bool(outlines) and all(map(_is_rectangle, outlines))

@@ -1,4 +1,4 @@
-"""A spreadsheet with a row per box. A row without coordinates says that an image has none."""
+"""A spreadsheet with a row per box. Blank or zero coordinates say that an image has none."""
 
 import functools
 from collections import defaultdict
@@ -43,7 +43,11 @@ _AXES = (
     {"a": "z", "start": "startslice", "stop": "endslice", "letter": "d", "size": "depth"},
 )
 _READER_COLUMNS = ("(reader|rad|radiologist|rater|annotator|observer)(id|name)?",)
-_CLASS_COLUMNS = ("(class|label|category)name", *CLASS_COLUMNS, "(class|category)id|(cell)?type")
+_CLASS_COLUMNS = (
+    "(class|label|category)name",
+    *CLASS_COLUMNS,
+    "(class|category)id|(cell)?type|findinglabel",
+)
 _KEY_COLUMNS = (*IMAGE_COLUMNS, "(sop)?instanceuid", *ID_COLUMNS, "name")
 # A fraction may reach a little beyond its image.
 _MAX_FRACTION = 1.1
@@ -158,7 +162,7 @@ class BoxTable:
         names = (
             self.cells[self.class_column] if self.class_column else [UNNAMED_STRUCTURE] * len(first)
         )
-        are_blank = self._coordinates.map(is_missing).all(axis=1)
+        are_blank = self._coordinates.map(is_missing).all(axis=1) | ~self._values.any(axis=(1, 2))
         return [
             None if is_blank else Box(f"class {name}" if name.isdecimal() else name, box)
             for name, box, is_blank in zip(names, corners, are_blank, strict=True)

@@ -110,7 +110,9 @@ def _choose_targets(
     if settings.findings:
         return None, [_require_column(name, columns, "findings") for name in settings.findings]
     if settings.class_column and column_name(settings.class_column) != "class":
-        return _require_column(settings.class_column, columns, "class_column"), []
+        known = [*columns, *table.box_columns]
+        name = _require_column(settings.class_column, known, "class_column")
+        return (None if name in table.box_columns else name), []
     if not columns or table.with_role("mask") or any(row.category for row in rows):
         return None, []
     if class_column := find_column(columns, CLASS_COLUMNS):
@@ -145,7 +147,7 @@ def _only_class_column(columns: Columns, table: FileTable) -> str | None:
     return None
 
 
-def _require_column(name: str, columns: Columns, setting: str) -> str:
+def _require_column(name: str, columns: Collection[str], setting: str) -> str:
     check_name(column_name(name), columns, "column", f"correct `{setting}` in {SETTINGS_FILE}")
     return column_name(name)
 

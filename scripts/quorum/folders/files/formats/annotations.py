@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections import Counter, defaultdict
+from collections import ChainMap, Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
@@ -14,9 +14,11 @@ from quorum.folders.names import PART_NAME, image_stem
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
 from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, file_of, read_coco
 
+LABELME = re.compile(r'"shapes"\s*:\s*\[')
+"""What each of labelme's files has near its start."""
+
 _NUM_OPENED_FILES = 20
 _HEAD_BYTES = 1 << 14
-_LABELME = re.compile(r'"shapes"\s*:\s*\[')
 _COCO = re.compile(r'"(?:file_name|category_id|supercategory|licenses)"\s*:')
 _TO_COCO = "convert it to COCO, for example with Datumaro"
 
@@ -148,7 +150,7 @@ def find_outlines(query: FolderQuery) -> dict[str, str]:
     Raises:
         InputError: If a COCO file is damaged.
     """
-    names = {path: _labelme_image(query.root / path) for path in _json_files(query, _LABELME)}
+    names = {path: _labelme_image(query.root / path) for path in _json_files(query, LABELME)}
     for path, file in find_coco_files(query).items():
         if not file.annotations:
             continue
@@ -164,12 +166,28 @@ def find_coco_files(query: FolderQuery) -> dict[str, CocoFile]:
     """Return a folder's COCO files by their paths; raises an `InputError` for a damaged one."""
     files = {}
     for path in _json_files(query, _COCO):
-        if _LABELME.search(read_head(query.root / path)):
+        if LABELME.search(read_head(query.root / path)):
             continue
         if {"images", "annotations", "categories"} <= read_json_object(query.root / path).keys():
             with reading(query.root / path, "COCO's format", "export it again", MALFORMED):
                 files[path] = read_coco(query.root / path)
-    return files
+    return _without_split_files(files)
+
+
+def _without_split_files(files: Mapping[str, CocoFile]) -> dict[str, CocoFile]:
+    """Leave out a file that train.json and the like only repeat: it isn't a second reader's."""
+
+    def by_image(file: CocoFile) -> dict[str, object]:
+        images = file.images.items()
+        return {str(image.get("file_name")): file.boxes.get(key, []) for key, image in images}
+
+    parts = {path: by_image(file) for path, file in files.items() if part_in(Path(path).stem)}
+    in_parts = ChainMap(*parts.values())
+    return {
+        path: file
+        for path, file in files.items()
+        if path in parts or not by_image(file).items() <= in_parts.items()
+    }
 
 
 def words_of(mask: str, stem: str) -> list[str]:

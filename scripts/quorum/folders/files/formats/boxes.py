@@ -1,15 +1,17 @@
-"""Images with boxes, in Pascal VOC's, YOLO's or COCO's files, or in a spreadsheet."""
+"""Images with boxes, in Pascal VOC's, YOLO's, COCO's or labelme's files, or in a spreadsheet."""
 
 import functools
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.files import read_text
+from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import are_masks
@@ -32,7 +34,8 @@ _YAML_NAMES = re.compile(r"^names\s*:", re.MULTILINE)
 _YOLO_RESULTS = re.compile(r"(?:^|/)runs/(?:detect|segment|train|val)/")
 # Pascal VOC's other folders of lists belong to other tasks.
 _PART_LIST = re.compile(
-    r"(?:.*ImageSets/Main/|(?!.*ImageSets/)(?:.*/)?)(train|trainval|val|valid|test)\.txt"
+    r"(?:.*ImageSets/Main/|(?!.*ImageSets/)(?:.*/)?)(train|trainval|val|valid|test)\.txt",
+    re.IGNORECASE,
 )
 _MAX_LIST_MB = 64
 # So many files are searched for a first box. Most images may have none.
@@ -66,7 +69,9 @@ class BoxFiles:
         """Some boxes, if `list_files` found no image for any."""
 
     def list_files(self) -> FileTable | None:
-        """Return all images, and as their masks the boxes of the format that covers the most.
+        """Return all images, and their boxes as their masks.
+
+        An image with boxes in several formats gets those of the format that covers the most images.
 
         Raises:
             InputError: If a spreadsheet or another file about all images is damaged.
@@ -75,14 +80,15 @@ class BoxFiles:
             "Pascal VOC": self._file_entries(".xml", _VOC),
             "COCO": list(self._coco_entries()),
             "YOLO": self._file_entries(".txt", _YOLO),
+            "labelme": self._labelme_entries(),
             f"your table {' and '.join(self._tables)}": list(self._table_entries()),
         }
-        origin = max(formats, key=lambda name: len(_files_per_image(formats[name])))
-        entries = formats.pop(origin)
+        chosen = _choose_entries(formats)
+        entries = list(chain.from_iterable(chosen.values()))
+        all_rows = [entry.row for entry in chain.from_iterable(formats.values())]
         num_files = _files_per_image(entries)
         if not num_files:
-            rows = [entry.row for some in (entries, *formats.values()) for entry in some]
-            self.unmatched = rows[0] if rows else None
+            self.unmatched = all_rows[0] if all_rows else None
             return None
         has_readers = max(num_files.values()) > 1
         rows = [_joined_to_image(entry, has_readers=has_readers) for entry in entries]
@@ -92,16 +98,18 @@ class BoxFiles:
         rows += [
             FileRow(path, "unused", reason="masks beside boxes") for path in sorted(self._masks)
         ]
-        unused = {file_of(entry.row.path) for others in formats.values() for entry in others}
+        used = {file_of(entry.row.path) for entry in entries}
+        unused = {file_of(row.path) for row in all_rows} - used
         rows += [
             FileRow(path, "unused", reason="boxes in a second format") for path in sorted(unused)
         ]
         return FileTable(
             [*images, *rows],
-            origin,
+            " and ".join(chosen),
             patterns=self._query.settings if self._query.settings.images else None,
             has_dicom=any(map(may_be_dicom, self._images)),
             listed_in=[table.file.name for table in self._tables.values()],
+            box_columns=[name for table in self._tables.values() for name in table.file.columns],
         )
 
     def no_boxes_error(self) -> InputError:
@@ -146,8 +154,12 @@ class BoxFiles:
         """Give the coding `boxes` to those masks in a user's table of files that are boxes."""
         for row in table.with_role("mask"):
             file = file_of(row.path)
-            is_boxes = file != row.path or file.lower().endswith(boxes.SUFFIXES)
-            if file in self._coco_files if has_outlines(file) else is_boxes:
+            if has_outlines(file):
+                is_labelme = file == row.path
+                is_boxes = self._query.settings.boxes if is_labelme else file in self._coco_files
+            else:
+                is_boxes = file != row.path or file.lower().endswith(boxes.SUFFIXES)
+            if is_boxes:
                 row.coding = "boxes"
         return table
 
@@ -165,6 +177,8 @@ class BoxFiles:
                 return self._tables[file].read(key)
             if file != path:
                 return boxes.read_coco_boxes(self._coco_files[file], key)
+            if has_outlines(path):
+                return boxes.read_labelme_boxes(self._query.root / path)
             if path.lower().endswith(".xml"):
                 return boxes.read_voc(self._query.root / path)
             return boxes.read_yolo(self._query.root / path, self._yolo_names(path))
@@ -202,13 +216,27 @@ class BoxFiles:
         return {path: boxes.read_yolo_declaration(root / path) for path in declaring}
 
     def _yolo_names(self, path: str) -> Mapping[int, str]:
-        """Return the names that are nearest to a file: labelImg numbers each folder's anew."""
+        """Return the names that are nearest to a file: labelImg numbers each folder's anew.
+
+        Raises:
+            InputError: If two files that are equally near disagree.
+        """
 
         def nearness(other: str) -> tuple[int, int]:
             return annotations.num_shared(path.split("/"), other.split("/")), -other.count("/")
 
-        nearest = max(self._yolo_declarations, key=nearness, default=None)
-        return self._yolo_declarations[nearest].names if nearest else {}
+        best = max(map(nearness, self._yolo_declarations), default=None)
+        nearest = [other for other in self._yolo_declarations if nearness(other) == best]
+        names: dict[int, str] = {}
+        for other in nearest:
+            for number, name in self._yolo_declarations[other].names.items():
+                if names.setdefault(number, name) != name:
+                    raise InputError(
+                        f"{joined(nearest)} disagree: class {number} is {names[number]} or {name}",
+                        "one name for each of YOLO's classes",
+                        "keep only the file that belongs to these labels in the folder",
+                    )
+        return names
 
     @functools.cached_property
     def _images(self) -> dict[str, FileRow]:
@@ -253,14 +281,21 @@ class BoxFiles:
     def _listed_parts(self, images: Sequence[str]) -> Iterator[tuple[str, str, str]]:
         """Yield an image's name, its part, and the file that says so. The test set comes last."""
         root = self._query.root
-        lists = {path: match[1] for path in self._paths if (match := _PART_LIST.fullmatch(path))}
+        matches = filter(None, map(_PART_LIST.fullmatch, self._paths))
+        lists = {match[0]: match[1].lower() for match in matches}
+        test_sets = {
+            end: origin
+            for origin, declaration in self._yolo_declarations.items()
+            for end in declaration.test_sets
+        }
+        for end in test_sets:
+            lists |= {path: "test" for path in self._paths if f"/{path}".endswith(f"/{end}")}
         for path, part in sorted(lists.items(), key=lambda item: item[1] == "test"):
             with reading(root / path, "a list of images", "correct it"):
                 lines = read_text(root / path, _MAX_LIST_MB, "utf-8-sig").splitlines()
             yield from ((line.strip().replace("\\", "/"), part, path) for line in lines)
-        for path, declaration in self._yolo_declarations.items():
-            for folder in declaration.test_folders:
-                yield from ((image, "test", path) for image in images if folder in f"/{image}")
+        for end, origin in test_sets.items():
+            yield from ((image, "test", origin) for image in images if f"/{end}/" in f"/{image}")
 
     @functools.cached_property
     def _index(self) -> ImageIndex:
@@ -288,6 +323,12 @@ class BoxFiles:
         entries = (self._entry(path, path[: -len(suffix)]) for path in paths)
         return [entry for entry in entries if entry.image or has_boxes(entry.row.path)]
 
+    def _labelme_entries(self) -> list[_Entry]:
+        """Rectangles are outlines, unless the user says that they stand for boxes."""
+        if not self._query.settings.boxes:
+            return []
+        return self._file_entries(".json", annotations.LABELME)
+
     def _coco_entries(self) -> Iterator[_Entry]:
         for path, file in self._coco_files.items():
             for number, image in file.images.items():
@@ -306,6 +347,21 @@ def _unpadded(name: str) -> str:
 
 def _files_per_image(entries: Sequence[_Entry]) -> Counter[str]:
     return Counter(entry.image.path for entry in entries if entry.image)
+
+
+def _choose_entries(formats: Mapping[str, list[_Entry]]) -> dict[str, list[_Entry]]:
+    """Return all entries of the commonest format, and of the others those for further images.
+
+    labelImg can switch its format at any image. Formats that add nothing are left out.
+    """
+    first, *others = sorted(formats, key=lambda name: -len(_files_per_image(formats[name])))
+    chosen = {first: formats[first]}
+    covered = set(_files_per_image(formats[first]))
+    for name in others:
+        if new := [each for each in formats[name] if each.image and each.image.path not in covered]:
+            chosen[name] = new
+            covered.update(_files_per_image(new))
+    return chosen
 
 
 def _joined_to_image(entry: _Entry, *, has_readers: bool) -> FileRow:

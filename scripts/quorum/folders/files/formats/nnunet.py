@@ -1,9 +1,10 @@
-"""nnU-Net's raw format and the Medical Segmentation Decathlon's: imagesTr and labelsTr."""
+"""imagesTr and labelsTr, as in nnU-Net, nnDetection and the Medical Segmentation Decathlon."""
 
 import re
 
+from quorum.core.errors import InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns
-from quorum.folders.parsers.declarations import read_declaration
+from quorum.folders.parsers.declarations import DATASET_JSON, NNDETECTION_FOLDER, read_declaration
 from quorum.folders.settings import FolderSettings
 
 _PARTS = {"Tr": "train", "Ts": "test"}
@@ -15,21 +16,30 @@ def list_files(query: FolderQuery) -> FileTable | None:
     """Return the images and masks. `labelsTr_ann` holds those of the reader ann.
 
     Raises:
-        InputError: If dataset.json is wrong.
+        InputError: If dataset.json is wrong, or outside the folder.
     """
-    folders = {path.partition("/")[0] for path in query.image_paths}
+    parent = f"{NNDETECTION_FOLDER}/" if (query.root / NNDETECTION_FOLDER).is_dir() else ""
+    below = (path.removeprefix(parent) for path in query.image_paths if path.startswith(parent))
+    folders = {path.partition("/")[0] for path in below}
     if "imagesTr" not in folders or not any(name.startswith("labelsTr") for name in folders):
         return None
+    root = query.root.resolve()
+    if root.name == NNDETECTION_FOLDER and not (root / DATASET_JSON).exists():
+        raise InputError(
+            f"{query.root} is only a part of a task of nnDetection, without its {DATASET_JSON}",
+            "the task's folder, which also names the classes",
+            f"pass {root.parent} instead",
+        )
     ending = read_declaration(query.root).file_ending or ".*"
     # Next to labelsTr itself, labelsTr_old is more likely a backup than a reader.
     reader = "" if "labelsTr" in folders else "_{reader}"
     patterns = FolderSettings.with_patterns(
         images=[
-            {"pattern": f"images{suffix}/{{case}}{ending}", "part": part}
+            {"pattern": f"{parent}images{suffix}/{{case}}{ending}", "part": part}
             for suffix, part in _PARTS.items()
         ],
         masks=[
-            {"pattern": f"labels{suffix}{reader}/{{case}}{ending}", "part": part}
+            {"pattern": f"{parent}labels{suffix}{reader}/{{case}}{ending}", "part": part}
             for suffix, part in _PARTS.items()
         ],
     )

@@ -14,6 +14,7 @@ _PLAIN_MASK = re.compile(MASK_WORD, re.IGNORECASE)
 _PART_FOLDER = re.compile(rf"(?:{PART_NAME.pattern})[_ -]?(?:images|set|data)?", re.IGNORECASE)
 # ASSUME: patients are called so or have long numbers, unlike classes such as grade2 (choice).
 _PATIENT = re.compile(r"\d{3}|^(?:[cps]|pat|patient|case|sub|subj|subject)[_ -]?\d", re.IGNORECASE)
+_BATCH = re.compile(r"(?:subset|fold|batch|part|split)[_ -]?\d+", re.IGNORECASE)
 _READER = re.compile(r"reader|rater|observer|expert|annotator", re.IGNORECASE)
 
 
@@ -37,7 +38,8 @@ def has_class_folders(tree: FileTree) -> bool:
     folders = tree.by_folder
     is_folder_per_image = len(folders) == len(tree.files) and len(folders) > 2
     has_patient = any(_PATIENT.search(name) for name in folders)
-    return not (is_folder_per_image or has_patient or has_reserved_folder(tree))
+    are_batches = all(map(_BATCH.fullmatch, folders))
+    return not (is_folder_per_image or has_patient or are_batches or has_reserved_folder(tree))
 
 
 def has_reserved_folder(tree: FileTree) -> bool:
