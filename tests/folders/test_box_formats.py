@@ -170,6 +170,13 @@ def test_a_second_format_adds_the_images_that_the_first_lacks(tmp_path):
     assert "1 boxes in a second format" in summary(description)
 
 
+def test_a_table_of_predictions_does_not_label_the_images_that_yolo_lacks(tmp_path):
+    save_images(tmp_path / "images", "abcd")
+    as_yolo(tmp_path)
+    write(tmp_path / "submission.csv", "image,xmin,ymin,xmax,ymax", "d.png,4,9,20,18")
+    assert boxes_of(describe_folder(tmp_path)) == TRUTH
+
+
 def test_files_that_name_yolos_classes_differently_are_refused(tmp_path):
     save_images(tmp_path / "images")
     as_yolo(tmp_path)

@@ -37,6 +37,7 @@ _PART_LIST = re.compile(
     r"(?:.*ImageSets/Main/|(?!.*ImageSets/)(?:.*/)?)(train|trainval|val|valid|test)\.txt",
     re.IGNORECASE,
 )
+_OTHER_LABELIMG_FORMAT = {"Pascal VOC": "YOLO", "YOLO": "Pascal VOC"}
 _MAX_LIST_MB = 64
 # So many files are searched for a first box. Most images may have none.
 _NUM_SEARCHED_FILES = 300
@@ -122,7 +123,7 @@ class BoxFiles:
             )
         return InputError(
             f"{self._query.root} has no boxes",
-            "Pascal VOC, YOLO, COCO, or a CSV with the columns image, xmin, ymin, xmax and ymax",
+            "Pascal VOC, YOLO, COCO, labelme, or a CSV with image, xmin, ymin, xmax and ymax",
             "add them, or remove the setting `boxes`",
         )
 
@@ -350,17 +351,18 @@ def _files_per_image(entries: Sequence[_Entry]) -> Counter[str]:
 
 
 def _choose_entries(formats: Mapping[str, list[_Entry]]) -> dict[str, list[_Entry]]:
-    """Return all entries of the commonest format, and of the others those for further images.
+    """Return the entries of the format that covers the most images, by the format's name.
 
-    labelImg can switch its format at any image. Formats that add nothing are left out.
+    labelImg can switch between Pascal VOC and YOLO at any image, so each of these two fills the
+    other's gaps. No other format does: beside the labels, it is often a model's predictions.
     """
-    first, *others = sorted(formats, key=lambda name: -len(_files_per_image(formats[name])))
-    chosen = {first: formats[first]}
-    covered = set(_files_per_image(formats[first]))
-    for name in others:
-        if new := [each for each in formats[name] if each.image and each.image.path not in covered]:
-            chosen[name] = new
-            covered.update(_files_per_image(new))
+    commonest = max(formats, key=lambda name: len(_files_per_image(formats[name])))
+    chosen = {commonest: formats[commonest]}
+    if other := _OTHER_LABELIMG_FORMAT.get(commonest):
+        covered = _files_per_image(formats[commonest])
+        with_images = ((each, each.image.path) for each in formats[other] if each.image)
+        if further := [each for each, image in with_images if image not in covered]:
+            chosen[other] = further
     return chosen
 
 
