@@ -195,7 +195,7 @@ class FileTable:
     label_facts: list[Fact] = field(default_factory=list)
     """What was merged, left out or doubted among the classes."""
     box_columns: Sequence[str] = ()
-    """Those of its spreadsheets of boxes. They describe the boxes, and not the cases."""
+    """The columns of its spreadsheets of boxes. Their cells describe boxes, and not cases."""
     unused_boxes: str = ""
     """The format of its boxes, if they aren't used because the folder has other labels."""
 

@@ -47,9 +47,10 @@ def format_interval(
 
 def enough_digits(value: float | None, digits: int) -> int:
     """Return `digits`, or more if a value would look like 0, as lengths under a microscope do."""
-    if not value or not abs(value) < 10**-digits:
-        return digits
-    return 1 - math.floor(math.log10(abs(value)))
+    if value and abs(value) < 10**-digits:
+        first_decimal = -math.floor(math.log10(abs(value)))
+        return first_decimal + 1
+    return digits
 
 
 def format_percent(share: float) -> str:

@@ -171,14 +171,14 @@ class LesionScores:
         )
 
     def _detections(self, images: pd.DataFrame) -> Detections:
-        """Return the predictions that have a confidence, given the `images`."""
+        """Return the predictions for a FROC curve, each with its image's position in `images`."""
         scans = images[_IMAGE].assign(scan=range(len(images)))
         rows = self.lesions.dropna(subset="confidence").merge(
             scans, on=_IMAGE, validate="many_to_one"
         )
-        rows = rows.assign(
-            probability=rows["confidence"], is_hit=rows["outcome"].isin([FOUND, MISSED])
-        )
+        # A missed lesion has a confidence if a dropped prediction hits it.
+        is_hit = rows["outcome"].isin([FOUND, MISSED])
+        rows = rows.assign(probability=rows["confidence"], is_hit=is_hit)
         return Detections(rows, images["num_lesions"].to_numpy(int), np.ones(len(images), bool))
 
     def _class_means(self, images: pd.DataFrame) -> dict[str, CohortEstimate]:

@@ -118,8 +118,10 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[Case]:
         channel_names = tuple(row.channel or row.modality for row in files)
         are_named = any(name and not name.isdigit() for name in channel_names)
         labels: dict[str, CaseLabel] = dict(first.labels)
-        labels |= {"class": first.category} if has_classes else {}
-        labels |= {"site": first.site} if has_sites else {}
+        if has_classes:
+            labels["class"] = first.category
+        if has_sites:
+            labels["site"] = first.site
         fields = [str(query.root / row.path) for row in rows if row.role == "field_of_view"]
         return Case(
             name=name,

@@ -65,8 +65,8 @@ def read_declaration(root: Path) -> Declaration:
     structures = {name: values for name, values in labels.items() if values != background}
     with reading(path, "nnU-Net's format", "correct it", MALFORMED):
         # Version 1 and nnDetection call them modalities.
-        keys = ("channel_names", "modality", "modalities")
-        channels = dict(next(filter(None, map(content.get, keys)), {}))
+        modalities = content.get("modality") or content.get("modalities")
+        channels = dict(content.get("channel_names") or modalities or {})
         class_order = tuple(map(int, content.get("regions_class_order") or ()))
         if len(class_order) not in (0, len(structures)):
             raise ValueError("regions_class_order needs one label per region")

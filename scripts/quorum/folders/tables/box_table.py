@@ -162,10 +162,11 @@ class BoxTable:
         names = (
             self.cells[self.class_column] if self.class_column else [UNNAMED_STRUCTURE] * len(first)
         )
-        are_blank = self._coordinates.map(is_missing).all(axis=1) | ~self._values.any(axis=(1, 2))
+        are_blank = self._coordinates.map(is_missing).all(axis=1)
+        are_zero = (self._values == 0).all(axis=(1, 2))
         return [
-            None if is_blank else Box(f"class {name}" if name.isdecimal() else name, box)
-            for name, box, is_blank in zip(names, corners, are_blank, strict=True)
+            None if is_negative else Box(f"class {name}" if name.isdecimal() else name, box)
+            for name, box, is_negative in zip(names, corners, are_blank | are_zero, strict=True)
         ]
 
     @functools.cached_property

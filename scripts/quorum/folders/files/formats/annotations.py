@@ -171,23 +171,24 @@ def find_coco_files(query: FolderQuery) -> dict[str, CocoFile]:
         if {"images", "annotations", "categories"} <= read_json_object(query.root / path).keys():
             with reading(query.root / path, "COCO's format", "export it again", MALFORMED):
                 files[path] = read_coco(query.root / path)
-    return _without_split_files(files)
+    return _without_repeated_files(files)
 
 
-def _without_split_files(files: Mapping[str, CocoFile]) -> dict[str, CocoFile]:
-    """Leave out a file that train.json and the like only repeat: it isn't a second reader's."""
+def _without_repeated_files(files: Mapping[str, CocoFile]) -> dict[str, CocoFile]:
+    """Leave out a file that was split into train.json and the like: it is no second reader's."""
+    parts = {path for path in files if part_in(Path(path).stem)}
+    in_parts = ChainMap(*(_annotations_by_image(files[path]) for path in sorted(parts)))
 
-    def by_image(file: CocoFile) -> dict[str, object]:
-        images = file.images.items()
-        return {str(image.get("file_name")): file.boxes.get(key, []) for key, image in images}
+    def is_repeated(file: CocoFile) -> bool:
+        by_image = _annotations_by_image(file)
+        return all(in_parts.get(image) == by_image[image] for image in by_image)
 
-    parts = {path: by_image(file) for path, file in files.items() if part_in(Path(path).stem)}
-    in_parts = ChainMap(*parts.values())
-    return {
-        path: file
-        for path, file in files.items()
-        if path in parts or not by_image(file).items() <= in_parts.items()
-    }
+    return {path: file for path, file in files.items() if path in parts or not is_repeated(file)}
+
+
+def _annotations_by_image(file: CocoFile) -> dict[str, object]:
+    images = file.images.items()
+    return {str(image.get("file_name")): file.boxes.get(key, []) for key, image in images}
 
 
 def words_of(mask: str, stem: str) -> list[str]:

@@ -188,7 +188,7 @@ class BoxFiles:
 
     @functools.cached_property
     def _paths(self) -> list[str]:
-        """Those of the folder's files, except YOLO's results."""
+        """The paths of the folder's files, except YOLO's results."""
         return [path for path in self._query.paths if not _YOLO_RESULTS.search(path)]
 
     @functools.cached_property
