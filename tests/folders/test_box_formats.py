@@ -215,6 +215,9 @@ def test_a_coco_file_that_was_split_into_parts_is_no_second_reader(tmp_path):
     description = describe(tmp_path)
     assert boxes_of(description) == TRUTH
     assert [case.published_part for case in description.cases] == ["test", "train", "train"]
+    content["annotations"][0]["bbox"][0] += 1
+    write(tmp_path / "coco.json", json.dumps(content))
+    assert len(describe(tmp_path).readers) == 2
 
 
 def test_yolo_files_beside_their_images_have_their_own_folders_classes(tmp_path):
@@ -460,6 +463,14 @@ def test_masks_and_classes_come_before_boxes(tmp_path, build):
     assert description.legend.object_kind is None
     assert "boxes: true" in summary(description)
     assert boxes_of(describe_folder(tmp_path, FolderSettings(boxes=True)))["b"] == [MASS]
+
+
+def test_labelmes_rectangles_stay_boxes_in_what_inspect_writes(tmp_path):
+    with_labelmes_rectangles(tmp_path)
+    description = describe(tmp_path, boxes=True)
+    (tmp_path / "quorum.yaml").write_text(to_yaml(description))
+    (tmp_path / "files.csv").write_text(to_csv(final_rows(description)))
+    assert boxes_of(describe(tmp_path)) == {"b": [MASS]}
 
 
 def test_a_folder_without_boxes_says_so_if_they_are_asked_for(tmp_path):

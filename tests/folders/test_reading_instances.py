@@ -193,6 +193,7 @@ def test_a_task_of_nndetection_is_read_as_it_is_laid_out(tmp_path):
     description = describe(tmp_path)
     assert objects_of(description) == [("cyst", 126), ("cyst", 1120)]
     assert [case.published_part for case in description.cases] == ["train", "test"]
+    assert description.cases[0].channel_names == ("CT",)
     with pytest.raises(InputError, match="only a part of a task"):
         describe(raw)
 
