@@ -177,6 +177,13 @@ def test_a_table_of_predictions_does_not_label_the_images_that_yolo_lacks(tmp_pa
     assert boxes_of(describe_folder(tmp_path)) == TRUTH
 
 
+def test_labelmes_export_to_voc_has_visualisations_beside_its_images(tmp_path):
+    save_images(tmp_path / "JPEGImages")
+    save_images(tmp_path / "AnnotationsVisualization")
+    as_voc(tmp_path)
+    assert boxes_of(describe(tmp_path, missing="absent")) == TRUTH
+
+
 def test_files_that_name_yolos_classes_differently_are_refused(tmp_path):
     save_images(tmp_path / "images")
     as_yolo(tmp_path)

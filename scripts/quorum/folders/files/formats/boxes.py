@@ -257,6 +257,7 @@ class BoxFiles:
         counts = Counter(stem_of.values())
         self._set_masks_aside([path for path, stem in stem_of.items() if counts[stem] > 1])
         stem_of = {path: stem for path, stem in stem_of.items() if path not in self._masks}
+        stem_of = _without_visualisations(stem_of)
         counts = Counter(stem_of.values())
         tables = (table for table in self._tables.values() if len(table.axes) == 3)
         volumes = {name for table in tables for name in table.cells[table.image_column]}
@@ -339,6 +340,13 @@ class BoxFiles:
         for path, table in self._tables.items():
             for line, name, fields in table.list_groups():
                 yield self._entry(f"{path}#{line}", name, **fields)
+
+
+def _without_visualisations(stem_of: Mapping[str, str]) -> dict[str, str]:
+    """Leave out the namesakes of Pascal VOC's images, such as labelme's copies with drawn boxes."""
+    originals = {path for path in stem_of if "JPEGImages" in PurePosixPath(path).parts}
+    taken = {stem_of[path] for path in originals}
+    return {path: stem for path, stem in stem_of.items() if path in originals or stem not in taken}
 
 
 def _unpadded(name: str) -> str:
