@@ -75,14 +75,8 @@ rule all:
     """Train, evaluate and report the study's experiments."""
     default_target: True
     input:
-        # A study that lists scans only finds their nodules; one that lists masks only compares them.
-        branch(
-            CONFIG.list_scans.has_scans,
-            "<results>/write_worklist/page",
-            branch(
-                CONFIG.list_masks.has_masks, "<results>/write_comparison", "<results>/write_report"
-            ),
-        ),
+        # A study that lists masks only compares them.
+        branch(CONFIG.list_masks.has_masks, "<results>/write_comparison", "<results>/write_report"),
         # Without a held-out fold there is no score, so the predicted masks are shown.
         branch(RUNS.previewed_models() and not CONFIG.run_folds, "<results>/preview_masks"),
         FINAL_MODELS,

@@ -49,7 +49,6 @@ nav:
       - guides/compare-readers.md
       - Use models:
           - guides/read-a-ct.md
-          - guides/read-a-cohort.md
           - guides/follow-up.md
           - guides/fine-tune-the-detector.md
           - guides/benchmark.md

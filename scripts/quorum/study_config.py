@@ -41,7 +41,6 @@ from quorum.core.errors import InputError, errors_of
 from quorum.core.settings import Settings, unique
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.settings import ImageChecksConfig
-from quorum.screening.settings import CohortReadingConfig, ScanListConfig, WorklistConfig
 
 
 class PathVariables(Settings):
@@ -108,9 +107,6 @@ class StudyConfig(Settings):
     download_files: PaperFilesConfig = PaperFilesConfig()
     list_masks: MaskListConfig = MaskListConfig()
     compare_mask_folder: ComparisonConfig = ComparisonConfig()
-    list_scans: ScanListConfig = ScanListConfig()
-    read_scans: CohortReadingConfig = CohortReadingConfig()
-    write_worklist: WorklistConfig = WorklistConfig()
 
     consensus: Consensus = "majority"
     """The reference for scoring: `majority`, `staple`, a share of the readers, or `reader1` etc.

@@ -13,7 +13,6 @@ import pandas as pd
 import pytest
 import SimpleITK as sitk
 import yaml
-from cohort_factory import write_chest_series
 from dicom_factory import write_series
 from guides import DOCS, is_runnable, run_page
 from labelled_folders import save
@@ -52,7 +51,6 @@ WITH_OWN_TEST = [
     "guides/fine-tune-the-detector.md",
     "guides/manage-runs.md",
     "guides/own-images.md",
-    "guides/read-a-cohort.md",
     "guides/read-a-ct.md",
     "reference/api.md",
     "tutorial.md",
@@ -228,15 +226,6 @@ def test_the_fine_tuned_detector_has_learned_and_still_finds_a_real_nodule(tmp_p
     findings = read_table(clone / "my_findings/details.csv", "scan_findings")
     assert findings["center_lps_mm"][0] == pytest.approx([56.5, 86.2, -115.5], abs=3)
     assert len(findings) <= 3
-
-
-@pytest.mark.slow
-@pytest.mark.side_topic
-def test_the_guide_to_cohorts_works(clone):
-    write_chest_series(clone / "my_scans/a", patient_id="P1", series_uid="2.25.1")
-    write_chest_series(clone / "my_scans/b", patient_id="P2", series_uid="2.25.2")
-    run_page(DOCS / "guides/read-a-cohort.md", clone)
-    assert len(list(clone.glob("results/cohort/read_scan/*/report.html"))) == 1
 
 
 @pytest.mark.release

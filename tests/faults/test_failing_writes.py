@@ -4,14 +4,10 @@ import shutil
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 import pytest
-from cohort_factory import write_chest_series
-from failing_disk import assert_survives_failing_writes, limited_file_size
+from failing_disk import limited_file_size
 from PIL import Image
 from workflow_copy import failed_logs, quorum
-
-from quorum.cli.report import report
 
 pytestmark = pytest.mark.release
 
@@ -47,19 +43,3 @@ def test_a_study_makes_the_same_shards_and_model(project):
     model = "results/train_model/unet/fold0_seed0/model.pt"
     argv = ["train", model, "--data", "mine", "--cores", "1", "--config", *settings]
     assert_same_files_after_failures(project, argv, ["results/make_samples/*.h5", model])
-
-
-def test_a_cohort_makes_the_same_tables_and_report(project, monkeypatch):
-    write_chest_series(project / "scans", patient_id="P1", series_uid="2.25.1")
-    patterns = [
-        "results/cohort/collect_scans/findings.csv",
-        "results/cohort/read_scans/*/*.parquet",
-    ]
-    assert_same_files_after_failures(project, ["cohort", "scans", "--cores", "1"], patterns)
-
-    monkeypatch.chdir(project)
-    # The provenance names the scan's temporary folder, so that name mustn't be random.
-    monkeypatch.setattr("tempfile._get_candidate_names", lambda: map(str, range(1000)))
-    (pseudonym,) = pd.read_csv("results/cohort/write_worklist/patients.csv")["pseudonym"]
-    out = Path("results/cohort/read_scan", pseudonym)
-    assert_survives_failing_writes(lambda: report(patient="P1"), out)

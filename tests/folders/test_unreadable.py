@@ -15,8 +15,6 @@ from quorum.core.walking import listing_digest
 from quorum.data.samples.source import DATASETS
 from quorum.folders.description import describe_folder
 from quorum.folders.summary import summarize, to_yaml
-from quorum.jobs.console import outcome_lines
-from quorum.steps.ct_reader.list_scans import list_scans
 
 
 @pytest.fixture
@@ -134,16 +132,6 @@ def test_an_export_of_dicom_lists_a_closed_folder(root, tmp_path):
     with closed(root / "ill/eve") as call:
         call(clean_dicom, images=root, out_folder=tmp_path / "out", **outputs)
     assert read_table(tmp_path / "held.csv", "unused_files")["path"].tolist() == ["ill/eve/"]
-
-
-def test_a_cohort_lists_each_closed_folder(root, tmp_path):
-    save_series(root)
-    out = tmp_path / "results/list_scans"
-    outputs = {f"out_{name}": out / f"{name}.csv" for name in ("series", "unused", "assignment")}
-    with closed(root / "ill/bob", root / "ill/eve") as call:
-        call(list_scans, folder=root, kept=out / "kept", **outputs)
-    assert len(read_table(out / "series.csv", "listed_series")) == 5
-    assert "2 folders can't be read, such as ill/bob/" in outcome_lines(out.parent)[0]
 
 
 def test_a_copy_of_a_published_data_set_names_its_closed_folders(root):

@@ -10,9 +10,7 @@ from quorum.core.extensions import extension_files
 SIDE_TOPIC_PATHS = (
     "tests/screening",
     "tests/cli/test_read_scan.py",
-    "tests/workflow/test_cohort.py",
     "tests/browser/test_scan_report.py",
-    "tests/browser/test_worklist_page.py",
     "workflow/extensions",
 )
 # Some of the pipeline's tests try every network, task or study, as their parameter `name`.

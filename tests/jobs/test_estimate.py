@@ -156,7 +156,7 @@ def test_a_users_images_count_by_their_size(tmp_path):
     assert measure_sizes(study, Counter()).peak_disk_gb == pytest.approx(expected_mb / 1e3)
 
 
-@pytest.mark.parametrize("rule", ["download_files", "download_weights", "list_scans"])
+@pytest.mark.parametrize("rule", ["download_files", "download_weights"])
 def test_a_download_of_unknown_size_is_named(capsys, monkeypatch, rule):
     monkeypatch.setattr(estimate, "plan_run", lambda call: Plan([jobs(rule, 1)]))
     plan(study="medmnist_xray")

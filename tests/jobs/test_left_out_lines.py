@@ -51,13 +51,6 @@ def test_cases_without_a_label_are_counted_if_others_have_one(tmp_path):
     ]
 
 
-def test_a_cohorts_unusable_series_are_counted_without_its_worklist(tmp_path):
-    write_csv(tmp_path / "collect_scans" / "scans.csv", "status", "read", "read", "unusable")
-    lines = outcome_lines(tmp_path)
-    assert lines[0] == "3 series: 2 read, 1 unusable"
-    assert not any(line.startswith("worklist") for line in lines)
-
-
 def test_a_folders_lesions_are_counted_apart_from_its_dropped_scans(tmp_path):
     write_csv(tmp_path / "list_samples" / "description.json", '{"shape_vox": [40, 40, 40]}')
     write_csv(tmp_path / "check_samples" / "samples.csv", "sample_id", "a_lesion1")

@@ -46,15 +46,8 @@ rule score:
     input: digest, "model_{name}",
     output: touch("scores_{name}"),
 
-checkpoint list_scans:
-    output: touch("scans"),
-
 rule read:
     output: touch("reading_{scan}"),
-
-rule worklist:
-    input: lambda wildcards: checkpoints.list_scans.get() and "reading_1",
-    output: touch("worklist"),
 """
 PLANS = {"plan_net", "plan_ball"}
 MODELS = {"model_net", "model_ball"}
@@ -91,13 +84,3 @@ def test_until_fails_for_a_rule_without_jobs(run):
     result = run("--until read")
     assert result.returncode != 0
     assert "this run has no job of it" in result.stdout
-
-
-def test_a_cohort_must_be_listed_before_it_is_cut(run, tmp_path):
-    refused = run("worklist --omit-from worklist")
-    assert refused.returncode != 0
-    assert "--until list_scans" in refused.stdout
-    assert run("worklist --until list_scans").returncode == 0
-    assert run("worklist --omit-from worklist").returncode == 0
-    assert made(tmp_path) == {"reading_1"}
-    assert not (tmp_path / "worklist").exists()

@@ -77,10 +77,9 @@ def test_a_bundled_study_resolves_as_in_1_2_whatever_the_file_says(study, edited
     assert all(paper.config.train_model.max_steps != 77 for paper in papers)
 
 
-def test_a_folder_and_a_cohort_get_none_of_the_edits(edited, folder):
+def test_a_folder_gets_none_of_the_edits(edited, folder):
     alone = Study.from_config({"source": {"kind": "folder", "root": str(folder)}})
     assert load(data=folder).config.to_dict() == alone.config.to_dict()
-    assert load("--config", "list_scans={collection: rider_lung_ct}").config.consensus == "majority"
 
 
 @pytest.mark.parametrize(

@@ -6,14 +6,10 @@ commands:
   download_images: python {params.script:q} --assignment {input.assignment:q} --series {input.series:q}
     {params.optional} --out-files {output.files:q} --out-manifest {output.manifest:q} --out-folder {output.folder:q}
     {params.server} {params.flags} 2>&1 | tee {log:q}
-  download_scans: python {params.script:q} --scans {input.scans:q} --out-folder {output.folder:q} {params.server}
-    {params.flags} > {log:q} 2>&1
   make_samples: python {params.script:q} --assignment {input.assignment:q} --description {input.description:q}
     {params.optional} --out-shard {output.shard:q} --out-pairs {output.pairs:q} --out-samples {output.samples:q}
     --out-structure-agreement {output.structure_agreement:q} --out-dropped {output.dropped:q} {params.flags}
     > {log:q} 2>&1
-  read_scans: '{params.python} {params.script:q} --scans {input.scans:q} {params.optional} {params.root}
-    --out-folder {output.folder:q} --threads {threads} {params.flags} > {log:q} 2>&1'
 recipe: '{"recipe": null, "mask_uids": [], "place": null, "covariates": {}, "dropped": null, "is_unsegmented":
   false, "is_sparse": false, "is_private": false, "is_listed_later": false, "copy_group": null, "files_digest":
   null, "image_digest": null}'
@@ -47,22 +43,6 @@ studies:
       - '''--spacing-mm None --shape-vox None --root None'''
       - '''95f755171ca23abb0de4b6f4f20fcc091e7c17c02cf29cd0b36651adc553c9fa'''
       - '2097152'
-  cohort:
-    download_scans:
-      inputs:
-      - results/list_scans/scans/{digest}.json
-      outputs: '{digest,[0-9a-f]{16}}'
-      params:
-      - '''--source idc --partial results/.partial'''
-    read_scans:
-      inputs:
-      - results/download_scans/{digest}
-      - results/list_scans/scans/{digest}.json
-      outputs: '{digest,[0-9a-f]{16}}'
-      params:
-      - '''--min-probability None --max-findings 20 --models None'''
-      - '''384bc4daf95e5e96'''
-      - '''code_digest=9da2194159e9d8b13969e5cc'''
   lidc:
     check_images:
       inputs:

@@ -37,9 +37,7 @@ def describe(rule):
 
 described = {"commands": {}, "studies": {}}
 for study, rule_names in config["rules"].items():
-    is_cohort = study == "cohort"
-    flags = ["--config", "list_scans={collection: rider_lung_ct}"] if is_cohort else []
-    call = SnakemakeCall.build(flags, study=None if is_cohort else study)
+    call = SnakemakeCall.build([], study=study)
     prefix = f"{study}_"
 
     module:

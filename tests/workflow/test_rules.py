@@ -12,7 +12,6 @@ from steps_in_process import Command, planned_commands
 from workflow_copy import ROOT, copy_project, shared_dry_run, snakemake
 
 from quorum.core.command_line import parse_flags
-from quorum.screening.worklist.shards import ListedPatient, ListedScan, assign_shards
 
 RULE_FILES = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
 RULES = {
@@ -42,7 +41,6 @@ STEPS_WITH_NETWORKS = {
     "explain_predictions",
     "export_encoder",
     "extract_features",
-    "follow_nodules",
     "infer_membership",
     "learn_gates",
     "generate_nodules",
@@ -57,20 +55,6 @@ STEPS_WITH_NETWORKS = {
     "train_nnunet",
     "export_pretrained",
 }
-
-
-def dry_run_of_a_cohort(project: Path) -> subprocess.CompletedProcess:
-    """Return a dry run with one public scan, and the timeline of its patient."""
-    # `assign_shards` writes the listings of list_scans, here for a substitute scan and its patient.
-    listed = project / "results" / "list_scans"
-    shard_by_scan_id = assign_shards(
-        {"scan": ListedScan()}, ListedScan, listed / "scans", max_items=1
-    )
-    patients = {"timeline": ListedPatient(patient_id="P1", shard_by_scan_id=shard_by_scan_id)}
-    shard = assign_shards(patients, ListedPatient, listed / "patients", max_items=1)["timeline"]
-    config = ["--config", "list_scans={collection: rider_lung_ct}"]
-    timelines = f"results/follow_nodules/{shard}.parquet"
-    return snakemake(project, "-n", "-p", *config, "--", "all", timelines)
 
 
 @pytest.fixture(scope="module")
@@ -97,7 +81,7 @@ def commands(tmp_path_factory) -> list[Command]:
         f"local, root: '{images}'": [],
         f"fundus, root: '{images}'": [],
     }
-    jobs = planned_commands(dry_run_of_a_cohort(folder))
+    jobs = []
     for source, targets in targets_by_source.items():
         # Fundus photographs have no ratings.
         experiments = (

@@ -5,7 +5,7 @@ from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.published import PUBLISHED
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
-from quorum.core.paths import THEME, WORKLIST_TEMPLATES
+from quorum.core.paths import THEME
 from quorum.learning.planning.costs import expected_voxels
 from quorum.data.samples.expected_size import stored_mb
 from quorum.jobs.gpus import count_gpus
@@ -14,7 +14,6 @@ from quorum.jobs.inputs.papers import PaperInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.resources import JobResources
 from quorum.jobs.inputs.runs import RunInputs
-from quorum.jobs.inputs.scans import ScanInputs
 from quorum.jobs.params import (
     as_flags,
     files_digest,
@@ -46,7 +45,6 @@ SITE = Site.parse(default_resources(workflow))
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
 PAPERS = PaperInputs(STUDY)
-SCANS = ScanInputs(STUDY, checkpoints)
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
 resolve = CONFIG.pathvars.resolve
@@ -125,11 +123,3 @@ REPORT_TABLES = []
 REPORT_DOCUMENTS = []
 # What the target `all` also makes.
 EXTENSION_TARGETS = []
-
-# ---- A cohort's scans ----
-
-SCAN_FOLDER = SCANS.folder
-SCAN_LIST = optional_path(CONFIG.list_scans.series, "list_scans.series")
-
-# Like `IMAGE_SHARE`: a shard of public scans holds it from its download until it is read.
-SCAN_SHARE = SHARD_SHARE if CONFIG.list_scans.is_public and not SOURCE.keep_dicom else 0

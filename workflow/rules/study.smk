@@ -13,8 +13,7 @@ include: "download.smk"
 include: "samples.smk"
 include: "train.smk"
 include: "evaluate.smk"
-# Apart from the pipeline: reading a cohort's chest CTs, and comparing readers' masks.
-include: "ct_reader.smk"
+# Apart from the pipeline: comparing readers' masks.
 include: "compare.smk"
 
 
@@ -28,7 +27,6 @@ include: "report.smk"
 
 wildcard_constraints:
     shard=r"shard\d{2,4}",
-    digest=r"[0-9a-f]{16}",
     dataset=r"[a-z0-9_]+",
     paper=r"\w+",
     experiment=EXPERIMENT_NAME,

@@ -58,9 +58,6 @@ _ULTRASOUNDS = "results/studies/busi"
 _INPUTS = {
     "chase-db1": ("chase-db1", "Image_0*"),
     "new_eyes": ("chase-db1", "Image_10?.jpg"),
-    "cohort/LIDC-IDRI-0005": ("scans/LIDC-IDRI-0005", "*.dcm"),
-    "cohort/LIDC-IDRI-0007": ("scans/LIDC-IDRI-0007", "*.dcm"),
-    "cohort/LIDC-IDRI-0028": ("scans/LIDC-IDRI-0028", "*.dcm"),
     "earlier": ("scans/Lung_Dx-A0001_2", "*.dcm"),
     "later": ("scans/Lung_Dx-A0001", "*.dcm"),
 }
@@ -71,7 +68,6 @@ _RUNS = {
     _ULTRASOUNDS: "train --data data/busi --config run_folds=[0]",
     "results/write_report": "train",
     "results/reproduce_papers": "train reproduce_papers",
-    "results/cohort": "cohort inputs/cohort",
     "agreement": "compare data/chase-db1 --out-folder agreement",
     "inspection": "inspect data/busi --out-folder inspection",
     "predictions": f"predict inputs/new_eyes --models {_RETINAS} --out-folder predictions",
@@ -102,7 +98,6 @@ _SCREENSHOTS = {
     "inspect": _Screenshot("inspection", height_px=1580),
     "reading": _Screenshot("reading", "report.html", 600),
     "follow_up": _Screenshot("follow_up", "report.html", 580),
-    "worklist": _Screenshot("results/cohort", "write_worklist/page/index.html", 700),
     "viewer": _Screenshot("reading", "report.html", 860, _VIEWER),
 }
 

@@ -3,12 +3,10 @@
 import argparse
 import gc
 import importlib
-import itertools
 import os
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from quorum import __version__
 from quorum.core.cpus import limit_threads
@@ -69,20 +67,6 @@ SUBCOMMANDS = {
         "read_scan",
         extra="public",
         first_flag="--image",
-    ),
-    "cohort": Subcommand(
-        "find nodules in many patients' CTs, track them, and rank the patients",
-        "quorum.cli.cohort",
-        "read_cohort",
-        extra="train",
-        passes_flags_on=True,
-        first_flag="--folder",
-    ),
-    "report": Subcommand(
-        "write the full report on one patient of `quorum cohort`",
-        "quorum.cli.report",
-        "report",
-        first_flag="--patient",
     ),
     "predict": Subcommand(
         "apply your trained models to new images",
@@ -196,15 +180,12 @@ def main(argv: Sequence[str] | None = None) -> None:
 
 
 def _run(name: str, flags: list[str]) -> None:
-    """Run the subcommand `name` with its flags. `read` on a cohort runs `cohort` instead."""
+    """Run the subcommand `name` with its flags."""
     from quorum.core.command_line import as_command, parse_flags
 
     with as_command():
         if name == "read":
             _tune_process_for_reading()
-        if name == "read" and _names_a_cohort(flags):
-            name = "cohort"
-            flags = ["--folder" if flag == "--image" else flag for flag in flags]
         subcommand = SUBCOMMANDS[name]
         try:
             function = subcommand.load()
@@ -224,18 +205,6 @@ def _tune_process_for_reading() -> None:
     gc.set_threshold(_NUM_OBJECTS_IN_A_READING)
     # The matrices are small, and after each product, OpenBLAS's threads would spin on every core.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-
-
-def _names_a_cohort(flags: list[str]) -> bool:
-    """Return whether `--image` is a folder of several patients, and `--series-uid` is absent."""
-    value_by_flag = dict(itertools.pairwise(flags))
-    has_series = any(flag.startswith("--series-uid") for flag in flags)
-    if has_series or "--image" not in value_by_flag:
-        return False
-    from quorum.screening.series.patient_files import has_several_patients
-
-    image = Path(value_by_flag["--image"])
-    return image.is_dir() and has_several_patients(image)
 
 
 def _show_overview(argv: list[str]) -> None:

@@ -28,8 +28,8 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     """Export your trained models as ONNX, to run them without PyTorch.
 
     An ensemble that segments or classifies whole images becomes one file, for `quorum predict`,
-    `quorum.load_predictor` and other programs. For models of nodules, `quorum read` and
-    `quorum cohort` take the folder as `--models`.
+    `quorum.load_predictor` and other programs. For models of nodules, `quorum read` takes
+    the folder as `--models`.
 
     Args:
         models: Each is a model.pt, or a folder of results. Of a folder, the newest model for each

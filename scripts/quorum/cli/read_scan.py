@@ -52,7 +52,6 @@ def read_scan(
 
     Without a CT of your own, name a series of the Imaging Data Commons by its SeriesInstanceUID. It
     is downloaded to results/public_series, which needs `pip install ".[public]"`.
-    A folder of several patients goes to `quorum cohort`.
 
     Source: screening/guidelines/lung_rads.yaml and fleischner.yaml; DICOM PS3.3 C.7.6.2.
 

@@ -18,7 +18,6 @@ SCHEMAS = WORKFLOW / "schemas"
 THEME = WORKFLOW / "theme"
 
 PAGE = PACKAGE / "screening" / "page"
-WORKLIST_TEMPLATES = PACKAGE / "screening" / "worklist" / "templates"
 PRETRAINED = PACKAGE / "screening" / "pretrained"
 """The pretrained models and their card."""
 

@@ -3,7 +3,6 @@
 import csv
 import importlib.util
 import json
-from collections import Counter
 from pathlib import Path
 
 from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
@@ -54,7 +53,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
         started_s: When the run began [s since the epoch]. An older report is marked as such: after
             a dry run or `--until`, its scores may be those of other settings.
     """
-    lines = _data_lines(results) + _cohort_lines(results)
+    lines = _data_lines(results)
     report = results / "write_report" / "index.html"
     retrained = _retrained_since(report, results)
     if retrained:
@@ -87,18 +86,14 @@ def _data_lines(results: Path) -> list[str]:
 
 
 def _unreadable_lines(results: Path) -> list[str]:
-    """Return a warning if a cohort's folder, or a local copy of LIDC-IDRI, is partly unreadable."""
-    lines = []
-    for rule in ("list_scans", "find_images"):
-        table = results / rule / "unused.csv"
-        unreadable = [
-            UnusedFile(row["path"], UNREADABLE, row["detail"])
-            for row in (_read_rows(table) if table.is_file() else [])
-            if row["reason"] == UNREADABLE
-        ]
-        if unreadable:
-            lines.append(f"warning: {unreadable_warning(unreadable)}; see {table}")
-    return lines
+    """Return a warning if a local copy of LIDC-IDRI is partly unreadable."""
+    table = results / "find_images" / "unused.csv"
+    unreadable = [
+        UnusedFile(row["path"], UNREADABLE, row["detail"])
+        for row in (_read_rows(table) if table.is_file() else [])
+        if row["reason"] == UNREADABLE
+    ]
+    return [f"warning: {unreadable_warning(unreadable)}; see {table}"] if unreadable else []
 
 
 def _missing_nodule_lines(results: Path) -> list[str]:
@@ -184,23 +179,6 @@ def _unlabelled_lines(samples: list[dict[str, str]]) -> list[str]:
         for label, count in num_without.items()
         if 0 < count < len(samples)
     ]
-
-
-def _cohort_lines(results: Path) -> list[str]:
-    """Return how many of a cohort's series were read, and where its tables and worklist are."""
-    scans = results / "collect_scans" / "scans.csv"
-    page = results / "write_worklist" / "page" / "index.html"
-    if not scans.is_file():
-        return []
-    statuses = Counter(row["status"] for row in _read_rows(scans))
-    counts = ", ".join(f"{count} {status}" for status, count in statuses.most_common())
-    lines = [
-        f"{statuses.total()} series: {counts}",
-        f"scans.csv, findings.csv and timelines.csv: {scans.parent.resolve()}",
-    ]
-    if page.is_file():
-        lines.append(f"worklist: {page.resolve()}")
-    return lines
 
 
 def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:

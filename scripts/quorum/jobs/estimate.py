@@ -54,14 +54,8 @@ _TABLE_BYTES_PER_IMAGE = 10_000
 _RUN_MB = {"fit_linear_probe": 100, "train_model": 1200}
 
 _DOWNLOAD_RULE = "download_images"
-# The catalogue doesn't know how much these download. A cohort's downloads follow list_scans.
-_UNSIZED_RULES = (
-    "download_cubes",
-    "download_files",
-    "download_scans",
-    "download_weights",
-    "list_scans",
-)
+# The catalogue doesn't know how much these download.
+_UNSIZED_RULES = ("download_cubes", "download_files", "download_weights")
 _UNTIMED_TRAININGS = ("train_nnunet", "train_paper_network")
 _PREDICTING_RULES = ("predict_baseline", "predict_samples", "train_nnunet")
 

@@ -1,6 +1,5 @@
 """Small functions for the `params` and `resources` of rules."""
 
-import functools
 import hashlib
 import json
 import os
@@ -12,8 +11,7 @@ from typing import TYPE_CHECKING
 from quorum.core.code_digest import code_digest, script_digest
 from quorum.core.errors import one_line_errors
 from quorum.core.extensions import extension_files
-from quorum.core.files import sha256_file, sha256_text
-from quorum.core.paths import PRETRAINED, PROJECT, portable_path
+from quorum.core.paths import PROJECT, portable_path
 from quorum.core.registry import Plugin, Registry
 from quorum.core.settings import Settings
 from quorum.jobs.slurm import requested_gpus
@@ -93,15 +91,6 @@ def files_digest(*folders: Path) -> str:
                 digest.update(path.relative_to(folder).as_posix().encode())
                 digest.update(path.read_bytes())
     return _CODE_LABEL + digest.hexdigest()[:16]
-
-
-@functools.cache
-def models_digest(folder: str | None) -> str:
-    """Return a digest of the pretrained models, and of those in a folder, if any."""
-    paths = sorted(PRETRAINED.glob("*.onnx"))
-    if folder:
-        paths += sorted(Path(folder).glob("*.onnx"))
-    return sha256_text(" ".join(sha256_file(path) for path in paths))[:16]
 
 
 def as_flags(settings: Settings | None = None, /, **values: object) -> Callable[["Wildcards"], str]:

@@ -121,7 +121,7 @@ def command_line_warnings(study: Study, command_line: Block) -> list[str]:
 
 
 def _names_other_data(content: Block) -> bool:
-    return _has_other_source(content) or "list_scans" in content or "list_masks" in content
+    return _has_other_source(content) or "list_masks" in content
 
 
 def _has_other_source(content: Block) -> bool:

@@ -15,8 +15,6 @@ def outdated_shard_warnings(study: Study) -> list[str]:
     """Return a warning that names the shards from older code, if their images are deleted."""
     source = study.config.source
     results = study.config.results
-    if study.config.list_scans.is_public and not source.keep_dicom:
-        return _warnings("read_scans", _outdated_readings(results), results)
     if not source.is_streamed:
         return []
     plugins_by_rule = {"check_images": [], "make_samples": [type(source).__module__]}
@@ -35,19 +33,7 @@ def _outdated_shards(results: Path, rule: str, plugins: list[str]) -> set[str]:
     }
 
 
-def _outdated_readings(results: Path) -> set[str]:
-    current = code_digest(step_module("read_scans"))
-    paths = [shard / "code_digest.txt" for shard in results.glob("read_scans/[0-9a-f]*")]
-    return {
-        path.parent.name
-        for path in paths
-        if not path.is_file() or path.read_text(encoding="utf-8") != current
-    }
-
-
 def _warnings(rule: str, shards: set[str], results: Path) -> list[str]:
-    if not shards:
-        return []
     names = ", ".join(sorted(shards)[:_MAX_NAMED])
     if len(shards) > _MAX_NAMED:
         names += f" and {len(shards) - _MAX_NAMED} more shards"

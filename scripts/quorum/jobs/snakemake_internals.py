@@ -226,16 +226,8 @@ def _cut_dag(dag: Any, rules: list[Any]) -> None:
     """Make the last jobs before the cut the targets of a whole DAG.
 
     Raises:
-        InputError: If the jobs aren't known yet, or a rule of `--until` has none.
+        InputError: If a rule of `--until` has no job.
     """
-    for job in dag.checkpoint_jobs:
-        # The other checkpoints add no jobs.
-        if job.rule.name.endswith("list_scans") and dag.untilrules != {job.rule.name}:
-            raise InputError(
-                "--until and --omit-from can't select the jobs of scans that aren't listed yet",
-                "the scans' list",
-                f"first run the same command with only: --until {job.rule.name}",
-            )
     planned = {job.rule.name for job in dag.jobs}
     for name in sorted(dag.untilrules):
         if planned.isdisjoint(_with_variants({name}, rules)):

@@ -8,7 +8,6 @@
     follow_up     its change since earlier scans
     guidelines    Lung-RADS, Fleischner, the Brock model, and the order of findings
     outputs       tables, the report, DICOM SEG and SR
-    worklist      the same for many patients
 
 `models` runs the ONNX files in `pretrained`, or your own. `page` has the report and its viewer.
 """

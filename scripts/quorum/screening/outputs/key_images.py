@@ -1,4 +1,4 @@
-"""Pictures of a finding, for reports and worklists: JPEG files in the lung window."""
+"""Pictures of a finding, for reports: JPEG files in the lung window."""
 
 import io
 

@@ -242,7 +242,7 @@ def _best_series(
         raise InputError(
             f"{path} contains scans of {num_patients} patients",
             f"one of {_list_uids(dicom or chosen)}",
-            "pass its UID as --series-uid; `quorum cohort` reads all patients in a folder",
+            "pass its UID as --series-uid",
         )
     if not dicom:
         return chosen[0]
@@ -255,7 +255,7 @@ def _best_series(
             f"{path} contains {len(latest)} visits whose order is unknown, because their dates are "
             "equal or missing",
             f"one of {_list_uids(latest)}",
-            "name its folder or pass its UID as --series-uid; `quorum cohort` reads all visits",
+            "name its folder or pass its UID as --series-uid",
         )
     return latest[0]
 

@@ -1,1 +1,0 @@
-"""Read a cohort's chest CTs with pretrained models, and sort the patients by urgency."""
