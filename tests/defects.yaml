@@ -196,7 +196,7 @@
     - tests/steps/evaluate/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: HD95 is too low, the better of its two directions is reported
-  file: scripts/quorum/agreement/measures.py
+  file: scripts/quorum/metrics/masks.py
   old: return max(float(np.percentile(distances, PERCENTILE)) for distances in pair.distances_mm)
   new: return min(float(np.percentile(distances, PERCENTILE)) for distances in pair.distances_mm)
   tests: [tests/agreement/test_measures.py::test_distances_are_monais]
@@ -208,10 +208,10 @@
   tests: [tests/results/evaluation/test_scores.py::test_an_empty_mask_costs_the_cubes_diagonal]
 
 - name: Confidence intervals are too narrow, nodules are resampled instead of patients
-  file: scripts/quorum/core/bootstrap.py
+  file: scripts/quorum/metrics/bootstrap.py
   old: sum_by_patient(terms, known_patients)
   new: sum_by_patient(terms, range(len(terms)))
-  tests: [tests/core/test_bootstrap.py::test_whole_patients_are_resampled]
+  tests: [tests/metrics/test_bootstrap.py::test_whole_patients_are_resampled]
 
 # Report and exports
 - name: The report of a phantom run doesn't say that its images are simulated

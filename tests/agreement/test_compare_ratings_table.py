@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 
 from quorum.agreement.ratings import compare_ratings, icc_statistics, read_ratings
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
+from quorum.metrics.bootstrap import Bootstrap
 
 
 @pytest.fixture

@@ -16,17 +16,18 @@ from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import STUDY_SIZES, estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.fifth_reader.wording import Statement
-from quorum.agreement.measures import HD95, GridMask, MaskPair
+from quorum.agreement.measures import HD95
 from quorum.agreement.page.contours import draw_panels
 from quorum.agreement.staple import estimate_staple
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.subgroups import list_subgroups
 from quorum.agreement.votes import Votes
 from quorum.cli import main
-from quorum.core.bootstrap import Bootstrap
 from quorum.images.geometry import Geometry
 from quorum.images.lesions import count_missed, find_lesions
 from quorum.images.mask import Mask
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.masks import GridMask, MaskPair
 from quorum.pages.formatting import python_rows
 
 CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500, is_studentised=True), margin_boundary=0.25)

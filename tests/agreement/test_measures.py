@@ -7,18 +7,11 @@ import torch
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorum.agreement.measures import (
-    COMMON_MEASURES,
-    MEASURES,
-    GridMask,
-    MaskPair,
-    Measure,
-    added_path_length_mm,
-    surface_dice,
-)
+from quorum.agreement.measures import COMMON_MEASURES, MEASURES, Measure
 from quorum.core.paths import SCHEMAS
 from quorum.core.table_schemas import column_names
 from quorum.core.yaml_files import load_yaml
+from quorum.metrics.masks import GridMask, MaskPair, added_path_length_mm, surface_dice
 from quorum.results.evaluation.scores import score_structure
 
 SPACING_MM = (2.5, 0.7, 0.8)

@@ -18,9 +18,9 @@ import pandas as pd
 
 from quorum.config.evaluation import PredictionConfig
 from quorum.core.arrays import paste
-from quorum.core.overlap import dice
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.learning.training.model_files import TrainedModel, load_model, pretrained_path
+from quorum.metrics.overlap import dice
 from quorum.results.prediction.predict import NoduleSegmenter
 
 PATIENTS = [f"LIDC-IDRI-{number:04d}" for number in (1, 4, 5, 6, 7, 8, 10, 580)]

@@ -31,7 +31,6 @@ import torch
 from bench_public_sets import ROOT, cpu_seconds
 
 import quorum
-from quorum.core.overlap import dice
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import open_shards
 from quorum.images.resampling import grid_weights
@@ -39,6 +38,7 @@ from quorum.inference.listing import list_images
 from quorum.inference.onnx_file import OnnxNetworks
 from quorum.inference.predictor import Predictor
 from quorum.inference.preparation import read_new_image
+from quorum.metrics.overlap import dice
 from quorum.results.export.ensembles import export_ensemble
 from quorum.results.new_images.trained_predictor import to_predictor
 from quorum.results.prediction.ensembles import Ensemble, load_ensembles

@@ -13,8 +13,8 @@ import numpy as np
 import pandas as pd
 from scipy.special import expit, ndtri
 
-from quorum.core.bootstrap import Bootstrap
 from quorum.inference.diagnostic_measures import _class_rows, _overall_rows, score_table
+from quorum.metrics.bootstrap import Bootstrap
 
 POPULATION = 300_000
 WITHIN_PATIENT_CORRELATION = 0.7

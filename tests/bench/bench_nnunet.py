@@ -32,9 +32,9 @@ sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/helpers")]
 
 from workflow_copy import copy_project, failed_logs, snakemake  # noqa: E402
 
-from quorum.core.bootstrap import Bootstrap  # noqa: E402
 from quorum.core.tables import read_table  # noqa: E402
 from quorum.core.yaml_files import Block, load_yaml, merge  # noqa: E402
+from quorum.metrics.bootstrap import Bootstrap  # noqa: E402
 
 SEEDS = (0, 1, 2)
 NNUNET_BATCHES_PER_EPOCH = 100

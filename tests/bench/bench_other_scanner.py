@@ -21,7 +21,6 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
 from quorum.config.experiment import Experiment  # noqa: E402
-from quorum.core.overlap import dice  # noqa: E402
 from quorum.data.samples.shards import open_shards  # noqa: E402
 from quorum.data.splits.split import fold_name  # noqa: E402
 from quorum.images.intensities import FULL_SCALE, body_values  # noqa: E402
@@ -29,6 +28,7 @@ from quorum.learning.training.augmentation import normalize  # noqa: E402
 from quorum.learning.training.fit import train  # noqa: E402
 from quorum.learning.training.model_files import TrainedModel  # noqa: E402
 from quorum.learning.training.runs import prepare_run  # noqa: E402
+from quorum.metrics.overlap import dice  # noqa: E402
 
 RECIPE = {
     "network": {"dimensions": 2, "channels": [24, 32, 48, 64], "strides": [[1, 2, 2]] * 4},

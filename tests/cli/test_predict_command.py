@@ -22,7 +22,6 @@ from quorum.agreement.comparing import compare
 from quorum.cli import main
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.table_schemas import column_names
@@ -38,6 +37,7 @@ from quorum.learning.tasks.segmentation.calibration import (
 )
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.describing import describe_runs
 from quorum.results.prediction.ensembles import load_ensembles

@@ -6,15 +6,14 @@ import pytest
 from scipy.stats import binomtest
 from sklearn import metrics
 
-from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.inference.diagnostic_measures import (
     calibration_bins,
-    calibration_error,
     confusion_matrix,
-    measure_class,
     score_table,
     summarize,
 )
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.classification import calibration_error, measure_class
 
 
 def make_scores(probability, *, labels=(0, 0, 1, 1), diameter=(0.1, 0.2, 0.3, 0.4), fold=0, seed=0):

@@ -21,10 +21,10 @@ from quorum.agreement.consensus import leave_one_out_mask
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, check_name
-from quorum.core.overlap import dice
 from quorum.core.paths import PROJECT
 from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.samples.shards import open_shards
+from quorum.metrics.overlap import dice
 from quorum.results.export.results_folder import ResultsFolder
 from quorum.results.prediction.prediction_files import Predictions
 

@@ -5,9 +5,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from quorum.agreement.measures import HD95, GridMask, MaskPair
+from quorum.agreement.measures import HD95
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.images.mask import Mask
+from quorum.metrics.masks import GridMask, MaskPair
 
 
 def hausdorff_distances(

@@ -8,7 +8,7 @@ import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.lesion_scores.scoring import LesionScorer
-from quorum.agreement.measures import COMMON_MEASURES, MaskPair, added_path_length_mm, surface_dice
+from quorum.agreement.measures import COMMON_MEASURES
 from quorum.agreement.settings import MeasuringConfig
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.votes import Votes
@@ -16,6 +16,7 @@ from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.lesions import match_readers, number_masks
 from quorum.images.mask import Mask
+from quorum.metrics.masks import MaskPair, added_path_length_mm, surface_dice
 
 PAIR_MEASURES = (*COMMON_MEASURES, "surface_dice", "added_path_length_mm")
 

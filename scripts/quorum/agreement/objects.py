@@ -13,10 +13,10 @@ from itertools import chain, combinations, product
 import numpy as np
 import pandas as pd
 
-from quorum.core.bootstrap import Bootstrap, Estimate
-from quorum.core.intervals import bounded_estimate
 from quorum.core.tables import Row
 from quorum.images.instances import SAME_OUTLINE_IOU, Instance, match_instances, pairwise_iou
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.intervals import bounded_estimate
 
 OBJECT_COUNTS = ["num_objects_a", "num_objects_b", "num_matched", "num_other_class"]
 """The columns that the tables `object_pairs` and `objects` share."""

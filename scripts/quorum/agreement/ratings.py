@@ -8,14 +8,14 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from quorum.agreement import reliability
 from quorum.agreement.scales import Scale, read_scales
 from quorum.agreement.subgroups import list_subgroups
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.errors import InputError
 from quorum.core.tables import Row, read_foreign_csv
 from quorum.folders.names import natural_order
+from quorum.metrics import reliability
+from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 
 _KEYS = ["case", "patient", "reader", "repeat"]
 

@@ -7,12 +7,12 @@ from itertools import chain, combinations, product
 import numpy as np
 
 from quorum.agreement.consensus import majority_of_votes
-from quorum.agreement.measures import GridMask, MaskPair
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.mask import Mask
+from quorum.metrics.masks import GridMask, MaskPair
 
 
 class StructureMasks:

@@ -10,7 +10,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from quorum.agreement import reliability
 from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, readers_only
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import estimate_power
@@ -21,12 +20,13 @@ from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.subgroups import list_subgroups
 from quorum.agreement.votes import Votes
-from quorum.core.bootstrap import Bootstrap, CohortEstimate, Estimate
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, make_table, write_table
 from quorum.folders.names import natural_order
 from quorum.images.legend import ObjectKind
+from quorum.metrics import reliability
+from quorum.metrics.bootstrap import Bootstrap, CohortEstimate, Estimate
 from quorum.pages.formatting import python_rows
 
 _MASK_TABLES = ("pairs", "repeats", "votes", "masks", "lesions", "sides")

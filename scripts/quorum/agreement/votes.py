@@ -17,11 +17,11 @@ from quorum.agreement.consensus import majorities_of_others
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.overlap import dice_of_counts
 from quorum.core.tables import Row
 from quorum.images.lesions import count_missed, find_lesions, measure_elongation
 from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION_MM
+from quorum.metrics.overlap import dice_of_counts
 from quorum.pages.formatting import Record
 
 BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")

@@ -3,12 +3,12 @@
 import dataclasses
 from pathlib import Path
 
-from quorum.core.froc import froc
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import write_table
 from quorum.data.datasets.luna16.tables import read_findings, read_series_uids
 from quorum.learning.tasks.detection.froc import Luna16Tables, match_candidates
+from quorum.metrics.froc import froc
 
 
 @step

@@ -7,8 +7,8 @@ from typing import Self
 import numpy as np
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.overlap import dice_of_counts
 from quorum.images.geometry import joint_box, tight_box
+from quorum.metrics.overlap import dice_of_counts
 
 
 @dataclass(frozen=True, eq=False)

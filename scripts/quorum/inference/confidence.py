@@ -12,8 +12,8 @@ import numpy as np
 
 from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import FloatArray
-from quorum.core.overlap import dice_of_counts
 from quorum.images.sliding_windows import Tile
+from quorum.metrics.overlap import dice_of_counts
 
 
 class SoftDiceConfidence:

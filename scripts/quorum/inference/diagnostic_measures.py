@@ -9,22 +9,25 @@ Source: STARD (Bossuyt 2015, doi 10.1136/bmj.h5527); for calibration, Van Calste
 
 from collections.abc import Sequence
 from functools import partial
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from quorum.agreement.reliability import kappa
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
-from quorum.core.calibration_bins import CalibrationBins
-from quorum.core.intervals import bounded_estimate, patients_by_class, proportion
 from quorum.core.tables import Row
 from quorum.folders.tables.class_names import order_grades
+from quorum.metrics.bootstrap import Bootstrap, Estimate, split_repeats
+from quorum.metrics.classification import (
+    BINS,
+    ClassMeasures,
+    measure_class,
+    weighted_auc,
+)
+from quorum.metrics.intervals import bounded_estimate, patients_by_class, proportion
+from quorum.metrics.reliability import kappa
 
-BINS = CalibrationBins(5)
-"""Bins of the probability, for calibration. A fold has only about a hundred nodules."""
 MEASURES = (
     "auroc",
     "sensitivity",
@@ -41,9 +44,6 @@ MEASURES = (
 """Those of each class versus the rest."""
 ALL_CLASSES = "all"
 """In the column `class`, for a measure over all classes."""
-
-_Measures: TypeAlias = dict[str, FloatArray]
-"""Each of `MEASURES`, with one value per row of the weights."""
 
 
 class _Subject(NamedTuple):
@@ -170,88 +170,6 @@ def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
             }
         )
     return pairs.groupby(["class_true", "class_called"]).size().rename("num_scores").reset_index()
-
-
-@np.errstate(invalid="ignore")
-def measure_class(
-    is_true: BoolArray,
-    probability: FloatArray,
-    is_predicted: BoolArray,
-    weights: IntArray,
-    folds: IntArray | None = None,
-) -> _Measures:
-    """Return `MEASURES` of one class for each row of the weights; nan where one is undefined.
-
-    The first three arguments are (samples,); `weights` is (1 + resamples, samples), from
-    `Bootstrap.weights`. With each sample's fold, the AUROC counts only pairs within a fold.
-    """
-    total = weights.sum(1)
-    true_positives = weights @ (is_predicted & is_true)
-    true_negatives = weights @ (~is_predicted & ~is_true)
-    sensitivity = true_positives / (weights @ is_true)
-    specificity = true_negatives / (weights @ ~is_true)
-    return {
-        "auroc": weighted_auc(probability, is_true, weights, folds=folds),
-        "average_precision": average_precision(is_true, probability, weights),
-        "sensitivity": sensitivity,
-        "specificity": specificity,
-        "ppv": true_positives / (weights @ is_predicted),
-        "npv": true_negatives / (weights @ ~is_predicted),
-        "balanced_accuracy": (sensitivity + specificity) / 2,
-        "accuracy": (true_positives + true_negatives) / total,
-        "calibration_in_the_large": weights @ (probability - is_true) / total,
-        "brier": weights @ (probability - is_true) ** 2 / total,
-        "calibration_error": calibration_error(is_true, probability, weights),
-    }
-
-
-@np.errstate(invalid="ignore")
-def calibration_error(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:
-    """Return the root mean square gap between probability and observed share, over the bins.
-
-    The arguments are as for `measure_class`. A row is nan if none of its bins has two samples.
-
-    With few samples, chance alone makes larger gaps than miscalibration does. So a bin's squared
-    gap is the mean product of the gaps of two different samples, which has no such bias. A sample
-    that a resample repeats isn't paired with itself.
-
-    Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
-    """
-    in_bin = np.eye(BINS.num_bins)[BINS.index_of(probability)]
-    gaps = in_bin * (probability - is_true)[:, None]
-    counts = weights.astype(float)
-    squared_counts = counts**2
-    # These are (1 + resamples, bins).
-    sizes = counts @ in_bin
-    num_pairs = sizes**2 - squared_counts @ in_bin
-    squares = ((counts @ gaps) ** 2 - squared_counts @ gaps**2) / num_pairs.clip(min=1)
-    sizes[num_pairs == 0] = 0
-    mean_squares = (sizes * squares).sum(1) / sizes.sum(1)
-    errors: FloatArray = np.sqrt(mean_squares.clip(min=0))
-    return errors
-
-
-def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:
-    """Return the mean precision over the steps of recall, for each row of the weights.
-
-    `is_true` and `probability` are (samples,); `weights` is (1 + resamples, samples), from
-    `Bootstrap.weights`.
-
-    It is nan for a row without a positive sample.
-    """
-    order = np.argsort(-probability, kind="stable")
-    positives = order[is_true[order]]
-    # Each positive sample is a threshold, which accepts all down to the last that ties with it.
-    thresholds = -probability[positives]
-    last_accepted = np.searchsorted(-probability[order], thresholds, "right") - 1
-    last_hit = np.searchsorted(thresholds, thresholds, "right") - 1
-    # These are (1 + resamples, positives).
-    positive_weights = weights.take(positives, axis=1)
-    num_predicted = weights.take(order, axis=1).cumsum(1)[:, last_accepted]
-    precisions = positive_weights.cumsum(1)[:, last_hit] / num_predicted.clip(min=1)
-    with np.errstate(invalid="ignore"):
-        averages: FloatArray = (positive_weights * precisions).sum(1) / positive_weights.sum(1)
-    return averages
 
 
 def resample_mean_auroc(scores: pd.DataFrame, bootstrap: Bootstrap) -> FloatArray:
@@ -403,7 +321,7 @@ def _resample_class(scores: pd.DataFrame, subject: _Subject, bootstrap: Bootstra
 
 
 def _estimate_class(
-    values: _Measures, scores: pd.DataFrame, subject: _Subject
+    values: ClassMeasures, scores: pd.DataFrame, subject: _Subject
 ) -> dict[str, Estimate]:
     """Return the measures of one class with their intervals, from their resamples."""
     patients = scores["patient_id"].factorize()[0]

@@ -12,7 +12,6 @@ import numpy as np
 from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
-from quorum.core.overlap import dice_of_counts
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import LABELS_PER_CLASS
 from quorum.images.lesions import Spacing
@@ -28,6 +27,7 @@ from quorum.inference.objects import PredictedObject, numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
 from quorum.inference.watershed import Foreground
+from quorum.metrics.overlap import dice_of_counts
 
 # The background's probability is 1 minus the others', so below this it is only a rounding error.
 _MIN_BACKGROUND = 1e-7

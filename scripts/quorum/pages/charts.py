@@ -15,7 +15,7 @@ from matplotlib.patches import Rectangle
 from matplotlib.ticker import MaxNLocator
 from numpy.typing import ArrayLike
 
-from quorum.core.bootstrap import Estimate
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages.figures import (
     GRID,
     HEIGHT,

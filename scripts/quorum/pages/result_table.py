@@ -2,8 +2,8 @@
 
 import pandas as pd
 
-from quorum.core.intervals import why_no_interval
 from quorum.core.terminal import printable
+from quorum.metrics.intervals import why_no_interval
 
 _MEASURE_NAMES = {"auroc": "AUROC", "ppv": "PPV", "npv": "NPV", "brier": "Brier score"}
 _GAP = "  "

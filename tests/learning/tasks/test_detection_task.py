@@ -10,9 +10,9 @@ from model_factory import tiny_task
 from scored_runs import detections_of_read_scans
 from task_runs import make_scans, trainer_on
 
-from quorum.core.froc import FALSE_POSITIVE_RATES
 from quorum.core.tables import check_table
 from quorum.learning.tasks.detection.measures import COORDINATES_MM, as_luna16, summarize
+from quorum.metrics.froc import FALSE_POSITIVE_RATES
 
 CENTRE_MAP = {"name": "centre_map", "channels": [8, 8]}
 LOCAL = {"name": "local_detector", "channels": [8, 8]}

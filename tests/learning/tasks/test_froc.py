@@ -3,8 +3,8 @@
 import numpy as np
 import pandas as pd
 
-from quorum.core.froc import FALSE_POSITIVE_RATES, froc, sensitivities
 from quorum.learning.tasks.detection.froc import Luna16Tables, match_candidates
+from quorum.metrics.froc import FALSE_POSITIVE_RATES, froc, sensitivities
 
 
 def on_a_line(rows, value_column):

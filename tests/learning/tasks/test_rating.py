@@ -9,12 +9,13 @@ from sklearn.metrics import roc_auc_score
 
 from quorum.chest.ordinal import SUSPICION_ROW, moments
 from quorum.chest.rating_scales import RATINGS, SCALES
-from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.errors import InputError
 from quorum.learning.tasks.rating.calibration import KnownNodules
 from quorum.learning.tasks.rating.measures import _aurocs_for_other_readers, by_diagnosis, summarize
 from quorum.learning.tasks.rating.ordinal import shares_over
 from quorum.learning.tasks.rating.scores import reader_diameters
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.classification import weighted_auc
 from quorum.screening.measurements.similar_nodules import most_similar
 
 

@@ -7,14 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorum.results.evaluation.distributions import (
-    band_around,
-    bin_rows,
-    count_bins,
-    energy_distance,
-    iou_distances,
-    measure_calibration,
-)
+from quorum.metrics.calibration import measure_calibration
+from quorum.metrics.energy_distance import energy_distance, iou_distances
+from quorum.results.evaluation.distributions import band_around, bin_rows, count_bins
 
 SHAPE = (20, 24, 24)
 

@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 from score_factory import ANALYSIS_PLAN, make_distributions, make_scores
 
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.pseudonyms import Pseudonyms
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import sample_values
 from quorum.results.evaluation.paired_tests import compare_pairs

@@ -9,9 +9,10 @@ import torch
 from network_factory import build
 from scipy import ndimage
 
+from quorum.metrics.overlap import box_iou
 from quorum.results.prediction.explanations.files import TEST_SIGNS
 from quorum.results.prediction.explanations.heat_maps import ClassMap, PooledLogit, explain_crop
-from quorum.results.prediction.explanations.map_tests import box_iou, measure_maps
+from quorum.results.prediction.explanations.map_tests import measure_maps
 
 SHAPE = (1, 48, 48)
 SPOT_PX = 10

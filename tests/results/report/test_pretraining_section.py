@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorum.core.bootstrap import Bootstrap, Difference, significant_signs
+from quorum.metrics.bootstrap import Bootstrap, Difference, significant_signs
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.pretraining import Pretraining, compare
 

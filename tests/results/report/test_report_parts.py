@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from matplotlib.textpath import TextPath
 
-from quorum.core.bootstrap import Estimate
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts, figures, pictures
 from quorum.pages.formatting import enough_digits, format_interval
 from quorum.pages.templating import read_style

@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorum.core.froc import FALSE_POSITIVE_RATES
+from quorum.metrics.froc import FALSE_POSITIVE_RATES
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.answer import MainResults
 from quorum.study_config import StudyConfig

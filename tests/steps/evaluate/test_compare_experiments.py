@@ -13,9 +13,9 @@ from score_factory import (
 
 from quorum.agreement.measures import MEASURES
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.comparison import (
     read_runs,
     require_same_cohort,

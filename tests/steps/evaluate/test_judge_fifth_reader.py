@@ -15,9 +15,9 @@ from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 import quorum
 from quorum.agreement.subgroups import level_label
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import (
     FIRST_PLAN,
     AnalysisPlan,

@@ -8,15 +8,12 @@ import pandas as pd
 import pytest
 
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.tables import read_table, write_table
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.learning.training.model_files import load_model, pretrained_path
-from quorum.results.evaluation.ranking import (
-    compare_rankings,
-    describe_ranking,
-    risk_coverage_curve,
-)
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.ranks import risk_coverage_curve
+from quorum.results.evaluation.ranking import compare_rankings, describe_ranking
 from quorum.results.prediction.quality import f1_between_runs
 from quorum.steps.evaluate.score_ranking import score_ranking
 

@@ -13,7 +13,6 @@ from image_tables import fill_rows
 from score_factory import write_runs
 
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.images.dicom.headers import (
@@ -23,6 +22,7 @@ from quorum.images.dicom.headers import (
     header_json,
     read_demographics,
 )
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.table_one import bin_numbers, model_dice
 from quorum.steps.report.describe_splits import describe_splits
 

@@ -22,7 +22,8 @@ import scipy  # loads its parts on first use
 from quorum.agreement.settings import EndpointName, Ties
 from quorum.agreement.votes import BOTH_TIES, Votes
 from quorum.core.arrays import Array, FloatArray
-from quorum.core.bootstrap import (
+from quorum.core.tables import Row
+from quorum.metrics.bootstrap import (
     INTERVAL,
     MIN_PATIENTS,
     Bootstrap,
@@ -30,7 +31,6 @@ from quorum.core.bootstrap import (
     student_quantiles,
     sum_by_patient,
 )
-from quorum.core.tables import Row
 
 Verdict: TypeAlias = Literal["not_inferior", "inferior", "inconclusive", "none"]
 

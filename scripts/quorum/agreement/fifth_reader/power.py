@@ -19,8 +19,8 @@ from quorum.agreement.fifth_reader.endpoints import (
 )
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, sum_by_patient
 from quorum.core.tables import Row
+from quorum.metrics.bootstrap import INTERVAL, MIN_PATIENTS, sum_by_patient
 
 STUDY_SIZES = (10, 20, 50, 100, 200, 400, 800)
 """The numbers of patients that are simulated."""

@@ -28,11 +28,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, consensus_instance, match_instances, pairwise_iou
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
-
-COCO_IOUS_PERCENT = tuple(range(50, 100, 5))
-# ASSUME: in a volume, a box is found from this IoU on, as in nnDetection (Baumgartner 2021, doi
-# 10.1007/978-3-030-87240-3_51). A cube that is off by an eighth along each axis is already at 50.
-VOLUME_IOU_PERCENT = 10
+from quorum.metrics.objects import COCO_IOUS_PERCENT, VOLUME_IOU_PERCENT
 
 IGNORED = "ignored"
 """The outcome of a kept prediction that counts neither way."""

@@ -8,13 +8,12 @@ import numpy as np
 import pandas as pd
 import scipy  # loads its parts on first use
 
-from quorum.agreement.lesion_scores.instances import VOLUME_IOU_PERCENT
-from quorum.agreement.lesion_scores.object_measures import measure_boxes, measure_instances
 from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, FOUND, MISSED
-from quorum.core.bootstrap import INTERVAL, Bootstrap, CohortEstimate
-from quorum.core.froc import FALSE_POSITIVE_RATES, Detections, froc
-from quorum.core.intervals import bounded_estimate
 from quorum.images.legend import ObjectKind
+from quorum.metrics.bootstrap import INTERVAL, Bootstrap, CohortEstimate
+from quorum.metrics.froc import FALSE_POSITIVE_RATES, Detections, froc
+from quorum.metrics.intervals import bounded_estimate
+from quorum.metrics.objects import VOLUME_IOU_PERCENT, measure_boxes, measure_instances
 
 SENSITIVITY = "lesion_sensitivity"
 FALSE_POSITIVES = "false_positives_per_image"

@@ -26,10 +26,10 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.staple import PADDING_VOX
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import BOOTSTRAP, Comparison
-from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.files import write_text
 from quorum.core.tables import csv_text
 from quorum.folders.names import natural_order
+from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages.formatting import format_count, python_rows
 from quorum.pages.templating import open_templates, read_style
 

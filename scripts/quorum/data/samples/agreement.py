@@ -12,7 +12,7 @@ import numpy as np
 
 from quorum.agreement.consensus import majorities_of_others
 from quorum.core.arrays import BoolArray, IntArray, ReaderBits
-from quorum.core.overlap import dice_of_counts
+from quorum.metrics.overlap import dice_of_counts
 
 
 @dataclass(frozen=True)

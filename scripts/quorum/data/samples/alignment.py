@@ -17,9 +17,9 @@ import scipy  # loads its parts on first use
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import Array, FloatArray, paste
-from quorum.core.overlap import dice
 from quorum.data.samples.checks import ALL_SHARDS, Check
 from quorum.images.geometry import tight_box
+from quorum.metrics.overlap import dice
 
 SHIFTS_VOX = (-2, -1, 0, 1, 2)
 # ASSUME: fewer lesions prove nothing, because walls and vessels pull single masks aside.

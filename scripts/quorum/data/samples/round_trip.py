@@ -13,7 +13,6 @@ import scipy  # loads its parts on first use
 from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import FloatArray, ReaderBits
 from quorum.core.errors import InputError
-from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.grid import majority_objects
 from quorum.data.samples.sample import Sample
 from quorum.images.cores import place_instances
@@ -24,6 +23,7 @@ from quorum.images.lesions import find_lesions, is_covered
 from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all, resample_numbers
 from quorum.images.sample_grid import as_stored
+from quorum.metrics.overlap import dice_of_counts
 
 OBJECT_COUNTS = ["num_objects", "num_merged_objects", "num_vanished_objects"]
 """The columns of the table `structure_agreement` that only instances and boxes have."""

@@ -16,10 +16,10 @@ from numpy.typing import ArrayLike
 
 from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, ColumnValue, TrainingConfig
 from quorum.core.arrays import BoolArray, IntArray
-from quorum.core.bootstrap import number_patients
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
+from quorum.metrics.bootstrap import number_patients
 
 TEST_PART = "test"
 TRAINING_PART = "train"

@@ -16,13 +16,14 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import FloatArray, IntArray
-from quorum.core.bootstrap import MIN_PATIENTS, weighted_auc
 from quorum.folders.cases import Case
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.names import image_suffix
 from quorum.folders.parsers.findings import split_findings
 from quorum.folders.tables.columns import SCANNER_COLUMNS, find_column
 from quorum.folders.voxels.survey import CaseSurvey
+from quorum.metrics.bootstrap import MIN_PATIENTS
+from quorum.metrics.classification import weighted_auc
 
 Properties: TypeAlias = Mapping[str, pd.DataFrame]
 """Each property's numbers or texts, with a row per case."""

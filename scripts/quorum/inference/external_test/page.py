@@ -27,7 +27,6 @@ from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.errors import DropReason
 from quorum.core.files import write_text
-from quorum.core.intervals import why_no_interval
 from quorum.core.tables import write_table
 from quorum.folders.description import FolderDescription
 from quorum.inference.description import describe_scales
@@ -49,6 +48,7 @@ from quorum.inference.lesion_errors import describe_colors, error_gallery, worst
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.results import CaseResult
+from quorum.metrics.intervals import why_no_interval
 from quorum.pages.formatting import (
     Record,
     enough_digits,

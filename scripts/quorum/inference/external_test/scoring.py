@@ -12,7 +12,7 @@ import numpy as np
 from quorum.agreement.consensus import consensus_mask, single_reader
 from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.agreement.lesion_scores.scoring import ImageScores, LesionScorer
-from quorum.agreement.measures import STORED_MEASURES, MaskPair, diagonal_mm
+from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import BoolArray, paste, reader_dtype
 from quorum.core.errors import Dropped
@@ -29,6 +29,7 @@ from quorum.inference.description import ClassifierDescription
 from quorum.inference.external_test.matching import StructureMatch
 from quorum.inference.lesion_errors import ScoredImage, mask_outlines, match_outlines, worst_errors
 from quorum.inference.results import CasePredictions, Prediction
+from quorum.metrics.masks import MaskPair, diagonal_mm
 from quorum.pages.formatting import Record
 
 CLASS_SCORES = "evaluated_classes"

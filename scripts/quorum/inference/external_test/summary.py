@@ -10,8 +10,6 @@ from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, presence_outcomes
 from quorum.agreement.tables import BOOTSTRAP, mean_over_cases
-from quorum.core.bootstrap import CohortEstimate
-from quorum.core.intervals import proportion
 from quorum.core.tables import Row, make_table
 from quorum.inference import diagnostic_measures
 from quorum.inference.card import ModelCard
@@ -25,6 +23,8 @@ from quorum.inference.external_test.scoring import (
     STRUCTURE_SCORES,
 )
 from quorum.inference.results import CaseResult
+from quorum.metrics.bootstrap import CohortEstimate
+from quorum.metrics.intervals import proportion
 
 SUMMARY = "external_summary"
 

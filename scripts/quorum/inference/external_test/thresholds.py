@@ -7,11 +7,11 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import FloatArray
-from quorum.core.intervals import proportion
 from quorum.core.tables import Row, make_table
 from quorum.inference.classes import Classifier
 from quorum.inference.external_test.scoring import CLASS_SCORES
 from quorum.inference.results import CaseResult
+from quorum.metrics.intervals import proportion
 from quorum.pages.formatting import format_interval, python_rows
 
 THRESHOLDS = "external_thresholds"

@@ -23,12 +23,12 @@ from numpy.typing import ArrayLike
 
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
-from quorum.core.overlap import dice, dice_of_counts
 from quorum.core.settings import Settings
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.shards import SampleSet
 from quorum.images.geometry import tight_box
 from quorum.learning.training.model_files import BaselineNumbers
+from quorum.metrics.overlap import dice, dice_of_counts
 
 # ASSUME: candidate thresholds in LIDC-IDRI's cut-outs, HU: from lung to soft tissue in steps of 50.
 THRESHOLDS_HU = tuple(range(-800, 1, 50))

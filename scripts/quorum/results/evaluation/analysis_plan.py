@@ -17,7 +17,6 @@ from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.agreement.fifth_reader.endpoints import Criteria
 from quorum.agreement.votes import BOTH_TIES
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_text
@@ -25,6 +24,7 @@ from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
 from quorum.images.settings import MIN_LESION_MM
+from quorum.metrics.bootstrap import Bootstrap
 
 FIRST_PLAN = CONFIG / "benchmarks" / "lidc_v1_plan.yaml"
 """Version 1 of the plan that Quorum ships."""

@@ -10,8 +10,8 @@ import numpy as np
 
 from quorum.config.types import Consensus
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.shards import SampleSet
+from quorum.metrics.overlap import dice_of_counts
 
 # ASSUME: 40 masks at 32,768 points are enough for an average shape (choice).
 _MAX_MASKS = 40

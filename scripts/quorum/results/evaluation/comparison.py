@@ -15,11 +15,11 @@ import pandas as pd
 
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY, presence_outcomes
-from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.data_kinds import DATA_LABELS
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import NODULE
+from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 from quorum.results.evaluation.scores import CONSENSUS, LATENT, MODEL
 
 CROSS_VALIDATION = "cross_validation"

@@ -2,18 +2,17 @@
 
 import dataclasses
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import ArrayLike
 from scipy.ndimage import distance_transform_edt
 
 from quorum.agreement.consensus import share_of_readers
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
-from quorum.core.calibration_bins import CalibrationBins
 from quorum.core.tables import Row
 from quorum.images.geometry import tight_box
+from quorum.metrics.calibration import CalibrationBins, measure_calibration
+from quorum.metrics.energy_distance import energy_distance
 
 # ASSUME: calibration is measured inside any reader's mask and within 5 mm of it; farther away,
 # many easy background voxels would hide the errors at the border (choice).
@@ -28,33 +27,6 @@ class Band(NamedTuple):
 
     window: tuple[slice, ...]
     mask: BoolArray
-
-
-@dataclass(frozen=True)
-class BandCalibration:
-    """How a model's probability differs from the fraction of readers; nan without voxels."""
-
-    num_band_voxels: int
-    brier_band: float
-    """The mean squared difference."""
-    bias_band: float
-    """The mean signed difference."""
-
-
-@dataclass(frozen=True)
-class EnergyDistance:
-    """The squared generalised energy distance between a model's masks and its readers'."""
-
-    ged_squared: float
-    """Over all ordered pairs, including a mask with itself (V-statistic)."""
-    ged_squared_distinct: float
-    """Over distinct pairs (U-statistic); nan with one sample or one reader."""
-    samples_diversity: float
-    """The mean distance between two of the model's masks."""
-    readers_diversity: float
-    """The mean distance between two readers."""
-    num_samples: int
-    num_readers: int
 
 
 class DistributionScores(NamedTuple):
@@ -120,14 +92,6 @@ def band_around(readers: ReaderBits, coverage: BoolArray, spacing_mm: Sequence[f
     return Band(window, (distances_mm <= BAND_MM + _ROUNDING_MM) & coverage[window])
 
 
-def measure_calibration(probability: ArrayLike, share: ArrayLike) -> BandCalibration:
-    """Compare voxels' probabilities with the fractions of readers who included them."""
-    errors = np.asarray(probability, float) - np.asarray(share, float)
-    if not errors.size:
-        return BandCalibration(0, np.nan, np.nan)
-    return BandCalibration(errors.size, float((errors**2).mean()), float(errors.mean()))
-
-
 def count_bins(probability: FloatArray, share: FloatArray) -> FloatArray:
     """Sort voxels into bins of probability.
 
@@ -158,47 +122,3 @@ def bin_rows(bins: FloatArray) -> list[Row]:
         }
         for number, (count, summed_probability, summed_share) in enumerate(bins)
     ]
-
-
-def energy_distance(samples: BoolArray, readers: BoolArray) -> EnergyDistance:
-    """Return 2 E[d(S, Y)] - E[d(S, S')] - E[d(Y, Y')], with d = 1 - IoU.
-
-    In `ged_squared`, the last two means include each mask's pair with itself. In
-    `ged_squared_distinct` and the diversities they don't, so these need two masks, or are nan.
-
-    Source: Kohl 2018, arXiv 1806.05034, equation 2 and its code (V-statistic); Szekely 2013.
-
-    Args:
-        samples: The model's masks S, at least one: (masks, voxels).
-        readers: The readers' masks Y, likewise.
-    """
-    across = iou_distances(samples, readers).mean()
-    within_samples = iou_distances(samples, samples)
-    within_readers = iou_distances(readers, readers)
-    samples_diversity = _mean_of_distinct_pairs(within_samples)
-    readers_diversity = _mean_of_distinct_pairs(within_readers)
-    return EnergyDistance(
-        ged_squared=float(2 * across - (within_samples.mean() + within_readers.mean())),
-        ged_squared_distinct=float(2 * across - (samples_diversity + readers_diversity)),
-        samples_diversity=samples_diversity,
-        readers_diversity=readers_diversity,
-        num_samples=len(samples),
-        num_readers=len(readers),
-    )
-
-
-def iou_distances(masks: BoolArray, others: BoolArray) -> FloatArray:
-    """Return 1 - IoU of masks (m, voxels) with others (n, voxels): (m, n); 0 if both are empty."""
-    distances = np.zeros((len(masks), len(others)))
-    for row, column in np.ndindex(distances.shape):
-        if union := np.count_nonzero(masks[row] | others[column]):
-            distances[row, column] = 1.0 - np.count_nonzero(masks[row] & others[column]) / union
-    return distances
-
-
-def _mean_of_distinct_pairs(distances: FloatArray) -> float:
-    """Return the mean of a square matrix without its diagonal, which is 0."""
-    num_masks = len(distances)
-    if num_masks < 2:
-        return np.nan
-    return float(distances.sum() / (num_masks * (num_masks - 1)))

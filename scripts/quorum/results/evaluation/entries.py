@@ -14,13 +14,13 @@ import pandas as pd
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.measures import MEASURES
 from quorum.core.arrays import BoolArray
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG, progress
 from quorum.core.output_folders import atomic_folder
 from quorum.core.tables import Row, make_table, write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART
 from quorum.images.settings import MIN_LESION_MM
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, pair_with_readers, untruncated

@@ -13,9 +13,10 @@ from functools import partial
 import numpy as np
 import pandas as pd
 
-from quorum.core.arrays import FloatArray, IntArray
-from quorum.core.bootstrap import MIN_PATIENTS, Bootstrap, Estimate
+from quorum.core.arrays import FloatArray
 from quorum.core.tables import Row
+from quorum.metrics.bootstrap import MIN_PATIENTS, Bootstrap, Estimate
+from quorum.metrics.ranks import weighted_aurc
 
 AGREEMENT = "agreement"
 SIZE = "size"
@@ -34,13 +35,6 @@ def confidence_by_ranking(cases: pd.DataFrame) -> dict[str, FloatArray]:
     return {name: values for name, values in confidence.items() if np.isfinite(values).all()}
 
 
-def risk_coverage_curve(confidence: FloatArray, risk: FloatArray) -> FloatArray:
-    """Return the mean risk of the 1, 2, .. n most confident cases. All arrays are (n,)."""
-    _, levels, counts = np.unique(-confidence, return_inverse=True, return_counts=True)
-    ordered_risk = np.repeat(np.bincount(levels, risk) / counts, counts)
-    return np.cumsum(ordered_risk) / np.arange(1, len(risk) + 1)
-
-
 def compare_rankings(cases: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     """Return the measures of the table `rankings` for one experiment's `ranked_cases`."""
     risk = cases["risk"].to_numpy(float)
@@ -51,7 +45,9 @@ def compare_rankings(cases: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     areas = {}
     rows: list[Row] = []
     for name, confidence in confidence_by_ranking(cases).items():
-        areas[name] = bootstrap.resample(partial(_areas, confidence, risk), cases["patient_id"])
+        areas[name] = bootstrap.resample(
+            partial(weighted_aurc, confidence, risk), cases["patient_id"]
+        )
         rows.append(
             {
                 "ranking": name,
@@ -85,14 +81,6 @@ def describe_ranking(rankings: pd.DataFrame) -> str:
         f"lower is better. The {row['num_checked']} least confident cases included "
         f"{round(row['num_worst_found'], 1):g} of the worst {row['num_worst']}."
     )
-
-
-def _areas(confidence: FloatArray, risk: FloatArray, weights: IntArray) -> FloatArray:
-    curves = (
-        risk_coverage_curve(confidence.repeat(counts), risk.repeat(counts)) for counts in weights
-    )
-    # Rounded, so that equal rankings differ by exactly 0.
-    return np.round([curve.mean() for curve in curves], 10)
 
 
 def _verdict(rows: pd.DataFrame) -> str:

@@ -8,15 +8,15 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 import pandas as pd
 
-from quorum.agreement import reliability
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.chest.rating_scales import SCALES
-from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.datasets.lidc.reader_nodules import ReaderStatus, join_annotations
 from quorum.images.contours import Contour, contours_by_annotation
+from quorum.metrics import reliability
+from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 
 _NOMINAL_RATINGS = ("internal_structure", "calcification")
 _INVERTED_RATINGS = ("spiculation", "lobulation")

@@ -7,11 +7,12 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import majorities_of_others
-from quorum.agreement.measures import COMMON_MEASURES, MEASURES, GridMask, MaskPair
+from quorum.agreement.measures import COMMON_MEASURES, MEASURES
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
 from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.images.contours import Contour, annotation_mask, contour_box, contours_by_annotation
+from quorum.metrics.masks import GridMask, MaskPair
 
 
 @dataclass(frozen=True)

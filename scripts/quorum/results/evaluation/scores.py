@@ -12,7 +12,7 @@ from quorum.agreement.consensus import (
     reader_indices,
     single_reader,
 )
-from quorum.agreement.measures import MEASURES, GridMask, MaskPair, diagonal_mm
+from quorum.agreement.measures import MEASURES
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
 from quorum.core.tables import Row
@@ -20,6 +20,7 @@ from quorum.data.samples.native_masks import NativeMasks
 from quorum.images.geometry import tight_box
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
+from quorum.metrics.masks import GridMask, MaskPair, diagonal_mm
 
 # Values of the columns `subject` and `reference`, besides reader1, others1 and so on.
 MODEL = "model"

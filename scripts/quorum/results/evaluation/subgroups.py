@@ -8,8 +8,8 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.subgroups import divide, is_number
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.tables import Row
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import GroupEdges
 from quorum.results.evaluation.comparison import (
     against_single_readers,

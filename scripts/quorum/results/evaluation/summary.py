@@ -6,10 +6,10 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.measures import MEASURES
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.data_kinds import label_of
-from quorum.core.intervals import proportion
 from quorum.core.tables import Row
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.intervals import proportion
 from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
     PROPORTIONS,

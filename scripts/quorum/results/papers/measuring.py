@@ -7,10 +7,10 @@ from typing import NamedTuple, Self, TypeAlias
 import numpy as np
 import pandas as pd
 
-from quorum.core.bootstrap import Estimate
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.datasets.lidc.marks import AnnotationTables
+from quorum.metrics.bootstrap import Estimate
 
 
 class Measurement(NamedTuple):

@@ -13,8 +13,8 @@ import scipy  # loads its parts on first use
 from quorum.chest.rating_scales import SCALES
 from quorum.core.arrays import BoolArray
 from quorum.core.files import sha256_file, sha256_text
-from quorum.core.overlap import dice
 from quorum.images.points import Point
+from quorum.metrics.overlap import dice
 
 # ASSUME: two runs mean the same lesion if their marks are within 1 cm, as two peaks do (choice).
 SAME_LESION_MM = 10

@@ -8,10 +8,10 @@ import jinja2
 import markdown
 
 from quorum.agreement.consensus import TIE_RULE
-from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.settings import Settings
 from quorum.core.tables import Row
 from quorum.core.yaml_files import load_yaml
+from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages.formatting import MISSING, Record, capitalize, format_count, format_interval
 from quorum.pages.templating import open_templates
 from quorum.results.report import CARD_TEMPLATES, CARDS, recipe, references

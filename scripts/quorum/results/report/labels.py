@@ -39,7 +39,7 @@ class Labels(Settings):
 LABELS = Labels.read(REPORT_TEMPLATES / "labels.yaml")
 
 IS_BETTER = {1: "yes", 0: "no", -1: "no", None: "too few patients"}
-"""Whether something is better, by the result of `quorum.core.bootstrap.significant_signs`."""
+"""Whether something is better, by the result of `quorum.metrics.bootstrap.significant_signs`."""
 
 _NAME_PREFIXES = ("num", "is", "has")
 _COLUMNS_OF_EXPERIMENTS = ("experiment", "first", "scratch")

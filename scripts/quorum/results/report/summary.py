@@ -12,7 +12,7 @@ from typing import ClassVar
 
 import pandas as pd
 
-from quorum.core.bootstrap import Estimate
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, capitalize, python_value
 from quorum.results.report.inputs import ReportInputs

@@ -7,12 +7,12 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import Array, FloatArray
-from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats
-from quorum.core.intervals import bounded_estimate
 from quorum.data.splits.split import TEST_PART
 from quorum.inference.diagnostic_measures import auroc_groups, resample_mean_auroc
 from quorum.learning.tasks.rating import RatingConfig
 from quorum.learning.tasks.rating.measures import SUSPICION, auroc_like_volume, suspicion_groups
+from quorum.metrics.bootstrap import Bootstrap, Estimate, split_repeats
+from quorum.metrics.intervals import bounded_estimate
 
 
 @dataclass(frozen=True)

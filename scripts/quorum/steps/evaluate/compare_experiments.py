@@ -7,12 +7,12 @@ import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, read_tables, write_table
 from quorum.data.splits.split import TEST_PART
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import (
     NO_CLAIM,

@@ -6,12 +6,12 @@ import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, make_table, read_table, read_tables, write_table
 from quorum.data.splits.split import TEST_PART
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import (
     GroupEdges,

@@ -8,13 +8,13 @@ import pandas as pd
 
 from quorum.chest.rating_scales import SCALE_ENDS, SCALES
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import make_table, read_table, write_table
 from quorum.inference.classes import share_of_runs_agreeing
 from quorum.learning.tasks.classification import MULTI_LABEL
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.comparison import central_clicks, model_against
 from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.prediction_files import Predictions

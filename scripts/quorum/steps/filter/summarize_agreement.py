@@ -2,10 +2,10 @@
 
 from pathlib import Path
 
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.reader_agreement import (
     add_reader_values,
     agreement_table,

@@ -6,12 +6,12 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, read_tables, write_table
 from quorum.images.dicom.headers import read_demographics
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.table_one import (
     characterize_nodules,
     describe_parts,

@@ -8,14 +8,14 @@ import numpy as np
 import pandas as pd
 import torch
 
-from quorum.agreement.reliability import icc_terms, intraclass_correlation
 from quorum.core.arrays import Array, BoolArray, FloatArray
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.learning.tasks.rating.calibration import fit_concepts
 from quorum.learning.tasks.rating.ordinal import shares_over
 from quorum.learning.tasks.rating.scores import RatedNodules, rating_scores
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.reliability import icc_terms, intraclass_correlation
 
 MIN_ICC = 0.75
 """Koo 2016 (doi 10.1016/j.jcm.2016.02.012) calls an intraclass correlation of this or more good."""

@@ -9,7 +9,6 @@ from typing import NamedTuple, TypeVar
 
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import MAX_SHARDS
-from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text, write_text
@@ -29,6 +28,7 @@ from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.spreadsheets import find_spreadsheets
 from quorum.folders.settings import FolderSettings, read_settings
 from quorum.images.volume_files import detached_data_files
+from quorum.metrics.bootstrap import MIN_PATIENTS
 
 # ASSUME: a job of a few minutes reads this much (choice).
 _GB_PER_SHARD = 2

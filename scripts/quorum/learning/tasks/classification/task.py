@@ -15,7 +15,6 @@ from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits, cr
 
 from quorum.config.task import ImageLevelTaskConfig
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import weighted_auc
 from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
@@ -41,6 +40,7 @@ from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask, Metrics, Task, TrainingContext
+from quorum.metrics.classification import weighted_auc
 
 # A class that all training samples have would get the weight 0, whose logarithm is infinite.
 _MIN_CLASS_WEIGHT = 1e-3

@@ -1,4 +1,4 @@
-"""Score detections by LUNA16's rules: the hits and false positives of `core.froc`.
+"""Score detections by LUNA16's rules: the hits and false positives of `metrics.froc`.
 
 The tables have LUNA16's columns: `seriesuid`, `COORDINATES` (LPS) [mm], and `probability` for
 candidates or `diameter_mm` for nodules.
@@ -14,8 +14,8 @@ import pandas as pd
 
 from quorum.chest.peaks import MAX_CANDIDATES
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.froc import Detections
 from quorum.data.datasets.luna16.tables import COORDINATES, UNKNOWN_DIAMETER_MM
+from quorum.metrics.froc import Detections
 
 
 class Luna16Tables(NamedTuple):

@@ -12,10 +12,10 @@ import pandas as pd
 
 from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import BoolArray
-from quorum.core.froc import froc
 from quorum.data.datasets import MIN_READERS
 from quorum.data.datasets.luna16.tables import COORDINATES
 from quorum.learning.tasks.detection.froc import Luna16Tables, Matches, hit_matrix, match_candidates
+from quorum.metrics.froc import froc
 
 COORDINATES_MM = ["center_x_mm", "center_y_mm", "center_z_mm"]
 TO_LUNA16 = {"scan": "seriesuid", **dict(zip(COORDINATES_MM, COORDINATES, strict=True))}

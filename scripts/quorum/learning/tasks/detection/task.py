@@ -20,7 +20,6 @@ from quorum.chest.peaks import find_peaks
 from quorum.chest.rating_scales import TEXTURES
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError
-from quorum.core.froc import froc
 from quorum.data.datasets import IS_CUBE, MIN_READERS, ONLY_TRAINED
 from quorum.data.samples.shards import SampleSet
 from quorum.images.geometry import Geometry, tight_box
@@ -38,6 +37,7 @@ from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask, Metrics, Monitor, Task, TrainingContext
+from quorum.metrics.froc import froc
 
 DETECTION_COLUMNS = ("nodules", "marked_by", "texture", "places", "origin_lps_mm", "direction")
 """The shards' columns that a detector needs."""

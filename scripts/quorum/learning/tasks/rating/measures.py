@@ -16,11 +16,11 @@ from numpy.typing import ArrayLike
 
 from quorum.chest.rating_scales import MIDDLE
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.errors import InputError
-from quorum.core.intervals import bounded_estimate, patients_by_class
 from quorum.core.tables import Row
-from quorum.inference.diagnostic_measures import BINS
+from quorum.metrics.bootstrap import Bootstrap, Estimate, split_repeats
+from quorum.metrics.classification import BINS, weighted_auc
+from quorum.metrics.intervals import bounded_estimate, patients_by_class
 
 SUSPICION = "malignancy"
 """The rating that stands for suspicion."""

@@ -14,7 +14,6 @@ from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.arrays import IntArray
-from quorum.core.overlap import dice_of_counts
 from quorum.learning.tasks.segmentation.crf import crf_probability
 from quorum.learning.tasks.segmentation.postprocessing import postprocess_by_choice
 from quorum.learning.training.batches import fixed_spec
@@ -22,6 +21,7 @@ from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, 
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store
+from quorum.metrics.overlap import dice_of_counts
 
 Reference: TypeAlias = Literal["others", "consensus"]
 """What a Dice is measured against; see `TrainingConfig.chosen_against`."""

@@ -14,7 +14,6 @@ from torch import Tensor
 from quorum.agreement.consensus import consensus_table
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import Array, FloatArray, IntArray
-from quorum.core.overlap import dice_of_counts
 from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
 from quorum.data.samples.shards import SampleSet
 from quorum.images.lesions import split_components
@@ -25,6 +24,7 @@ from quorum.learning.training.crops import crop_batch, read_crops
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import STAPLE_TABLE, Store
+from quorum.metrics.overlap import dice_of_counts
 
 LESION_CENTERS = "lesion_centers"
 """The column of `lesion_centers`. It is computed before a training, so that any shards will do."""

@@ -27,10 +27,10 @@ class ReaderPairs(PaperProtocol):
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
-        from quorum.core.bootstrap import Bootstrap
         from quorum.core.logs import progress
         from quorum.data.datasets.lidc.nodule_counts import luna16_series
         from quorum.data.datasets.lidc.ratings import NUM_READERS
+        from quorum.metrics.bootstrap import Bootstrap
         from quorum.results.evaluation.reader_overlap import annotated_nodules, mean_over_pairs
         from quorum.results.papers.measuring import Measurement
 

@@ -29,8 +29,8 @@ class SegmentationStudy(StudyProtocol):
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
-        from quorum.core.bootstrap import Estimate
         from quorum.core.tables import read_table
+        from quorum.metrics.bootstrap import Estimate
         from quorum.results.papers.measuring import Measurement
 
         results = inputs.require_study()

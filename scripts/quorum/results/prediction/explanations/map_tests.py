@@ -13,7 +13,6 @@ Source: Zhang 2018 (doi 10.1007/s11263-017-1059-x); Zhou 2016 (arXiv 1512.04150)
 (arXiv 1806.07421).
 """
 
-import math
 from collections.abc import Callable
 from typing import NamedTuple, TypeAlias
 
@@ -22,8 +21,9 @@ import torch
 from scipy import ndimage
 from torch import Tensor
 
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
+from quorum.metrics.overlap import box_iou
 from quorum.results.prediction.explanations.heat_maps import HeatMaps
 
 NUM_STEPS = 15
@@ -58,18 +58,6 @@ def measure_maps(
         for test, value, control in zip(_Scores._fields, scores, controls, strict=True):
             rows.append({"method": method, "test": test, "value": value, "control": control})
     return rows
-
-
-def box_iou(first: BoolArray, second: BoolArray) -> float:
-    """Return the intersection over union of the boxes around two masks; 0 if one is empty."""
-    if not first.any() or not second.any():
-        return 0.0
-    first_start, first_stop = _bounding_box(first)
-    second_start, second_stop = _bounding_box(second)
-    shared_sides = np.minimum(first_stop, second_stop) - np.maximum(first_start, second_start)
-    intersection = math.prod(shared_sides.clip(min=0))
-    volumes = math.prod(first_stop - first_start) + math.prod(second_stop - second_start)
-    return float(intersection / (volumes - intersection))
 
 
 class _Scores(NamedTuple):
@@ -151,9 +139,3 @@ def _mean_probability(predict: _Classifier, start: Tensor, end: Tensor, ranks: T
         with torch.no_grad():
             probabilities.append(predict(torch.where(is_changed[:, None], end, start)).sigmoid())
     return float(torch.trapezoid(torch.cat(probabilities)[:, 0]) / NUM_STEPS)
-
-
-def _bounding_box(mask: BoolArray) -> tuple[IntArray, IntArray]:
-    """Return a mask's first voxel (z, y, x), and the one past its last."""
-    voxels = np.argwhere(mask)
-    return voxels.min(0), voxels.max(0) + 1

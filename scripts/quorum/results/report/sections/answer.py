@@ -9,9 +9,9 @@ from dataclasses import dataclass
 import pandas as pd
 
 from quorum.core import advice
-from quorum.core.bootstrap import MIN_PATIENTS, Estimate
 from quorum.core.data_kinds import label_of
-from quorum.core.intervals import why_no_interval
+from quorum.metrics.bootstrap import MIN_PATIENTS, Estimate
+from quorum.metrics.intervals import why_no_interval
 from quorum.pages import charts
 from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, format_interval, python_value

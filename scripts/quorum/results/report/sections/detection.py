@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 import pandas as pd
 
-from quorum.core.bootstrap import Bootstrap, significant_signs
 from quorum.learning.tasks.detection.measures import COORDINATES_MM
+from quorum.metrics.bootstrap import Bootstrap, significant_signs
 from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section

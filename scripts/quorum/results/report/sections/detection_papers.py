@@ -1,7 +1,7 @@
 """Published detectors of lung nodules, with what is known of their protocols."""
 
 from quorum.config.published import PUBLISHED, PublishedDetections
-from quorum.core.froc import FALSE_POSITIVE_RATES
+from quorum.metrics.froc import FALSE_POSITIVE_RATES
 from quorum.pages import charts
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section

@@ -7,7 +7,7 @@ import pandas as pd
 from markupsafe import Markup
 
 from quorum.core.arrays import Array, FloatArray
-from quorum.core.bootstrap import Bootstrap, significant_signs
+from quorum.metrics.bootstrap import Bootstrap, significant_signs
 from quorum.pages import charts, pictures
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, python_value

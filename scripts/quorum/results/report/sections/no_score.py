@@ -1,8 +1,8 @@
 """What takes the place of the main results if no fold was held out."""
 
 from quorum.core import advice
-from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
+from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages.formatting import format_count
 from quorum.results.report import NO_SCORE_LINES, SECTIONS
 from quorum.results.report.section import Content, File, Section

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from quorum.core.bootstrap import Difference, significant_signs
+from quorum.metrics.bootstrap import Difference, significant_signs
 from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER

@@ -3,13 +3,10 @@
 import numpy as np
 import pandas as pd
 
+from quorum.metrics.ranks import risk_coverage_curve
 from quorum.pages import charts
 from quorum.pages.figures import Figure
-from quorum.results.evaluation.ranking import (
-    confidence_by_ranking,
-    describe_ranking,
-    risk_coverage_curve,
-)
+from quorum.results.evaluation.ranking import confidence_by_ranking, describe_ranking
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 

@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from quorum.core.bootstrap import Bootstrap
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section

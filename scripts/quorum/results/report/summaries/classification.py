@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pandas as pd
 
-from quorum.core.bootstrap import Estimate
 from quorum.data.samples.checks import SHORTCUT_ACCURACY, SHORTCUT_AUROC
 from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.learning.tasks.classification import ClassificationConfig
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_percent

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import numpy as np
 import pandas as pd
 
-from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.data_kinds import label_of
 from quorum.learning.tasks.detection.measures import OPERATING_RATE
+from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import format_percent

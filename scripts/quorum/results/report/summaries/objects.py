@@ -3,7 +3,7 @@
 import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_OBJECT_MEASURES
-from quorum.core.bootstrap import Estimate
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.results.evaluation.object_scores import ALL_CLASSES

@@ -8,8 +8,8 @@ import pandas as pd
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
-from quorum.core.bootstrap import Estimate
 from quorum.data.splits.split import TEST_PART
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import python_rows

@@ -10,8 +10,6 @@ import torch
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import Experiment
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import Bootstrap
-from quorum.core.intervals import estimate_auc
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
@@ -23,6 +21,8 @@ from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.model_files import TrainedModel, load_models
 from quorum.learning.training.store import load_store
 from quorum.learning.training.task import AnyTask
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.intervals import estimate_auc
 from quorum.results.prediction.loading import load_predictor_for
 from quorum_federated.strategies.private import epsilon_of
 

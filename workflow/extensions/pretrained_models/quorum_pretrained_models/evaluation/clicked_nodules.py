@@ -9,10 +9,7 @@ import pandas as pd
 from quorum.agreement.consensus import leave_one_out_mask
 from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import paste
-from quorum.core.bootstrap import Bootstrap, Estimate
-from quorum.core.intervals import estimate_auc
 from quorum.core.logs import log_counts, progress
-from quorum.core.overlap import dice
 from quorum.core.tables import Row, read_table
 from quorum.data.datasets.node21.cubes import NoduleInCube, open_cube
 from quorum.data.samples.listing import read_listing
@@ -20,6 +17,9 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import samples_of
 from quorum.images.series_masks import to_series
 from quorum.learning.tasks.segmentation.hard_shapes import has_cavity, is_at_wall
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.intervals import estimate_auc
+from quorum.metrics.overlap import dice
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.ratings import rate_nodule

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 import pandas as pd
 
 from quorum.core.arrays import BoolArray
-from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.data.datasets.luna16.tables import COORDINATES
 from quorum.data.download.node21 import series_of
 from quorum.learning.tasks.detection.calibration import LISTING_RATE
@@ -17,6 +16,7 @@ from quorum.learning.tasks.detection.measures import (
     nodule_groups,
     threshold_at,
 )
+from quorum.metrics.bootstrap import Bootstrap, Estimate
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,6 @@ import pandas as pd
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.arrays import IntArray
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG, log_counts
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
@@ -16,6 +15,7 @@ from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.learning.tasks.rating.measures import summarize
 from quorum.learning.tasks.rating.scores import RATING_COLUMNS, RatedNodules
+from quorum.metrics.bootstrap import Bootstrap
 from quorum_radiomics.ratings import FeatureTable, predict_ratings
 
 

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.bootstrap import Difference, significant_signs
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
@@ -13,6 +12,7 @@ from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, read_tables
 from quorum.data.splits.split import TRAINING_PART, run_parts
 from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.metrics.bootstrap import Difference, significant_signs
 from quorum.pages.formatting import python_rows
 from quorum.results.report.cards import card_templates
 from quorum_self_supervised import ENCODER_CARD_TEMPLATES

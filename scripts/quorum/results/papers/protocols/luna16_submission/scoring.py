@@ -5,9 +5,7 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.core.errors import InputError
-from quorum.core.froc import FALSE_POSITIVE_RATES, sensitivities
 from quorum.data.datasets.luna16.tables import (
     Luna16Reference,
     read_findings,
@@ -15,6 +13,8 @@ from quorum.data.datasets.luna16.tables import (
     read_series_uids,
 )
 from quorum.learning.tasks.detection.froc import Luna16Tables, match_candidates
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.froc import FALSE_POSITIVE_RATES, sensitivities
 from quorum.results.papers.measuring import Measurement, Measurements
 from quorum.results.papers.protocols.luna16_submission.settings import SubmissionSettings
 

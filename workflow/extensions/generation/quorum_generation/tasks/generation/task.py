@@ -13,7 +13,6 @@ import pandas as pd
 import torch
 from torch import Tensor
 
-from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.data.samples.shards import SampleSet
@@ -24,6 +23,7 @@ from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task, TrainingContext
+from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.results.prediction.judge import RatingJudge, load_judge
 from quorum_generation.networks.inpainting_unet import NUM_IMAGE_CHANNELS
 from quorum_generation.tasks.generation import GENERATED, REAL, GenerationConfig

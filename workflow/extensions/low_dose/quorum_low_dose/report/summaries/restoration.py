@@ -4,7 +4,7 @@ import math
 
 import pandas as pd
 
-from quorum.core.bootstrap import Estimate
+from quorum.metrics.bootstrap import Estimate
 from quorum.pages.formatting import format_percent
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (

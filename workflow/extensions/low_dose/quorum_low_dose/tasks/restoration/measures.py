@@ -6,8 +6,6 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import BoolArray, IntArray
-from quorum.core.bootstrap import Bootstrap, Estimate
-from quorum.core.intervals import bounded_estimate
 from quorum.core.tables import Row
 from quorum.data.datasets.luna16.tables import COORDINATES
 from quorum.learning.tasks.detection.froc import Luna16Tables, hit_matrix, match_candidates
@@ -19,6 +17,8 @@ from quorum.learning.tasks.detection.measures import (
     number_nodules,
     threshold_at,
 )
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.intervals import bounded_estimate
 from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
 
 # Candidates of two versions that are less far apart are the same spot.

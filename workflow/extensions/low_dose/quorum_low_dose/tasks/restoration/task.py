@@ -14,7 +14,6 @@ import pandas as pd
 import torch
 from torch import Tensor
 
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.tasks.detection.task import DETECTION_COLUMNS
@@ -26,6 +25,7 @@ from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import MemoryStore, Store
 from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task, TrainingContext
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.prediction.judge import load_judge
 from quorum.results.prediction.loading import load_predictor
 from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED, RestorationConfig

@@ -4,7 +4,7 @@ import math
 
 import pandas as pd
 
-from quorum.core.bootstrap import Difference, significant_signs
+from quorum.metrics.bootstrap import Difference, significant_signs
 from quorum.pages.formatting import Record, python_rows
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER

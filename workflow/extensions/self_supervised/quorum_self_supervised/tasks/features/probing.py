@@ -17,9 +17,7 @@ from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 
 from quorum.core.arrays import Array, FloatArray, IntArray
-from quorum.core.bootstrap import Bootstrap, Difference, split_repeats
 from quorum.core.errors import InputError
-from quorum.core.intervals import bounded_estimate
 from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
@@ -33,6 +31,8 @@ from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import Calibration, Metrics, Task, TrainingContext
+from quorum.metrics.bootstrap import Bootstrap, Difference, split_repeats
+from quorum.metrics.intervals import bounded_estimate
 from quorum_self_supervised.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED, LabelBudget
 
 # ASSUME: which few patients have labels changes a probe as much as whom it is judged on; five draws

@@ -11,10 +11,10 @@ from sklearn.model_selection import GroupShuffleSplit
 
 from quorum.chest.rating_scales import MIDDLE, RATINGS
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import INTERVAL
 from quorum.core.logs import log_counts, progress
 from quorum.data.datasets.lidc.marks import AnnotationTables
 from quorum.images.contours import Contour, contours_by_annotation
+from quorum.metrics.bootstrap import INTERVAL
 from quorum.results.papers.measuring import Measurement, Measurements
 from quorum_lidc_papers.papers.protocols.malignancy_from_ratings.settings import (
     Classifier,

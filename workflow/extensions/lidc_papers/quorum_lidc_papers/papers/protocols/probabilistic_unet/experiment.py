@@ -8,9 +8,9 @@ import pandas as pd
 from scipy.optimize import linear_sum_assignment
 
 from quorum.core.arrays import BoolArray
-from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG, progress
-from quorum.results.evaluation.distributions import energy_distance, iou_distances
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.energy_distance import energy_distance, iou_distances
 from quorum.results.papers.measuring import Measurement, Measurements
 from quorum.results.papers.resuming import checkpoint_key, train_or_resume
 from quorum_lidc_papers.papers.protocols.probabilistic_unet.crops import Crops, read_crops

@@ -7,8 +7,9 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import LOG
+from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.classification import weighted_auc
 from quorum.results.papers.measuring import Measurement, Measurements
 from quorum.results.papers.resuming import checkpoint_key, train_or_resume
 from quorum_medmnist.datasets.medmnist.files import LabelledImages, read_part

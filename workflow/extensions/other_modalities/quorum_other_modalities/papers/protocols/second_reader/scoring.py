@@ -8,11 +8,11 @@ import pandas as pd
 from scipy import ndimage
 
 from quorum.core.arrays import Array, BoolArray
-from quorum.core.bootstrap import Bootstrap
-from quorum.core.overlap import dice
 from quorum.data.samples.source import DATASETS
 from quorum.folders.cases import Case
 from quorum.images.image_files import read_image
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.overlap import dice
 from quorum.results.papers.measuring import Measurement, Measurements
 
 

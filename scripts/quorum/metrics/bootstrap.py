@@ -2,7 +2,7 @@
 
 Whole patients are resampled, because the samples of one patient are not independent. Intervals are
 percentile intervals; those of means can also be studentised. For proportions, AUROCs and other
-bounded measures, use `quorum.core.intervals`.
+bounded measures, use `quorum.metrics.intervals`.
 
 A resample is a row of weights: how often each sample counts. So any statistic that can be weighted
 gets an interval in two steps:
@@ -21,7 +21,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.pseudonyms import key_id
 from quorum.core.tables import Row
 
@@ -333,54 +333,6 @@ def significant_signs(differences: Sequence[Difference]) -> list[int | None]:
     return signs
 
 
-def weighted_auc(
-    scores: ArrayLike,
-    is_positive: ArrayLike,
-    weights: Array,
-    is_pair: BoolArray | None = None,
-    *,
-    folds: ArrayLike | None = None,
-) -> FloatArray:
-    """Return the area under the ROC curve for each row of weights.
-
-    That is the share of pairs in which the positive sample has the higher score; a tie is half.
-
-    Args:
-        scores: Each sample's score.
-        is_positive: Each sample's label.
-        weights: (rows, samples), as from `Bootstrap.weights`.
-        is_pair: Which pairs count in a matched analysis: (positives, negatives). Without it, the
-            pairs are counted by sorting.
-        folds: Each sample's fold. Only pairs within a fold count, because the folds' models are
-            calibrated differently (Forman 2010, doi 10.1145/1882471.1882479).
-
-    Returns:
-        (rows,); nan for a row without a pair, or if a score is nan.
-    """
-    scores = np.asarray(scores, float)
-    is_positive = np.asarray(is_positive, bool)
-    folds = np.zeros(len(scores)) if folds is None else np.asarray(folds)
-    if np.isnan(scores).any():
-        return np.full(len(weights), np.nan)
-    num_won = np.zeros(len(weights))
-    num_pairs = np.zeros(len(weights))
-    for fold in np.unique(folds):
-        in_fold = folds == fold
-        positives = np.flatnonzero(in_fold & is_positive)
-        negatives = np.flatnonzero(in_fold & ~is_positive)
-        sides = scores[positives], scores[negatives], weights.take(negatives, axis=1)
-        if is_pair is None:
-            beaten, paired = _count_negatives(*sides)
-        else:
-            fold_pairs = is_pair[np.ix_(in_fold[is_positive], in_fold[~is_positive])]
-            beaten, paired = _count_matched_negatives(*sides, fold_pairs)
-        num_won += (weights[:, positives] * beaten).sum(1)
-        num_pairs += (weights[:, positives] * paired).sum(1)
-    areas = np.full(len(weights), np.nan)
-    np.divide(num_won, num_pairs, out=areas, where=num_pairs > 0)
-    return areas
-
-
 def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:
     """Split the scores of several runs into parts that contain each sample once.
 
@@ -393,28 +345,6 @@ def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:
     is_repeated = scores.groupby("sample_id")["fold"].nunique().gt(1).any()
     keys = ["seed", "fold"] if is_repeated else ["seed"]
     return [part for _, part in scores.groupby(keys)]
-
-
-def _count_negatives(
-    positives: FloatArray, negatives: FloatArray, weights: Array
-) -> tuple[FloatArray, FloatArray]:
-    """Return how many negative scores each positive one beats, and with how many it is paired.
-
-    `weights` is (rows, negatives). The results broadcast to (rows, positives).
-    """
-    order = np.argsort(negatives)
-    running_totals = np.pad(weights.take(order, axis=1).cumsum(1), ((0, 0), (1, 0)))
-    lower = running_totals[:, np.searchsorted(negatives[order], positives, "left")]
-    lower_or_tied = running_totals[:, np.searchsorted(negatives[order], positives, "right")]
-    return (lower + lower_or_tied) / 2, running_totals[:, -1:]
-
-
-def _count_matched_negatives(
-    positives: FloatArray, negatives: FloatArray, weights: Array, is_pair: BoolArray
-) -> tuple[FloatArray, FloatArray]:
-    """Return `_count_negatives` among only some pairs, (positives, negatives)."""
-    wins = np.heaviside(positives[:, None] - negatives, 0.5)
-    return weights @ (is_pair * wins).T, weights @ is_pair.T.astype(float)
 
 
 def _at_least_student(t_values: FloatArray, num_patients: int) -> FloatArray:

@@ -10,8 +10,8 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, number_patients
-from quorum.core.intervals import bounded_estimate
+from quorum.metrics.bootstrap import INTERVAL, MIN_PATIENTS, number_patients
+from quorum.metrics.intervals import bounded_estimate
 
 FALSE_POSITIVE_RATES = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0)
 """False positives per scan at which the sensitivity is reported. Its mean over them is the CPM."""

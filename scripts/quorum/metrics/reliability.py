@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import FloatArray, IntArray
-from quorum.core.bootstrap import Bootstrap, CohortEstimate
+from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 
 MeasurementLevel: TypeAlias = Literal["nominal", "ordinal"]
 

@@ -1,4 +1,4 @@
-"""Bins of probabilities, for reliability diagrams (Guo 2017, arXiv 1706.04599)."""
+"""Calibration, and the bins of reliability diagrams (Guo 2017, arXiv 1706.04599)."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -24,3 +24,22 @@ class CalibrationBins:
     def limits(self, index: Any) -> dict[str, Any]:
         """Return the columns `bin_low` and `bin_high` of a bin, or of a table's column of bins."""
         return {"bin_low": index / self.num_bins, "bin_high": (index + 1) / self.num_bins}
+
+
+@dataclass(frozen=True)
+class BandCalibration:
+    """How a model's probability differs from the fraction of readers; nan without voxels."""
+
+    num_band_voxels: int
+    brier_band: float
+    """The mean squared difference."""
+    bias_band: float
+    """The mean signed difference."""
+
+
+def measure_calibration(probability: ArrayLike, share: ArrayLike) -> BandCalibration:
+    """Compare voxels' probabilities with the fractions of readers who included them."""
+    errors = np.asarray(probability, float) - np.asarray(share, float)
+    if not errors.size:
+        return BandCalibration(0, np.nan, np.nan)
+    return BandCalibration(errors.size, float((errors**2).mean()), float(errors.mean()))

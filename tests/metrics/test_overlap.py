@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from scipy.spatial import distance
 
-from quorum.core.overlap import dice, dice_of_counts
+from quorum.metrics.overlap import dice, dice_of_counts
 
 
 def test_dice_is_one_minus_scipys_dissimilarity():

@@ -5,8 +5,8 @@ import pytest
 from scipy.special import ndtri
 from scipy.stats import binomtest
 
-from quorum.core.bootstrap import Bootstrap
-from quorum.core.intervals import estimate_auc, proportion
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.intervals import estimate_auc, proportion
 
 
 @pytest.mark.parametrize("num_hits", [0, 1, 17, 39, 40])

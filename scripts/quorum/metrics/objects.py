@@ -3,11 +3,16 @@
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.lesion_scores.instances import COCO_IOUS_PERCENT, VOLUME_IOU_PERCENT
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.froc import Detections, sensitivities
+from quorum.metrics.froc import Detections, sensitivities
 
 _RECALLS = np.linspace(0, 1, 101)
+
+
+COCO_IOUS_PERCENT = tuple(range(50, 100, 5))
+# ASSUME: in a volume, a box is found from this IoU on, as in nnDetection (Baumgartner 2021, doi
+# 10.1007/978-3-030-87240-3_51). A cube that is off by an eighth along each axis is already at 50.
+VOLUME_IOU_PERCENT = 10
 
 
 def measure_instances(counts: pd.DataFrame, weights: IntArray) -> dict[str, FloatArray]:

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorum.agreement.reliability import (
+from quorum.metrics.reliability import (
     coincidences,
     icc_terms,
     intraclass_correlation,

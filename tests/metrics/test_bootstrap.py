@@ -8,7 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap, weighted_auc
+from quorum.metrics.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap
+from quorum.metrics.classification import weighted_auc
 
 VALUE_AND_PATIENT = st.tuples(st.floats(-1, 1), st.integers(0, 15))
 
@@ -115,7 +116,7 @@ def test_sorting_in_blocks_counts_the_same_pairs_as_listing_them(monkeypatch):
     folds = patients % 3
     is_pair = folds[is_positive, None] == folds[~is_positive]
     expected = weighted_auc(scores, is_positive, Bootstrap(20).weights(patients), is_pair)
-    monkeypatch.setattr("quorum.core.bootstrap._WEIGHTS_PER_BLOCK", 300)
+    monkeypatch.setattr("quorum.metrics.bootstrap._WEIGHTS_PER_BLOCK", 300)
     area = partial(weighted_auc, scores, is_positive, folds=folds)
     np.testing.assert_allclose(Bootstrap(20).resample(area, patients), expected)
 

@@ -17,14 +17,14 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import Array, FloatArray
-from quorum.core.bootstrap import (
+from quorum.metrics.bootstrap import (
     MIN_PATIENTS,
     SIGNIFICANCE_LEVEL,
     Bootstrap,
     CohortEstimate,
     Estimate,
-    weighted_auc,
 )
+from quorum.metrics.classification import weighted_auc
 
 # ASSUME: a measure has no interval if a class that it rests on has fewer than 5 patients, who say
 # too little about its spread (choice; tests/bench/bench_intervals.py).
