@@ -1,7 +1,7 @@
 # The fifth-reader test, defined before the test set is used. `freeze_plan` stores its digest before
 # anything is predicted on the test set, and refuses a different plan once it has been used.
 # The method; docs/explanations/fifth-reader.md explains it.
-version: 2
+version: 3
 question: Does the model agree with these readers as well as they agree with each other?
 part: test
 # The experiment that gets the verdict, for its first access to the test set. Name yours before the test
@@ -29,7 +29,8 @@ margin_volume_reason: A reader's volume differs from that of the majority of the
 lesions: [auto]
 margin_lesions: 0.05
 margin_lesions_reason: A model may miss, and may invent, one more lesion in twenty than a reader does. Five percentage points are a usual margin for sensitivity in reader studies (McKinney 2020, doi 10.1038/s41586-019-1799-6).
-# A lesion has at least the volume of a ball, or in 2D the area of a disc, of this diameter.
+# A component is a speck, and no lesion, if it is smaller than a ball (in 2D a disc) of this diameter,
+# and also has fewer than 27 voxels (9 pixels). Models remove specks, so a change trains them again.
 min_lesion_mm: 2.0
 # Structures that aren't lesions must pass on HD95 and on the maximal Hausdorff distance.
 margin_boundary: 0.25

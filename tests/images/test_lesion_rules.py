@@ -13,6 +13,7 @@ from quorum.images.lesions import (
     number_masks,
 )
 from quorum.images.mask import Mask
+from quorum.images.settings import MinLesionSize
 
 SHAPE = (40, 48, 48)
 ONE_MM = (1.0, 1.0, 1.0)
@@ -41,6 +42,17 @@ def test_a_flat_lesion_in_a_volume_is_measured_by_its_volume():
     flat[5, :2, :2] = True
     assert not find_lesions(Mask.of(flat), ONE_MM).masks
     assert len(find_lesions(Mask.of(flat[5:6]), ONE_MM).masks) == 1
+
+
+@pytest.mark.parametrize(("num_slices", "limit_vox"), [(1, 9), (5, 27)])
+@pytest.mark.parametrize(("version", "num_lesions"), [(1, 0), (2, 0), (3, 1)])
+def test_from_version_3_a_speck_must_also_have_few_voxels(
+    num_slices, limit_vox, version, num_lesions
+):
+    mask = np.zeros((num_slices, 4, 30), bool)
+    mask[0, 0, :limit_vox] = mask[0, 2, : limit_vox - 1] = True
+    found = find_lesions(Mask.of(mask), (0.2, 0.2, 0.2), MinLesionSize.of_plan(version))
+    assert [lesion.num_voxels for lesion in found.masks] == [limit_vox] * num_lesions
 
 
 def test_readers_lesions_are_matched_by_their_overlap():

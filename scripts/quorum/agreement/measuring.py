@@ -16,6 +16,7 @@ from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.lesions import match_readers, number_masks
 from quorum.images.mask import Mask
+from quorum.images.settings import MinLesionSize
 from quorum.metrics.masks import MaskPair, added_path_length_mm, surface_dice
 
 PAIR_MEASURES = (*COMMON_MEASURES, "surface_dice", "added_path_length_mm")
@@ -38,9 +39,9 @@ def measure_structure(
         for masks in (structure.readers, structure.models)
     )
     votes = Votes.count(
-        readers, models, structure.spacing_mm, config.min_lesion_mm, structure.coverage
+        readers, models, structure.spacing_mm, config.min_lesion, structure.coverage
     )
-    lesion_counts = {} if has_instances else _count_lesions(structure, config.min_lesion_mm)
+    lesion_counts = {} if has_instances else _count_lesions(structure, config.min_lesion)
     rows = {
         "pairs": _pair_rows(structure, config),
         "repeats": _repeat_rows(structure, config),
@@ -49,7 +50,7 @@ def measure_structure(
     }
     if has_instances:
         return rows
-    lesions = _Lesions(structure, config.min_lesion_mm)
+    lesions = _Lesions(structure, config.min_lesion)
     sides = _side_rows(structure, lesions)
     return rows | {"votes": [votes.as_row()], "lesions": lesions.rows(), "sides": sides}
 
@@ -64,12 +65,12 @@ def _pair_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row]:
 class _Lesions:
     """The components of the readers' union, and who found any reader's lesion in each."""
 
-    def __init__(self, structure: StructureMasks, min_lesion_mm: float) -> None:
+    def __init__(self, structure: StructureMasks, min_lesion: MinLesionSize) -> None:
         self.structure = structure
         everyone = structure.readers | structure.models
         masks = {name: Mask.of(grid_mask.mask) for name, grid_mask in everyone.items()}
         readers = [masks[name] for name in structure.readers]
-        self.matched = match_readers(readers, structure.spacing_mm, min_lesion_mm)
+        self.matched = match_readers(readers, structure.spacing_mm, min_lesion)
         self.centers_vox = np.array([lesion.union.center_vox for lesion in self.matched])
         self.is_marked_by: dict[str, BoolArray] = {
             name: np.array([lesion.is_marked_in(mask) for lesion in self.matched])
@@ -128,12 +129,12 @@ def _repeat_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row
     ]
 
 
-def _count_lesions(structure: StructureMasks, min_lesion_mm: float) -> dict[str, Row]:
+def _count_lesions(structure: StructureMasks, min_lesion: MinLesionSize) -> dict[str, Row]:
     """Return each model's counts against all readers, and each reader's against the others."""
     masks = {name: Mask.of(first.mask) for name, (first, *_) in structure.readings.items()}
     readers = {name: masks[name] for name in structure.readers}
     box = list(zip(structure.start, structure.start + structure.votes.shape, strict=True))
-    scorer = LesionScorer(readers, structure.geometry.part(box), structure.coverage, min_lesion_mm)
+    scorer = LesionScorer(readers, structure.geometry.part(box), structure.coverage, min_lesion)
     rows: dict[str, Row] = {}
     for name, mask in masks.items():
         if readers.keys() - {name}:

@@ -6,7 +6,7 @@ from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
 
 from quorum.core.settings import Settings
 from quorum.folders.settings import FolderSettings
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 
 Ties: TypeAlias = Literal["inside", "outside"]
 ReaderNames: TypeAlias = Literal["kept", "letters"]
@@ -29,8 +29,14 @@ class MeasuringConfig(Settings):
     min_lesion_mm: NonNegativeFloat = MIN_LESION_MM
     """Minimum lesion size: the diameter of a ball, in 2D a disc [mm; pixels without a spacing].
 
-    Smaller components count as lesions neither in the tables nor in the fifth-reader test.
+    Smaller components count as lesions neither in the tables nor in the fifth-reader test, unless
+    they have at least 27 voxels, or 9 pixels in 2D.
     """
+
+    @property
+    def min_lesion(self) -> MinLesionSize:
+        """The size below which a component is a speck."""
+        return MinLesionSize(diameter_mm=self.min_lesion_mm)
 
 
 class ComparisonConfig(MeasuringConfig):

@@ -20,7 +20,7 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.images.lesions import count_missed, find_lesions, measure_elongation
 from quorum.images.mask import Mask
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.metrics.overlap import dice_of_counts
 from quorum.pages.formatting import Record
 
@@ -63,7 +63,7 @@ class Votes:
         readers: Mapping[str, BoolArray],
         models: Mapping[str, BoolArray],
         spacing_mm: FloatArray,
-        min_lesion_mm: float = MIN_LESION_MM,
+        min_lesion: MinLesionSize = MIN_LESION,
         coverage: BoolArray | None = None,
     ) -> Self:
         """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's.
@@ -74,7 +74,7 @@ class Votes:
         union = np.logical_or.reduce(masks)
         patterns, numbers = find_patterns([mask[union] for mask in masks])
         cropped = [Mask.of(mask) for mask in masks]
-        found = [find_lesions(mask, spacing_mm, min_lesion_mm) for mask in cropped]
+        found = [find_lesions(mask, spacing_mm, min_lesion) for mask in cropped]
         lesions = [each.masks for each in found]
         return cls(
             tuple(readers),

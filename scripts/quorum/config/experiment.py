@@ -14,6 +14,7 @@ from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
 from quorum.core.yaml_files import Block, load_yaml, merge
+from quorum.images.settings import MIN_LESION, MinLesionSize
 
 Seeds: TypeAlias = Annotated[
     tuple[NonNegativeInt, ...], Field(min_length=1), AfterValidator(unique)
@@ -46,6 +47,8 @@ class Experiment(Settings):
     """The name of its file, followed by a sweep's values, if any."""
     consensus: Consensus
     """The consensus of the readers against which it is scored."""
+    min_lesion: MinLesionSize = MIN_LESION
+    """The size below which its predicted components are specks, from the analysis plan."""
     settings: TrainingConfig
     """The study's block `train_model` with the experiment's changes."""
     changes: dict[str, JsonValue] = Field(default_factory=dict)

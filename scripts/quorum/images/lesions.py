@@ -15,7 +15,7 @@ import scipy  # loads its parts on first use
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.mask import Mask
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION, MinLesionSize
 
 Spacing: TypeAlias = Sequence[float] | FloatArray
 """A voxel's size along z, y and x [mm; 1 for images without a spacing]."""
@@ -32,6 +32,8 @@ _MIN_POSITION_SPREAD = 0.08
 _MIN_DIAMETER_RATIO = 1.6
 # ASSUME: fewer components don't show how their position and size vary (choice).
 _MIN_COMPONENTS_TO_TELL = 5
+# ASSUME: what is three voxels wide is no speck, however small the voxels are, as in mice (choice).
+_RESOLVED_SIDE_VOX = 3
 
 # Voxels of one component share a face, an edge or a corner.
 _TOUCHING = np.ones((3, 3, 3), bool)
@@ -130,16 +132,18 @@ def split_components(mask: Mask) -> list[Mask]:
     return sorted(components, key=lambda component: -component.num_voxels)
 
 
-def find_lesions(mask: Mask, spacing_mm: Spacing, min_lesion_mm: float = MIN_LESION_MM) -> Lesions:
-    """Return a mask's lesions and its specks.
-
-    A lesion has at least the volume of a ball of the diameter `min_lesion_mm`. In an image with a
-    single slice, it has at least the area of such a disc.
-    """
+def find_lesions(
+    mask: Mask, spacing_mm: Spacing, min_lesion: MinLesionSize = MIN_LESION
+) -> Lesions:
+    """Return a mask's lesions and its specks. An image with a single slice counts as 2D."""
     if mask.shape[0] == 1:
-        min_voxels = math.pi / 4 * min_lesion_mm**2 / math.prod(spacing_mm[1:])
+        min_voxels = math.pi / 4 * min_lesion.diameter_mm**2 / math.prod(spacing_mm[1:])
+        resolved_vox = _RESOLVED_SIDE_VOX**2
     else:
-        min_voxels = math.pi / 6 * min_lesion_mm**3 / math.prod(spacing_mm)
+        min_voxels = math.pi / 6 * min_lesion.diameter_mm**3 / math.prod(spacing_mm)
+        resolved_vox = _RESOLVED_SIDE_VOX**3
+    if min_lesion.has_voxel_limit:
+        min_voxels = min(min_voxels, resolved_vox)
     components = split_components(mask)
     num_lesions = sum(component.num_voxels >= min_voxels for component in components)
     return Lesions(components[:num_lesions], components[num_lesions:])
@@ -218,7 +222,7 @@ def count_found_voxels(predicted: Mask, lesions: IntArray, spacing_mm: Spacing) 
 
 
 def match_readers(
-    readers: Sequence[Mask], spacing_mm: Spacing, min_lesion_mm: float = MIN_LESION_MM
+    readers: Sequence[Mask], spacing_mm: Spacing, min_lesion: MinLesionSize = MIN_LESION
 ) -> list[MarkedLesion]:
     """Match the lesions in one or more readers' masks by their overlap; the largest comes first.
 
@@ -227,7 +231,7 @@ def match_readers(
     """
     shape = readers[0].shape
     without_specks = [
-        Mask.merge(shape, find_lesions(mask, spacing_mm, min_lesion_mm).masks) for mask in readers
+        Mask.merge(shape, find_lesions(mask, spacing_mm, min_lesion).masks) for mask in readers
     ]
     matched = []
     for union in split_components(Mask.merge(shape, readers)):

@@ -1,12 +1,29 @@
-"""Settings of the check of a series, and the default size from which a lesion counts."""
+"""Settings of the check of a series, and the size from which a lesion counts."""
 
-from pydantic import Field
+from pydantic import Field, NonNegativeFloat
 
 from quorum.core.settings import Settings
 
 # ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
 # an outline can enclose less than a ball of that size).
 MIN_LESION_MM = 2.0
+
+
+class MinLesionSize(Settings):
+    """The size below which a connected component is a speck, and no lesion."""
+
+    diameter_mm: NonNegativeFloat = MIN_LESION_MM
+    """A speck is smaller than a ball, in 2D a disc, of this diameter [mm; else pixels]."""
+    has_voxel_limit: bool = True
+    """Whether a speck must also have fewer than 27 voxels, or 9 pixels in 2D."""
+
+    @staticmethod
+    def of_plan(version: int, diameter_mm: float = MIN_LESION_MM) -> "MinLesionSize":
+        """Return the rule of a version of the analysis plan."""
+        return MinLesionSize(diameter_mm=diameter_mm, has_voxel_limit=version >= 3)
+
+
+MIN_LESION = MinLesionSize()
 
 
 class ImageChecksConfig(Settings):

@@ -10,6 +10,7 @@ from pydantic import Field, PositiveFloat, PositiveInt, model_validator
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 from quorum.images.legend import Legend, labels_per_structure
+from quorum.images.settings import MinLesionSize
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.scale import Scale, WholeImageSizes
 
@@ -137,6 +138,8 @@ class SegmenterDescription(ModelDescription):
     """The structures of which only the largest connected component is kept."""
     min_confidences: dict[str, _Threshold] = Field(default_factory=dict)
     """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
+    min_lesion: MinLesionSize = MinLesionSize.of_plan(version=2)
+    """The size below which a component is a speck. A file without it was scored by this default."""
     keeps_specks: tuple[str, ...] = ()
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()

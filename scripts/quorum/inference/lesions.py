@@ -90,7 +90,8 @@ class LesionCollector:
                 for each in selection.objects
                 if not each.is_dropped and labels[each.structure] < labels[name]
             ]
-            masks, specks = find_lesions(Mask.merge(self._shape, self._parts[number]), spacing_mm)
+            predicted = Mask.merge(self._shape, self._parts[number])
+            masks, specks = find_lesions(predicted, spacing_mm, model.min_lesion)
             selection.num_specks[number] = len(specks)
             (selection.added if name in model.keeps_specks else selection.removed)[number] += specks
             for mask, confidence in zip(masks, self._confidences(number, masks), strict=True):

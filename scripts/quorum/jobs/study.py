@@ -20,6 +20,7 @@ from quorum.data.datasets.folder import FolderSource
 from quorum.data.download.catalog import ManualCollection, catalog_entry
 from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 from quorum.jobs.earlier_study import EarlierStudy
 from quorum.jobs.results_folder import earlier_split_settings
 from quorum.learning.training.strategy import strategy_of
@@ -118,6 +119,8 @@ class Study:
             experiment = self.config.experiment(name)
             if self.earlier and experiment.settings.method == "network":
                 experiment = self.earlier.inherit_settings(experiment, self._content["train_model"])
+            if experiment.settings.task.predicts_masks and not self.config.make_samples.shape_vox:
+                experiment = experiment.replace(min_lesion=_planned_min_lesion())
             self._experiments[name] = experiment
         return self._experiments[name]
 
@@ -418,6 +421,16 @@ def start_from_setting(content: Block, setting: str) -> str | None:
     for key in ("train_model", "start_from", setting):
         value = value.get(key) if isinstance(value, dict) else None
     return None if value in (None, "null") else str(value)
+
+
+def _planned_min_lesion() -> MinLesionSize:
+    # `AnalysisPlan` imports more than the Snakefile may. The steps validate the rest of the file.
+    path = find_config_file(ANALYSIS_PLAN)
+    plan = read_config_file(path)
+    expected = "numbers for `version` and `min_lesion_mm`, which can't be negative"
+    with reading(path, expected, "correct them", (TypeError, InputError)):
+        diameter_mm = plan.get("min_lesion_mm", MIN_LESION_MM)
+        return MinLesionSize.of_plan(plan.get("version", 1), diameter_mm)
 
 
 def _among_other_studies(defaults: Block, content: Block, source: FolderSource, name: str) -> Block:

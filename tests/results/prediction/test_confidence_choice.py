@@ -18,6 +18,7 @@ from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.images.settings import MinLesionSize
 from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
@@ -94,13 +95,20 @@ def write_metastases(folder, num_lesions, spacing_mm=1):
 
 
 @pytest.mark.parametrize(
-    ("num_lesions", "spacing_mm", "num_kept"),
-    [(3, 1, 3), (2, 1, 3), (3, 0.01, 4)],
-    ids=["the faint spot is dropped", "too few lesions", "the readers' lesions are specks"],
+    ("num_lesions", "spacing_mm", "min_lesion", "num_kept"),
+    [
+        pytest.param(3, 1, MinLesionSize(), 3, id="the faint spot is dropped"),
+        pytest.param(2, 1, MinLesionSize(), 3, id="too few lesions"),
+        pytest.param(3, 0.01, MinLesionSize(), 3, id="27 tiny voxels are a lesion"),
+        pytest.param(3, 0.01, MinLesionSize.of_plan(2), 4, id="the readers' lesions are specks"),
+        pytest.param(3, 0.01, MinLesionSize.of_plan(2, 0.02), 3, id="the plan's diameter counts"),
+    ],
 )
 def test_lesions_get_a_threshold_without_a_healthy_case(
-    tmp_path, model, num_lesions, spacing_mm, num_kept
+    tmp_path, model, num_lesions, spacing_mm, min_lesion, num_kept
 ):
+    experiment = model.run.experiment.replace(min_lesion=min_lesion)
+    model = replace(model, run=model.run.replace(experiment=experiment))
     samples = write_metastases(tmp_path, num_lesions, spacing_mm)
     legend = Legend(structures=(Structure("tumour", is_lesion=True),))
     model = replace(model, run=model.run.replace(legend=legend))

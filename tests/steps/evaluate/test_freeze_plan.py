@@ -72,7 +72,7 @@ def test_a_test_set_that_was_used_under_version_1_keeps_that_plan(tmp_path):
 
 
 def test_a_test_set_that_was_used_before_the_boundarys_question_keeps_its_endpoints(tmp_path):
-    content = yaml.safe_load(ANALYSIS_PLAN.read_text())
+    content = yaml.safe_load(ANALYSIS_PLAN.read_text()) | {"version": 2}
     for added in ("min_lesion_mm", "margin_boundary", "margin_boundary_reason"):
         del content[added]
     (tmp_path / "earlier.yaml").write_text(yaml.safe_dump(content))
@@ -81,6 +81,13 @@ def test_a_test_set_that_was_used_before_the_boundarys_question_keeps_its_endpoi
     frozen = read_frozen_plan(freeze(tmp_path))
     assert frozen.plan_sha256 == earlier.plan_sha256
     assert "hd95" not in frozen.plan.criteria.margins
+
+
+def test_a_test_set_that_was_used_under_version_2_keeps_its_specks(tmp_path):
+    assert read_frozen_plan(freeze(tmp_path)).plan.min_lesion.has_voxel_limit
+    freeze(tmp_path, changed_plan(tmp_path, version=2))
+    use_test_set(tmp_path)
+    assert not read_frozen_plan(freeze(tmp_path)).plan.min_lesion.has_voxel_limit
 
 
 def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):

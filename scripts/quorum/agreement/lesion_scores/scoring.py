@@ -21,7 +21,7 @@ from quorum.images.lesions import (
     number_masks,
 )
 from quorum.images.mask import Mask
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION, MinLesionSize
 
 FOUND = "found"
 MISSED = "missed"
@@ -90,13 +90,13 @@ class LesionScorer:
         readers: By name, the mask of each reader who labelled the structure; at least one.
         geometry: The grid of all masks.
         coverage: The voxels (z, y, x) that count, if some are ignored or have no data.
-        min_lesion_mm: The diameter below which a component is a speck.
+        min_lesion: The size below which a component is a speck.
     """
 
     readers: Mapping[str, Mask]
     geometry: Geometry
     coverage: BoolArray | None = None
-    min_lesion_mm: float = MIN_LESION_MM
+    min_lesion: MinLesionSize = MIN_LESION
 
     def score_model(
         self, mask: Mask, predicted: Sequence[PredictedLesion], key: Row
@@ -126,9 +126,9 @@ class LesionScorer:
         spacing_mm = self.geometry.spacing_mm
         others = [each for name, each in self.readers.items() if name != left_out]
         readers = [covered_part(each, self.coverage) for each in others]
-        marked = match_readers(readers, spacing_mm, self.min_lesion_mm)
+        marked = match_readers(readers, spacing_mm, self.min_lesion)
         numbers = number_masks([lesion.union for lesion in marked], mask.shape)
-        kept, specks = find_lesions(mask, spacing_mm, self.min_lesion_mm)
+        kept, specks = find_lesions(mask, spacing_mm, self.min_lesion)
         is_required = list(map(self._is_required, marked))
 
         make_row = partial(lesion_row, geometry=self.geometry)

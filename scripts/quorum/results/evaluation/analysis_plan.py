@@ -23,7 +23,7 @@ from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 from quorum.metrics.bootstrap import Bootstrap
 
 FIRST_PLAN = CONFIG / "benchmarks" / "lidc_v1_plan.yaml"
@@ -73,10 +73,11 @@ class GroupEdges(Settings):
 class AnalysisPlan(Settings):
     """The content of config/analysis_plan.yaml. Only what version 1 lacked has a default."""
 
-    version: Literal[1, 2] = 1
+    version: Literal[1, 2, 3] = 1
     """The method. Version 1 has percentile intervals, puts ties inside, and averages structures.
 
-    Its sensitivity analyses only warn, and can't prevent a pass.
+    Its sensitivity analyses only warn, and can't prevent a pass. Before version 3, a speck may have
+    any number of voxels.
     """
     question: _Sentence
     """The research question."""
@@ -140,6 +141,11 @@ class AnalysisPlan(Settings):
     def bootstrap(self) -> Bootstrap:
         """The resampling that it prescribes."""
         return Bootstrap(self.resamples, self.seed, is_studentised=self.version > 1)
+
+    @property
+    def min_lesion(self) -> MinLesionSize:
+        """The size below which a component is a speck."""
+        return MinLesionSize.of_plan(self.version, self.min_lesion_mm)
 
     @property
     def criteria(self) -> Criteria:

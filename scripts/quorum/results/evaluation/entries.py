@@ -19,7 +19,7 @@ from quorum.core.output_folders import atomic_folder
 from quorum.core.tables import Row, make_table, write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
@@ -145,6 +145,6 @@ def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> tuple[list
         coverage,
         samples,
         spacing_mm=samples.spacing_zyx_mm,
-        min_lesion_mm=MIN_LESION_MM,
+        min_lesion=MIN_LESION,
     )
     return [row | description for row in rows], votes | description

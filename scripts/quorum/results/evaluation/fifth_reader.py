@@ -26,6 +26,7 @@ from quorum.core.tables import Row
 from quorum.data.samples.shards import NODULE, SampleSet
 from quorum.data.splits.split import TEST_PART
 from quorum.images.geometry import tight_box
+from quorum.images.settings import MinLesionSize
 from quorum.pages.formatting import format_count, python_rows
 from quorum.results.evaluation.analysis_plan import AnalysisPlan, FrozenPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
@@ -194,7 +195,7 @@ def count_votes(
     samples: SampleSet,
     *,
     spacing_mm: tuple[float, ...],
-    min_lesion_mm: float,
+    min_lesion: MinLesionSize,
 ) -> Row:
     """Return a structure's row of the table `votes`, without the names of the run and the sample.
 
@@ -204,7 +205,7 @@ def count_votes(
         coverage: The voxels that count, (z, y, x).
         samples: For the readers' names.
         spacing_mm: The voxels' spacing along z, y, x.
-        min_lesion_mm: The minimum lesion diameter.
+        min_lesion: The size below which a component is a speck.
     """
     legend = samples.legend
     readers: dict[str, BoolArray] = {}
@@ -215,7 +216,7 @@ def count_votes(
             reader = legend.repeats[name][0] if name in legend.repeats else name
             readers.setdefault(reader, reader_mask[box] & coverage[box])
     model = {MODEL: mask[box] & coverage[box]}
-    votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion_mm, coverage[box])
+    votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion, coverage[box])
     return votes.as_row() | {"is_located": not samples.is_whole}
 
 

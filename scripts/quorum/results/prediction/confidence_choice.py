@@ -47,8 +47,8 @@ def with_min_confidences(
     """Return a model with a threshold for its lesions, and for each organ that some cases lack.
 
     With too few hits, or too few cases that lack an organ, the threshold is 0. Specks are dropped,
-    unless they are a notable part of the readers' own masks, as in microscopy. If instances or
-    boxes touch, the model also gets the `core_rule` with the best panoptic quality.
+    unless they are a notable part of the readers' own masks. If instances or boxes touch, the
+    model also gets the `core_rule` with the best panoptic quality.
 
     Args:
         model: A trained one, whose thresholds are replaced. Unless it segments whole images, it
@@ -58,7 +58,8 @@ def with_min_confidences(
     """
     if not isinstance(model.calibration, WholeImageCalibration):
         return model
-    calibration = model.calibration.replace(min_confidences={})
+    min_lesion = model.run.experiment.min_lesion
+    calibration = model.calibration.replace(min_confidences={}, min_lesion=min_lesion)
     names = np.array(model.run.structures)
     is_lesion = np.isin(names, model.run.legend.lesions)
     may_be_absent = samples.is_absent[parts.train].any(axis=0)
@@ -183,6 +184,7 @@ def _gather(
         native = samples.native_masks(cases[row])
         predicted = segmenter.segment(cases[row], native)
         references = native.consensus_map(run.consensus)
+        spacing_mm = native.geometry.spacing_mm
         for number in np.flatnonzero(is_present[row] | is_absent[row]).tolist():
             name = run.structures[number]
             if name in run.legend.lesions:
@@ -192,7 +194,7 @@ def _gather(
                         for each in predicted.objects
                         if each.structure == name and not each.is_dropped
                     ],
-                    find_lesions(references.mask(number), native.geometry.spacing_mm),
+                    find_lesions(references.mask(number), spacing_mm, run.experiment.min_lesion),
                     marked=native.masks.mask(number),
                 )
             elif is_absent[row, number]:

@@ -50,6 +50,7 @@ def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
         thresholds=thresholds or None,
         largest_component=joint_largest_component(calibrations),
         min_confidences=joint_min_confidences(calibrations),
+        min_lesion=calibrations[0].min_lesion,
         keeps_specks=tuple(sorted({name for run in calibrations for name in run.keeps_specks})),
         never_absent=tuple(
             sorted(set.intersection(*(set(run.never_absent) for run in calibrations)))

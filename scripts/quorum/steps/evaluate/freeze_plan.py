@@ -20,8 +20,8 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
 
     The digest covers the plan's content, not its comments. Once the test set has been used, only
     the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
-    or the given one before it had the question about the boundary, it is stored instead. So an
-    upgrade changes no study's endpoints.
+    or version 2 of the given one, with or without the question about the boundary, it is stored
+    instead. So an upgrade changes no study's endpoints.
 
     Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
     10.1001/jama.2012.87802).
@@ -36,9 +36,11 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
     """
     plan = AnalysisPlan.read(analysis_plan)
     accesses = read_test_set_accesses(access_log)
+    second_version = plan.replace(version=2)
     earlier_plans = {
         FIRST_PLAN.name: AnalysisPlan.read(FIRST_PLAN),
-        "a plan without the boundary": plan.replace(
+        "version 2 of the plan": second_version,
+        "a plan without the boundary": second_version.replace(
             margin_boundary=None, margin_boundary_reason=None
         ),
     }

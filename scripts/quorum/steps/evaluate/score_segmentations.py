@@ -22,7 +22,7 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
 from quorum.images.mask import Mask
-from quorum.images.settings import MIN_LESION_MM
+from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,
@@ -108,12 +108,10 @@ def score_segmentations(
     samples = open_shards(shards)
     split_table = read_table(splits, "splits")
     run = Predictions(predictions)
-    min_lesion_mm = (
-        AnalysisPlan.read(analysis_plan).min_lesion_mm if analysis_plan else MIN_LESION_MM
-    )
+    min_lesion = AnalysisPlan.read(analysis_plan).min_lesion if analysis_plan else MIN_LESION
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
-        min_lesion_mm = frozen.plan.min_lesion_mm
+        min_lesion = frozen.plan.min_lesion
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
         if not without_verdict and read_test_set_accesses(access_log).empty:
             _require_possible_verdict(run, samples, frozen.plan)
@@ -138,7 +136,7 @@ def score_segmentations(
             read_table(agreement, "agreement"), samples, patients
         )
 
-    scorer = _Scorer(run, samples, consensus, readers_distance_mm, min_lesion_mm)
+    scorer = _Scorer(run, samples, consensus, readers_distance_mm, min_lesion)
     scores: list[Row] = []
     distributions: list[Row] = []
     votes: list[Row] = []
@@ -202,7 +200,7 @@ class _Scorer:
     samples: SampleSet
     consensus: Consensus
     readers_distance_mm: float | None
-    min_lesion_mm: float
+    min_lesion: MinLesionSize
 
     def score_sample(self, index: int) -> Iterator[_StructureResult]:
         """Yield, for each labelled structure, the scores of its masks and probabilities."""
@@ -277,7 +275,7 @@ class _Scorer:
                     coverage,
                     samples,
                     spacing_mm=spacing_mm,
-                    min_lesion_mm=self.min_lesion_mm,
+                    min_lesion=self.min_lesion,
                 )
                 votes = [row | sample_columns]
             scores = [row | sample_columns for row in scores]
@@ -299,7 +297,7 @@ class _Scorer:
         samples = self.samples
         structure = samples.structures[number]
         readers = reference_readers(native, number, samples.legend, self.consensus)
-        scorer = LesionScorer(readers, native.geometry, native.coverage)
+        scorer = LesionScorer(readers, native.geometry, native.coverage, self.min_lesion)
         sample_id = str(samples.sample_id[index])
         objects = [
             each for each in self.run.objects(sample_id) or () if each.structure == structure

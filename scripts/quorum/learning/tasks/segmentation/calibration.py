@@ -9,6 +9,7 @@ import torch
 from pydantic import Field
 from torch import Tensor
 
+from quorum.images.settings import MinLesionSize
 from quorum.inference.description import CoreRule
 from quorum.learning.tasks.segmentation import nodules, whole_images
 from quorum.learning.tasks.segmentation.nodules import PredictedCrops
@@ -98,6 +99,8 @@ class WholeImageCalibration(Calibration):
     """What that added to the mean Dice of each structure for which it was tried."""
     min_confidences: dict[str, _Probability] = Field(default_factory=dict)
     """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
+    min_lesion: MinLesionSize = MinLesionSize.of_plan(version=2)
+    """The size below which a component is a speck. A file without it was scored by this default."""
     keeps_specks: tuple[str, ...] = ()
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()
@@ -109,7 +112,7 @@ class WholeImageCalibration(Calibration):
         """Return the Dice, the thresholds and the post-processing."""
         details = self.model_dump(
             mode="json",
-            exclude={"validation_dice", "largest_component", "never_absent"},
+            exclude={"validation_dice", "largest_component", "min_lesion", "never_absent"},
             exclude_none=True,
             exclude_defaults=True,
         )
