@@ -433,7 +433,7 @@ def test_what_cannot_be_added_changes_nothing_without_overwrite(run, results, tm
         options["models"] = [next(results.rglob("model.pt"))]
     if change == "another image":
         shutil.copy2(tmp_path / "in/b.nii", tmp_path / "in/a.nii")
-    if change == "unknown":  # as in a folder of version 1.2
+    if change == "unknown":
         (tmp_path / "out" / RECORDS_NAME).unlink()
     before = content_of(tmp_path / "out")
     with pytest.raises(InputError, match=f"(with|for|of) {change}.*--overwrite"):

@@ -27,10 +27,10 @@ class ModelCard(Settings):
     """The experiment's name."""
     network: str
     """The name of its architecture."""
-    title: str = ""
-    """What papers call it, such as `3D U-Net`; empty in files of version 1.2."""
-    consensus: str | float | None = None
-    """The study's rule for combining the readers' masks; None in files of version 1.2."""
+    title: str
+    """What papers call it, such as `3D U-Net`."""
+    consensus: str | float
+    """The study's rule for combining the readers' masks."""
     data_kind: DataKind
     """The kind of images that it was trained on."""
     channels: tuple[str, ...]
@@ -41,8 +41,6 @@ class ModelCard(Settings):
     """The fold and the seed of each network."""
     held_out: tuple[HeldOutScore, ...]
     """The study's scores of these runs, or of a final probe's folds, if they were at hand."""
-    has_own_counts: bool = False
-    """Whether each score counts only the patients that it rests on; not in files up to 1.3."""
     shortcuts: ShortcutBaseline | None = None
     """For a classifier: how well its study's labels can be predicted without anatomy."""
     ranking: str

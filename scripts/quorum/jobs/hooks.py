@@ -22,7 +22,7 @@ from quorum.core.errors import InputError, one_line_errors
 from quorum.core.output_folders import check_rule_folders
 from quorum.core.saved_listings import IN_JOB
 from quorum.core.yaml_files import Block
-from quorum.data.samples.project_key import move_key_of_version_1_3, require_key_of
+from quorum.data.samples.project_key import require_key_of
 from quorum.jobs.allocations import remove_finished_checkpoints
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.environment import (
@@ -73,7 +73,6 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
     if not workflow.is_main_process:
         IN_JOB.set()
     with one_line_errors(), explaining_missing_packages():
-        move_key_of_version_1_3()
         if not has_own_config(workflow):
             config.update(with_default_study(config))
         files = command_line_files(workflow)

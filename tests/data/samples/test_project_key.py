@@ -1,6 +1,5 @@
 """The key of the pseudonyms outlasts `.snakemake`, and is never replaced silently."""
 
-import shutil
 import stat
 from pathlib import Path
 
@@ -23,15 +22,10 @@ def write_names(pseudonym: str):
     write_text(RESULTS / "list_samples/names.csv", f"patient_id,original\n{pseudonym},4711\n")
 
 
-def test_a_key_of_version_1_3_is_moved_with_its_permissions():
-    earlier_file = Path(".snakemake/pseudonyms.key")
-    pseudonym = Pseudonyms(earlier_file).of("4711")
-    earlier_file.chmod(0o640)
-    write_names(pseudonym)
-    project_pseudonyms()
-    shutil.rmtree(".snakemake")
-    assert project_pseudonyms().of("4711") == pseudonym
-    assert stat.S_IMODE(PROJECT_KEY_FILE.stat().st_mode) == 0o640
+def test_a_key_in_the_place_of_version_1_3_is_asked_for():
+    write_names(Pseudonyms(Path(".snakemake/pseudonyms.key")).of("4711"))
+    with pytest.raises(InputError, match=r"kept it in \.snakemake"):
+        project_pseudonyms()
 
 
 def test_a_lost_key_is_only_replaced_once_the_user_has_put_its_tables_aside():

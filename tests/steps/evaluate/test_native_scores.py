@@ -16,7 +16,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
@@ -68,7 +68,7 @@ def score(cohort):
     return read_table(folder / "scores.csv", "scores").set_index("reference").loc["consensus"]
 
 
-def test_the_score_is_that_of_the_predictors_mask_against_the_file(cohort, caplog):
+def test_the_score_is_that_of_the_predictors_mask_against_the_file(cohort):
     scores = score(cohort)
     predictor = quorum.load_predictor(cohort.folder / "model.pt")
     predicted = predictor.predict(cohort.folder / "data/images/c0.nii.gz").labels > 0
@@ -76,14 +76,14 @@ def test_the_score_is_that_of_the_predictors_mask_against_the_file(cohort, caplo
     assert scores["dice"] == pytest.approx(dice(predicted, truth), abs=1e-5)
     assert 0.8 < scores["dice"] < 0.95
     assert scores["volume_error_mm3"] == predicted.sum() - truth.sum()
-    assert "original masks" not in caplog.text
 
 
-def test_an_older_shard_is_scored_on_its_own_voxels_with_a_warning(cohort, caplog):
+def test_an_older_shard_loads_but_is_not_scored_without_its_original_masks(cohort):
     with h5py.File(cohort.shards[0], "r+") as shard:
         del shard["native_masks"]
-    assert score(cohort)["dice"] == 1, "the spike that the model misses isn't in the sample"
-    assert "original masks" in caplog.text
+    assert SampleSet(cohort.shards).array("image", 0).any()
+    with pytest.raises(InputError, match=r"a version before 1\.2 made it"):
+        score(cohort)
 
 
 @pytest.mark.parametrize(

@@ -14,4 +14,4 @@ columns:
   - {name: internal, dtype: number, unit: null, nullable: true, meaning: "its value on the held-out patients of the model's own study, from the model's card"}
   - {name: internal_low, dtype: number, unit: null, nullable: true, meaning: "lower end of its 95 % interval"}
   - {name: internal_high, dtype: number, unit: null, nullable: true, meaning: "upper end of that interval"}
-  - {name: internal_patients, dtype: integer, unit: null, nullable: true, meaning: "patients that it rests on, if the card says so"}
+  - {name: internal_patients, dtype: integer, unit: null, nullable: true, meaning: "patients that it rests on"}

@@ -22,7 +22,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.mask import pack_masks, unpack_masks
 
 NATIVE_MASKS = "native_masks"
-"""The name of the group. Shards of whole images have had it since version 1.2."""
+"""The name of the group, in shards of whole images."""
 
 _OBJECTS = "objects"
 _AXES = ("z_mm", "y_mm", "x_mm")
@@ -83,8 +83,10 @@ def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
     """Return the group of a shard's sample, if it has one.
 
     Raises:
-        ValueError: If it lies outside the file.
+        ValueError: If it lies outside the file, or the shard is too old to have such groups.
     """
+    if "structures" in shard.attrs and NATIVE_MASKS not in shard:
+        raise ValueError("a version before 1.2 made it, without the original masks")
     group = shard
     for name in (NATIVE_MASKS, str(row)):
         if group.get(name, getlink=True) is None:

@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import shutil
 from pathlib import Path
 
 from quorum.core.errors import InputError
@@ -13,8 +12,6 @@ from quorum.core.pseudonyms import Pseudonyms, first_key_id, key_id
 PROJECT_KEY_FILE = Path(".quorum", "pseudonyms.key")
 """Neither among the results, which people share, nor in `.snakemake`, which they delete."""
 
-_KEY_FILE_OF_1_3 = Path(".snakemake", "pseudonyms.key")
-
 
 def project_pseudonyms() -> Pseudonyms:
     """Return the pseudonyms of the working directory. Its first study makes their key.
@@ -22,25 +19,11 @@ def project_pseudonyms() -> Pseudonyms:
     Raises:
         InputError: If the key is missing although results have used one, or can't be read.
     """
-    move_key_of_version_1_3()
     if not PROJECT_KEY_FILE.is_file():
         for results in [STUDIES.parent, *STUDIES.parent.glob("*/"), *STUDIES.glob("*/")]:
             require_key_of(results)
         _make_key_folder()
     return Pseudonyms(PROJECT_KEY_FILE)
-
-
-def move_key_of_version_1_3() -> None:
-    """Move a key out of `.snakemake`, with its permissions.
-
-    Raises:
-        InputError: If the working directory isn't writable.
-    """
-    if _KEY_FILE_OF_1_3.is_file() and not PROJECT_KEY_FILE.exists():
-        _make_key_folder()
-        # Another run may be moving it too.
-        with contextlib.suppress(FileNotFoundError):
-            shutil.move(_KEY_FILE_OF_1_3, PROJECT_KEY_FILE)
 
 
 def require_key_of(results: Path) -> None:
@@ -57,8 +40,9 @@ def require_key_of(results: Path) -> None:
             f"the patients in {results} have pseudonyms, but their key {PROJECT_KEY_FILE} is "
             f"{'missing' if is_missing else 'another one now'}",
             "the same key, by which studies and models recognise their patients",
-            f"restore it. If it is lost, rename {results / 'list_samples'}; the next run of that "
-            "study then gives new pseudonyms, and trains again",
+            "restore it (versions before 1.4 kept it in .snakemake). If it is lost, rename "
+            f"{results / 'list_samples'}; the next run of that study then gives new pseudonyms, "
+            "and trains again",
         )
 
 

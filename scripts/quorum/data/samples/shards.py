@@ -106,8 +106,6 @@ class SampleSet:
         length_unit: What lengths "in mm" are really in.
         image_unit: "HU" for CT, otherwise empty.
         data_kind: See `quorum.data.samples.sample.common_kind`.
-        lacks_native_masks: Whether a shard of whole images is older than version 1.2, and so has
-            only resampled masks.
         cache_bytes: Memory that each process may still fill with decompressed arrays, to crop them
             faster. It is 0 unless a task sets it.
     """
@@ -132,9 +130,6 @@ class SampleSet:
         self._require_same("columns", [sorted(header.columns) for header in filled])
 
         self.attributes = headers[0].attributes
-        self.lacks_native_masks = self.is_whole and not all(
-            header.has_native_masks for header in filled
-        )
         self.image_unit = headers[0].image_unit
         self.length_unit: LengthUnit = filled[0].attributes.get("length_unit", MM)
         spacing_z, spacing_y, spacing_x = headers[0].spacing_mm
@@ -345,7 +340,7 @@ class SampleSet:
     def native_masks(self, index: int) -> NativeMasks:
         """Return the masks that a sample is scored against: for a whole image, those of its files.
 
-        Cubes, sparse plain masks and shards that `lacks_native_masks` give the sample's own.
+        Cubes and sparse plain masks give the sample's own.
         """
         geometry = self.native_geometry(index)
         drawn_by = self.drawn_by[index]
@@ -528,7 +523,6 @@ class _ShardHeader:
     leading_axes: dict[str, tuple[int, ...]]
     """The lengths of each array's axes before z, y, x."""
     columns: dict[str, Array]
-    has_native_masks: bool
 
     @property
     def num_samples(self) -> int:
@@ -556,9 +550,7 @@ def _read_header(path: str) -> _ShardHeader:
             else:
                 columns[name] = dataset[()]
         image_unit = str(datasets["image"].attrs.get("unit", ""))
-        header = _ShardHeader(
-            dict(file.attrs), image_unit, leading_axes, columns, NATIVE_MASKS in file
-        )
+        header = _ShardHeader(dict(file.attrs), image_unit, leading_axes, columns)
         if faults := _content_faults(header):
             raise _invalid_shard(path, faults)
     return header

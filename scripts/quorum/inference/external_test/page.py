@@ -233,7 +233,7 @@ class ExternalTestPage(ReviewPage):
         return len({row["patient_id"] for row in scores})
 
     def _by_model(self) -> list[tuple[str, pd.DataFrame]]:
-        titles = {card.experiment: card.title or card.network for card in self._predictor.cards}
+        titles = {card.experiment: card.title for card in self._predictor.cards}
         by_experiment = self.summary.groupby("experiment", sort=False)
         return [(titles.get(str(name), str(name)), rows) for name, rows in by_experiment]
 
@@ -255,8 +255,7 @@ class ExternalTestPage(ReviewPage):
                 cells["internal"] = format_interval(
                     row["internal"], row["internal_low"], row["internal_high"], digits
                 )
-                if row["internal_patients"]:
-                    cells["internal"] += f", n = {row['internal_patients']}"
+                cells["internal"] += f", n = {row['internal_patients']}"
         return pd.DataFrame(lines.values()).fillna("")
 
     def _measure_name(self, name: str) -> str:

@@ -155,5 +155,5 @@ def _internal(row: Row, card: ModelCard) -> Row:
         "internal": score.value,
         "internal_low": low,
         "internal_high": high,
-        "internal_patients": score.num_patients if card.has_own_counts else None,
+        "internal_patients": score.num_patients,
     }

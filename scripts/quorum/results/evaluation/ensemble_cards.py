@@ -38,7 +38,6 @@ def make_card(ensemble: Ensemble) -> ModelCard:
         num_training_patients=_num_training_patients(files),
         runs=tuple(_describe_run(model.run) for model in ensemble.models),
         held_out=tuple(_held_out_scores(run, files)),
-        has_own_counts=True,
         shortcuts=_shortcuts(ensemble),
         ranking=_ranking_verdict(ensemble),
         versions={name: version for name, version in installed_versions().items() if version},

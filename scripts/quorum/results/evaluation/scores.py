@@ -27,12 +27,6 @@ MODEL = "model"
 CONSENSUS = "consensus"
 LATENT = "latent"
 
-RESAMPLED_SCORES = (
-    "Samples that were made before version 1.2 lack their original masks, so they are scored on "
-    "the voxels of training. To score them on their masks' own grids, delete the folder "
-    "make_samples in the results, which repeats any download and the training."
-)
-"""The warning about a study whose `SampleSet.lacks_native_masks`."""
 
 # ASSUME: a nodule is hit if the IoU with the reference is at least 0.1 (the overlap at which
 # nnDetection, arXiv 2106.00817, counts a nodule as found on LUNA16).

@@ -14,7 +14,6 @@ from quorum.folders.issues.checks import SCATTERED_OBJECTS
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
-from quorum.inference.card import ModelCard
 from quorum.inference.classes import Threshold
 from quorum.inference.external_test.matching import (
     match_classes,
@@ -154,7 +153,7 @@ def prepare_test(
         classifier=classifier,
         classes=match_classes(folder, classifier) if classifier else {},
         structures=structures,
-        consensus="majority" if object_kind else predictor.cards[0].consensus or "majority",
+        consensus="majority" if object_kind else predictor.cards[0].consensus,
         lesions=lesions,
         unit=length_unit(folder),
         object_kind=object_kind,
@@ -199,7 +198,7 @@ def _prepare_test_at_points(
     if others:
         what = f"{joined([reference, *others])} are all matched with {model.structures[0]}"
         raise InputError(what, "one structure", f"join them in `structures` in {SETTINGS_FILE}")
-    consensus = predictor.cards[0].consensus or "majority"
+    consensus = predictor.cards[0].consensus
     scorer = PointScorer(predictor, reference, consensus, _min_readers(models.ensembles[0]))
     cases = _with_linked_patients(fit_to_model(folder, model), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
@@ -244,7 +243,7 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
 def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:
     """Return a predictor with the same masks that lists the lesions of some outputs, if it can.
 
-    A model of version 1.3 takes them for organs. One with a threshold for a whole structure has to
+    Its study may have taken them for organs. With a threshold per structure, they must
     stay so: its lesions are scored too, but they have no confidences for a FROC curve.
     """
     if predictor.segmenter is None:
@@ -319,7 +318,7 @@ def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) ->
     if lacking:
         yield f"the folder lacks some of the model's labels: {joined(lacking)}"
     if scorer.structures:
-        yield from _mask_caveats(predictor.cards[0], scorer, folder)
+        yield from _mask_caveats(scorer, folder)
     for card in predictor.cards:
         if card.shortcuts and card.shortcuts.warning:
             yield f"the training data of {card.experiment} had a {card.shortcuts.warning}"
@@ -327,7 +326,7 @@ def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) ->
         yield f"this folder has a {folder.shortcuts.warning}"
 
 
-def _mask_caveats(card: ModelCard, scorer: Scorer, folder: FolderDescription) -> Iterator[str]:
+def _mask_caveats(scorer: Scorer, folder: FolderDescription) -> Iterator[str]:
     scored = {name for match in scorer.structures.values() for name in match.references}
     if unscored := [
         structure.name for structure in folder.structures if structure.name not in scored
@@ -336,8 +335,6 @@ def _mask_caveats(card: ModelCard, scorer: Scorer, folder: FolderDescription) ->
     unnamed = {structure.name for structure in folder.structures if not structure.has_own_name}
     if len(unnamed & scorer.structures.keys()) > 1:
         yield "the labels have no names, so they are assumed to be numbered as in training"
-    if card.consensus is None and len(folder.legend.readers) > 1:
-        yield "the model's file doesn't name its study's consensus; export it again to use that"
 
 
 def _describe_decisions(predictor: Predictor, folder: FolderDescription) -> Iterator[str]:

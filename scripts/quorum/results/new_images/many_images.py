@@ -115,7 +115,7 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
         shown.append(
             ShownEnsemble(
                 model.name,
-                card.title or card.network,
+                card.title,
                 "objects" if kind == "masks" and model.legend.object_kind else kind,
                 model.num_runs,
                 card.ranking,

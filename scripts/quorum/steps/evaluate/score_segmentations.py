@@ -35,7 +35,6 @@ from quorum.results.evaluation.distributions import VOXEL_BINS, bin_rows, score_
 from quorum.results.evaluation.fifth_reader import count_votes
 from quorum.results.evaluation.object_scores import instance_scorer
 from quorum.results.evaluation.scores import (
-    RESAMPLED_SCORES,
     reference_masks,
     reference_readers,
     score_structure,
@@ -125,9 +124,6 @@ def score_segmentations(
             "fully labelled cases to score on",
             "label some of its cases fully",
         )
-
-    if samples.lacks_native_masks:
-        LOG.warning("warning: %s", RESAMPLED_SCORES)
 
     patients = _training_patients(run, split_table)
     readers_distance_mm = None

@@ -13,7 +13,6 @@ from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import python_rows
-from quorum.results.evaluation.scores import RESAMPLED_SCORES
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (
     MainResult,
@@ -55,8 +54,6 @@ class SegmentationSummary(Summary):
         # Beside a reader, the rows have another reference than the baseline's Dice.
         if baseline and "reader_dice" not in set(against_others["measure"]):
             result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
-        if self.inputs.samples and self.inputs.samples.lacks_native_masks:
-            result = replace(result, note=f"{result.note} **Warning:** {RESAMPLED_SCORES}")
         return replace(
             result,
             baseline=baseline or self._best_rule(result),
