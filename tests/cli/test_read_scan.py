@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 import SimpleITK as sitk
 from chest_factory import NODULE_LPS_MM, crop_volume, write_chest
-from dicom_factory import edit, write_series
+from dicom_factory import write_series
 from export_inputs import check_valid
 from failing_disk import assert_survives_failing_writes
 from model_factory import make_cohort
@@ -366,19 +366,13 @@ def test_a_bad_region_is_refused_and_nothing_is_written(read, cube, out, argumen
 
 @pytest.fixture(scope="module")
 def bad_scans(nodule, tmp_path_factory) -> Path:
-    """A folder of what can't be read: two patients' series, a coronal one, nothing, a cut volume.
+    """A folder of what can't be read: a coronal series, nothing, a cut volume.
 
     The folder "one" has a single series, for a test that asks for another.
     """
     folder = tmp_path_factory.mktemp("bad_scans")
     positions_mm = [0.0, 1.0, 2.0]
     write_series(folder / "one", positions_mm)
-    write_series(folder / "two", positions_mm)
-    others = write_series(
-        folder / "two" / "other", positions_mm, SeriesInstanceUID="1.2.3.4", PatientID="P2"
-    )
-    for number, path in enumerate(others, start=1):
-        edit(path, SOPInstanceUID=f"1.2.3.4.{number}")
     write_series(folder / "coronal", positions_mm, ImageOrientationPatient=[1, 0, 0, 0, 0, -1])
     (folder / "empty").mkdir()
     short = nodule.write_scan(folder / "short.nii.gz")
@@ -391,7 +385,6 @@ def bad_scans(nodule, tmp_path_factory) -> Path:
     [
         ("missing", "", "doesn't exist"),
         ("empty", "", "contains no CT slice"),
-        ("two", "", "contains scans of 2 patients"),
         ("one", "9.9", "contains no series 9.9"),
         ("coronal", "", "have the same position"),
         ("short.nii.gz", "", "can't be read"),

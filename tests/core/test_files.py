@@ -13,7 +13,7 @@ from needs import require_dev_full
 
 from quorum.core import files
 from quorum.core.errors import InputError
-from quorum.core.walking import listing_digest
+from quorum.core.walking import list_data_files
 
 
 def test_the_file_appears_only_at_the_end(tmp_path):
@@ -129,9 +129,9 @@ def test_digests_are_those_of_sha256(tmp_path):
 
 def test_a_file_browser_does_not_change_a_folders_digest(tmp_path):
     files.write_text(tmp_path / "images/a.png", "an image")
-    digest = listing_digest(tmp_path)
+    digest = list_data_files(tmp_path)
     for name in (".DS_Store", "images/._a.png", "images/Thumbs.db"):
         (tmp_path / name).touch()
-    assert listing_digest(tmp_path) == digest
+    assert list_data_files(tmp_path) == digest
     (tmp_path / "images/b.png").touch()
-    assert listing_digest(tmp_path) != digest
+    assert list_data_files(tmp_path) != digest

@@ -15,7 +15,7 @@ import pytest
 import quorum
 from quorum.core import http
 from quorum.core.errors import InputError
-from quorum.core.http import HttpClient, ServerUnavailableError, TransferError
+from quorum.core.http import HttpClient, TransferError
 from quorum.data.download.series import Download, DownloadConfig
 from quorum.data.download.transfers import RemoteSeries
 from quorum.data.samples.source import DATASETS
@@ -99,7 +99,7 @@ def test_a_file_is_complete_after_temporary_faults(fault, tmp_path):
 
 
 def test_a_server_that_stays_busy_is_given_up_after_minutes(pauses_s):
-    with serve(*[(429, {})] * 20) as (url, _), pytest.raises(ServerUnavailableError, match="429"):
+    with serve(*[(429, {})] * 20) as (url, _), pytest.raises(TransferError, match="429"):
         read(url)
     assert 120 < sum(pauses_s) < 300
 
@@ -112,7 +112,7 @@ def test_a_lasting_refusal_is_not_waited_for(answer, pauses_s):
 
 
 def test_without_a_network_nothing_is_waited_for(pauses_s):
-    with pytest.raises(ServerUnavailableError, match="Connection refused"):
+    with pytest.raises(TransferError, match="Connection refused"):
         read("http://127.0.0.1:9")
     assert not pauses_s
 
@@ -128,7 +128,7 @@ def test_doctor_and_downloads_both_trust_the_systems_certificates(tmp_path, monk
     with serve(tls=tls) as (url, _):
         source = DATASETS.parse({"kind": "idc", "endpoint": url})
         assert readiness.check_bucket(source).level == readiness.Level.ERROR
-        with pytest.raises(ServerUnavailableError, match=r"(?i)certificate"):
+        with pytest.raises(TransferError, match=r"(?i)certificate"):
             read(url)
         if sys.platform != "linux":
             pytest.skip("only on Linux can a test add to the system's store")

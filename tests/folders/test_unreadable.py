@@ -11,7 +11,7 @@ from quorum.cli.inspect_folder import inspect_folder
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.core.walking import listing_digest
+from quorum.core.walking import list_data_files
 from quorum.data.samples.source import DATASETS
 from quorum.folders.description import describe_folder
 from quorum.folders.summary import summarize, to_yaml
@@ -90,7 +90,9 @@ def test_a_refusal_names_what_is_closed(root, name, caplog):
     assert "Permission denied" in f"{error.value} {caplog.text}"
 
 
-@pytest.mark.parametrize("digest", [listing_digest, lambda root: content_digest([root])])
+@pytest.mark.parametrize(
+    "digest", [lambda root: repr(list_data_files(root)), lambda root: content_digest([root])]
+)
 @pytest.mark.parametrize("name", ["p0", "p0/ct.nii.gz"])
 def test_a_study_notices_when_access_is_granted(root, digest, name):
     save_patients(root)

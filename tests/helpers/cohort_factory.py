@@ -1,9 +1,8 @@
-"""Scans of several patients, as DICOM series: synthetic chests, and real scans under new UIDs."""
+"""Synthetic chests of several patients, as DICOM series."""
 
 import tempfile
 from pathlib import Path
 
-import pydicom
 import SimpleITK as sitk
 from chest_factory import write_chest
 from dicom_factory import write_series
@@ -47,18 +46,3 @@ def write_chest_series(
     }
     z_values_mm = [index * voxel_mm for index in range(len(hu))]
     return write_series(folder, z_values_mm, hu, **(defaults | elements))
-
-
-def copy_under_new_uids(source: Path, folder: Path, *, patient_id: str, date: str) -> str:
-    """Copy a series' files as a patient's study of a date (YYYYMMDD); return its series' UID."""
-    folder.mkdir(parents=True)
-    series_uid = generate_uid(entropy_srcs=[patient_id, date, "series"])
-    for path in sorted(source.glob("*.dcm")):
-        dataset = pydicom.dcmread(path)
-        dataset.PatientID = patient_id
-        dataset.StudyDate = date
-        dataset.StudyInstanceUID = generate_uid(entropy_srcs=[patient_id, date])
-        dataset.SeriesInstanceUID = series_uid
-        dataset.SOPInstanceUID = generate_uid(entropy_srcs=[series_uid, path.name])
-        dataset.save_as(folder / path.name)
-    return series_uid

@@ -6,18 +6,21 @@ from typing import Annotated
 
 import tyro
 
-from quorum.core import archives
+from quorum.core.errors import InputError
 from quorum.core.files import make_new_folder
 from quorum.core.output_folders import check_output_folder
-from quorum.core.provenance import record_inputs, step
+from quorum.core.provenance import step
 from quorum.images.limits import is_uid
 from quorum.images.points import Point
-from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.screening import reading
 from quorum.screening.guidelines.risk import RiskFactors
+from quorum.screening.many_patients import read_patients
 from quorum.screening.masks.regions import Corners
+from quorum.screening.models.loading import load_models
 from quorum.screening.outputs.console import print_summary, progress_bar
 from quorum.screening.outputs.folder import write_outputs
+from quorum.screening.series.files import without_format
+from quorum.screening.series.patient_files import has_several_patients
 from quorum.screening.settings import ReadingConfig
 
 _PUBLIC_SERIES = Path("results", "public_series")
@@ -53,6 +56,8 @@ def read_scan(
     Without a CT of your own, name a series of the Imaging Data Commons by its SeriesInstanceUID. It
     is downloaded to results/public_series, which needs `pip install ".[public]"`.
 
+    Several patients are read one after the other: each gets a folder, and findings.csv lists all.
+
     Source: screening/guidelines/lung_rads.yaml and fleischner.yaml; DICOM PS3.3 C.7.6.2.
 
     Args:
@@ -87,6 +92,16 @@ def read_scan(
         InputError: If a scan can't be used or shows no lungs, a model doesn't fit it, a point lies
             outside it, or the folder can't be filled.
     """
+    if not series_uid and has_several_patients(image):
+        if previous or point_lps_mm or box_lps_mm or patient != _NO_RISK_FACTORS:
+            raise InputError(
+                f"{image} contains scans of several patients",
+                "one patient, to whom the earlier scans, points, boxes or risk factors belong",
+                "name that patient's folder, or pass a series' UID as --series-uid",
+            )
+        reader = reading.ScanReader(load_models(models, threads), config)
+        read_patients(image, reader, out_folder or _new_folder(image), whole_scan=whole_scan)
+        return
     if out_folder is not None:
         check_output_folder(out_folder, source=image)
 
@@ -117,20 +132,13 @@ def read_scan(
             on_stage=on_stage,
         )
         on_stage("outputs")
-        for network in result.models.networks:
-            record_inputs(**{f"{network.metadata.role}_model": network.path})
-        if out_folder is None:
-            out_folder = make_new_folder(Path("results", "read_scan", _scan_name(image)))
+        out_folder = out_folder or _new_folder(image)
         write_outputs(result, out_folder)
     print_summary(result, out_folder)
 
 
-def _scan_name(image: Path) -> str:
-    """Return the name of a scan's folder or file without its format. A UID keeps its dots."""
-    name = image.resolve().name
-    for suffix in (*VOLUME_SUFFIXES, *archives.SUFFIXES):
-        name = name.removesuffix(suffix)
-    return name or "scan"
+def _new_folder(image: Path) -> Path:
+    return make_new_folder(Path("results", "read_scan", without_format(image.resolve().name)))
 
 
 def _is_public_uid(path: Path) -> bool:

@@ -43,11 +43,7 @@ class TransferError(Exception):
     """A failed transfer; its text is the reason."""
 
 
-class ServerUnavailableError(TransferError):
-    """The network or the server failed, so that other files would fail too."""
-
-
-class _TemporaryError(ServerUnavailableError):
+class _TemporaryError(TransferError):
     """The server is busy, or the connection broke: the same request may succeed later."""
 
 
@@ -138,7 +134,7 @@ class HttpClient:
             message = f"{url} failed ({_root_cause(error)})"
             if self._has_reached_server or _had_connected(error):
                 raise _TemporaryError(message) from error
-            raise ServerUnavailableError(message) from error
+            raise TransferError(message) from error
 
     def _refusal(self, url: str, response: requests.Response) -> TransferError:
         """Return the error for a refused request, and note how long the server wants to be left."""
@@ -148,13 +144,13 @@ class HttpClient:
             return TransferError(message)
         wait_s = _retry_after_s(response)
         if wait_s > _LONGEST_RETRY_AFTER_S:
-            return ServerUnavailableError(f"{message}, and asks to wait for more than an hour")
+            return TransferError(f"{message}, and asks to wait for more than an hour")
         if wait_s:
             self._blocking_answer = message
             self._blocked_until_s = max(self._blocked_until_s, time.monotonic() + wait_s)
         if wait_s or status in _TEMPORARY_STATUSES or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
             return _TemporaryError(message)
-        return ServerUnavailableError(message)
+        return TransferError(message)
 
 
 class _SystemTrustAdapter(HTTPAdapter):

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.core.errors import InputError
-from quorum.core.files import sha256_text
 from quorum.core.logs import LOG
 from quorum.core.output_folders import MANIFEST_NAME
 
@@ -138,11 +137,6 @@ def list_data_files(folder: str | Path) -> list[ListedFile]:
     files = [_stamp(folder, name) for name in names]
     files += [ListedFile(entry.path, 0, 0) for entry in unreadable_among(entries)]
     return sorted(files)
-
-
-def listing_digest(folder: str | Path) -> str:
-    """Return a digest of the names, sizes and times of a folder's files, without reading any."""
-    return sha256_text(repr(list_data_files(folder)))[:16]
 
 
 def _list_entries(folder: str) -> list[os.DirEntry[str]]:

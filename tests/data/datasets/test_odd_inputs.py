@@ -21,7 +21,7 @@ from image_folders import make_seg, write
 from PIL import Image
 
 from quorum.core.errors import Dropped, InputError
-from quorum.core.walking import listing_digest
+from quorum.core.walking import list_data_files
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.listing import read_listing, write_listing
@@ -522,9 +522,9 @@ def test_a_change_behind_a_link_is_noticed(tmp_path):
     (tmp_path / "mine" / "images").symlink_to(tmp_path / "disk")
     # A link back makes a loop, which must not be followed forever.
     (tmp_path / "disk" / "circle").symlink_to(tmp_path / "mine")
-    before = listing_digest(tmp_path / "mine")
+    before = list_data_files(tmp_path / "mine")
     write(tmp_path / "disk" / "a.nii", VOLUME[1:])
-    assert listing_digest(tmp_path / "mine") != before
+    assert list_data_files(tmp_path / "mine") != before
 
 
 def test_anonymous_patients_are_told_apart_by_their_folders(tmp_path):

@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 import SimpleITK as sitk
 from follow_up_inputs import (
-    TABLE_SHIFT_MM,
     only_slices,
     with_scaled_nodule,
     with_thick_slices,
@@ -24,7 +23,6 @@ from quorum.screening.follow_up.error_limits import error_limit
 from quorum.screening.follow_up.growth import Change, NoduleComparer, doubling_time_days
 from quorum.screening.follow_up.records import ScanRecord, record_scan
 from quorum.screening.follow_up.registration import Registration, best_match
-from quorum.screening.follow_up.timeline import follow_patient
 from quorum.screening.follow_up.volumes import Reconstruction
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.models.loading import load_models
@@ -234,53 +232,20 @@ def test_other_lungs_under_the_same_id_are_refused(present, record, segmenter, r
 
 
 @pytest.mark.slow
-def test_saved_records_of_three_dates_give_a_timeline(present, record, reader, segmenter, tmp_path):
-    """The nodule doubles each year. The middle scan doesn't list it, so it has no rank there.
-
-    In that scan, it is measured in the record's overview, with voxels of 2 mm.
-    """
-    place_before = tuple(np.add(NODULE_LPS_MM, TABLE_SHIFT_MM))
-    two_years_ago = years_earlier(scaled(present, 1 / 4), 2)
-    first = reader.read(two_years_ago, points_lps_mm=[place_before])
-    records = {
-        "last": record,
-        "first": record_scan(first.scan, first.lungs, first.findings),
-        "middle": record_scan(years_earlier(scaled(present, 1 / 2), 1), first.lungs),
-    }
-    for name, unsaved in records.items():
-        unsaved.save(tmp_path / f"{name}.npz")
-    assert (tmp_path / "last.npz").stat().st_size < 4e6
-    loaded = [ScanRecord.load(tmp_path / f"{name}.npz") for name in records]
-
-    write_table(
-        timeline_rows(follow_patient(loaded, segmenter)),
-        tmp_path / "timeline.csv",
-        "nodule_timeline",
-    )
+def test_three_dates_give_a_timeline(present, record, segmenter, tmp_path):
+    """The nodule doubles each year."""
+    earlier = [years_earlier(scaled(present, 1 / 2**years), years) for years in (1, 2)]
+    follow_up = compare_with_earlier(record, earlier, segmenter, is_same_patient=False)
+    rows = timeline_rows(follow_up.nodules.values())
+    write_table(rows, tmp_path / "timeline.csv", "nodule_timeline")
     timeline = read_table(tmp_path / "timeline.csv", "nodule_timeline")
     # The rows are in the order of their dates: first, middle, last.
     assert timeline["nodule"].tolist() == [1, 1, 1], "the same nodule on all three dates"
     assert datetime.date.fromisoformat(timeline["date"][2]) == record.examination.date
-    assert timeline["rank"].isna().tolist() == [False, True, False]
+    assert timeline["rank"].isna().tolist() == [True, True, False]
     assert timeline["doubling_time_days"].tolist()[1:] == pytest.approx([365, 365], rel=0.25)
     assert timeline["doubling_time_since_first_days"][2] == pytest.approx(365, rel=0.15)
     assert all("growing" in rule for rule in timeline["lung_rads_rule"][1:])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("other_uid", ["0.1", "9.9"])
-def test_a_nodule_is_not_gone_in_a_visit_of_the_same_date(present, record, segmenter, other_uid):
-    scan = without_nodule(present.scan, NODULE_LPS_MM, radius_mm=NODULE_RADIUS_MM + 6)
-    examination = record.examination.replace(series_uid=other_uid)
-    healthy = replace(record_scan(scan, present.lungs), examination=examination)
-    rows = timeline_rows(follow_patient([healthy, record], segmenter))
-    assert [(row["lung_rads"], row["in_earlier"]) for row in rows] == [("4B", None)]
-
-
-def test_a_damaged_record_is_explained(tmp_path):
-    (tmp_path / "scan.npz").write_bytes(b"PK\x03\x04 cut off")  # begins like a zip
-    with pytest.raises(InputError, match="read the scan again"):
-        ScanRecord.load(tmp_path / "scan.npz")
 
 
 def random_warp(image: sitk.Image, max_mm: float) -> sitk.Transform:

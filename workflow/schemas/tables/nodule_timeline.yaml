@@ -2,14 +2,14 @@ table: nodule_timeline
 made_by: read_scan
 meaning: "one row per nodule of a patient and scan, the oldest scan first"
 columns:
-  - {name: nodule, dtype: integer, unit: null, nullable: false, meaning: "number of the nodule in this patient, from 1: first the latest scan's"}
+  - {name: nodule, dtype: integer, unit: null, nullable: false, meaning: "number of the nodule in this patient, from 1"}
   - {name: series_uid, meaning: "SeriesInstanceUID, or the volume's file name"}
   - {name: date, dtype: string, unit: null, nullable: true, meaning: "date of the scan, such as 2024-05-31"}
-  - {name: rank, dtype: integer, unit: null, nullable: true, meaning: "its number among this scan's findings; missing if it is only listed at another date"}
-  - {name: in_scan, dtype: string, unit: null, nullable: false, meaning: "segmented; not segmented; outside the scan; not registered (its place wasn't found, or the scans seem to be of two people)"}
+  - {name: rank, dtype: integer, unit: null, nullable: true, meaning: "its number among this scan's findings; missing in earlier scans"}
+  - {name: in_scan, dtype: string, unit: null, nullable: false, meaning: "segmented; not segmented; outside the scan; not registered (its place wasn't found)"}
   - {name: center_lps_mm, dtype: numbers, unit: mm, nullable: true, meaning: LPS x y z of its place in this scan}
   - {name: side, dtype: string, unit: null, nullable: false, meaning: "left, right, or unknown if no lungs were found"}
-  - {name: texture, dtype: string, unit: null, nullable: true, meaning: "solid, part-solid or ground glass; where it isn't listed, as in the latest scan that lists it"}
+  - {name: texture, dtype: string, unit: null, nullable: true, meaning: "solid, part-solid or ground glass, as in the latest scan"}
   - {name: diameter_mm, dtype: number, unit: mm, nullable: true, meaning: "mean of long and short axis, at this scan's own resolution"}
   - {name: volume_mm3, dtype: number, unit: mm3, nullable: true, meaning: "volume of the mask that LIDC-IDRI's readers would draw, likewise"}
   - {name: tight_volume_mm3, dtype: number, unit: mm3, nullable: true, meaning: "volume of the tight mask, likewise"}

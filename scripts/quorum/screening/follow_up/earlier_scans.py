@@ -70,7 +70,7 @@ def compare_with_earlier(
     ]
     if all(record.examination.date for record in earlier_records):
         earlier_records.sort(key=lambda record: str(record.examination.date))
-    scans = PatientScans([*earlier_records, present], is_same_patient=is_same_patient)
+    scans = PatientScans([*earlier_records, present])
 
     limitations = []
     for earlier in earlier_records:

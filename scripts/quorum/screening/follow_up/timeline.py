@@ -2,7 +2,6 @@
 
 import dataclasses
 import datetime
-import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -14,10 +13,6 @@ from quorum.screening.follow_up.resolution import View
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.size import Measurements
 
-# ASSUME: findings of two dates are one nodule if their locations are less than half the longer axis
-# apart, or less than 5 mm (choice).
-_MIN_MATCH_DISTANCE_MM = 5.0
-
 
 @dataclass(frozen=True, kw_only=True)
 class Observation:
@@ -28,7 +23,7 @@ class Observation:
     """Why its location isn't known in this scan. Then nothing else is."""
     view: View | None = field(default=None, repr=False)
     finding: RecordedFinding | None = None
-    """None if this scan's reading doesn't list it."""
+    """None in the earlier scans, which aren't searched."""
     measurements: Measurements | None = None
     """At this scan's own resolution; None if it couldn't be segmented."""
     change: Change | None = None
@@ -42,7 +37,7 @@ class FollowedNodule:
     """A nodule in all scans of a patient."""
 
     number: int
-    """From 1: first the latest scan's findings by rank, then those that only earlier ones list."""
+    """From 1, in the order of the findings' ranks."""
     latest_finding: RecordedFinding
     observations: tuple[Observation, ...]
     """One per scan, the oldest first."""
@@ -65,13 +60,10 @@ class PatientScans:
 
     Args:
         records: The oldest first.
-        is_same_patient: Whether the user vouches for that. Otherwise, scans whose headers or lungs
-            differ aren't compared.
     """
 
-    def __init__(self, records: Sequence[ScanRecord], *, is_same_patient: bool = False) -> None:
+    def __init__(self, records: Sequence[ScanRecord]) -> None:
         self.records = tuple(records)
-        self._is_same_patient = is_same_patient
         self._registrations: dict[tuple[ScanRecord, ScanRecord], Registration] = {}
 
     def registration(self, source: ScanRecord, target: ScanRecord) -> Registration:
@@ -93,8 +85,6 @@ class PatientScans:
         self, nodule: Measurements, source: ScanRecord, target: ScanRecord
     ) -> Point | NotShown:
         """Return where a nodule of one scan is in another, or why that isn't known."""
-        if not self._is_same_patient and self.differences(source, target):
-            return "not registered"
         registration = self.registration(source, target)
         radius_mm = nodule.long_axis_mm / 2
         location = registration.locate(nodule.center_lps_mm, radius_mm)
@@ -104,62 +94,23 @@ class PatientScans:
         return location or "not registered"
 
 
-def follow_patient(
-    records: Sequence[ScanRecord], segmenter: RegionSegmenter
-) -> list[FollowedNodule]:
-    """Return the nodules of one patient's scans, which may come in any order.
-
-    Only the scans of `in_known_order` are used.
-    """
-    return follow_nodules(PatientScans(in_known_order(records)), segmenter)
-
-
-def in_known_order(records: Sequence[ScanRecord]) -> list[ScanRecord]:
-    """Return one scan per date, the oldest first, and none without a date.
-
-    Scans of one date have no known order, so they can't be compared with each other. The one whose
-    findings have the largest volume stands for that date.
-    """
-
-    def volume_mm3(record: ScanRecord) -> float:
-        return sum(finding.measurements.volume_mm3 for finding in record.findings)
-
-    by_date: dict[datetime.date, ScanRecord] = {}
-    for record in sorted(records, key=volume_mm3, reverse=True):
-        if record.examination.date:
-            by_date.setdefault(record.examination.date, record)
-    return [by_date[date] for date in sorted(by_date)]
-
-
 def follow_nodules(scans: PatientScans, segmenter: RegionSegmenter) -> list[FollowedNodule]:
-    """Return every nodule that any scan lists, measured in all scans that show its location.
-
-    The scans are taken from the latest backwards. Each finding that belongs to no nodule yet starts
-    a new one, and is looked for in all other scans. A finding that is met there joins that nodule.
-    """
-    nodules: list[FollowedNodule] = []
-    unmatched = {record: list(record.findings) for record in scans.records}
-    for source in reversed(scans.records):
-        while unmatched[source]:
-            finding = unmatched[source].pop(0)
-            comparer = NoduleComparer(
-                segmenter,
-                finding.measurements.long_axis_mm,
-                finding.texture,
-                is_indeterminate=finding.kind == "indeterminate opacity",
-            )
-            observations = []
-            for target in scans.records:
-                if target is source:
-                    observations.append(_listed(source, finding, comparer))
-                    continue
-                location = scans.locate(finding.measurements, source, target)
-                observation = _observe(target, location, unmatched[target], comparer)
-                if observation.finding:
-                    unmatched[target].remove(observation.finding)
-                observations.append(observation)
-            compared = _with_changes(observations, comparer)
-            nodules.append(FollowedNodule(len(nodules) + 1, finding, compared))
+    """Return the last scan's nodules, each measured in all scans that show its location."""
+    *earlier_records, present = scans.records
+    nodules = []
+    for number, finding in enumerate(present.findings, start=1):
+        comparer = NoduleComparer(
+            segmenter,
+            finding.measurements.long_axis_mm,
+            finding.texture,
+            is_indeterminate=finding.kind == "indeterminate opacity",
+        )
+        observations = [
+            _observe(earlier, scans.locate(finding.measurements, present, earlier), comparer)
+            for earlier in earlier_records
+        ]
+        observations.append(_listed(present, finding, comparer))
+        nodules.append(FollowedNodule(number, finding, _with_changes(observations, comparer)))
     return nodules
 
 
@@ -197,45 +148,15 @@ def _listed(record: ScanRecord, finding: RecordedFinding, comparer: NoduleCompar
 
 
 def _observe(
-    record: ScanRecord,
-    location: Point | NotShown,
-    candidates: Sequence[RecordedFinding],
-    comparer: NoduleComparer,
+    record: ScanRecord, location: Point | NotShown, comparer: NoduleComparer
 ) -> Observation:
-    """Return what a scan shows at a location: one of its findings, or what is segmented there now.
-
-    `location` is a point, or the reason why the scan doesn't show it. `candidates` are the scan's
-    findings that belong to no nodule yet.
-    """
+    """Return what is segmented at a location in an earlier scan, if that scan shows it."""
     if isinstance(location, str):
         return Observation(examination=record.examination, not_shown=location)
-    finding = _finding_at(location, candidates, comparer.long_axis_mm)
-    if finding:
-        long_axis_mm = max(comparer.long_axis_mm, finding.measurements.long_axis_mm)
-        view = _view(record, location, long_axis_mm)
-        measurements: Measurements | None = finding.measurements
-    else:
-        view = _view(record, location, comparer.long_axis_mm)
-        nodule = comparer.segment(view)
-        measurements = nodule.measurements if nodule else None
-    return Observation(
-        examination=record.examination, view=view, finding=finding, measurements=measurements
-    )
-
-
-def _finding_at(
-    location_lps_mm: Point, findings: Sequence[RecordedFinding], long_axis_mm: float
-) -> RecordedFinding | None:
-    """Return the nearest finding, if it is near enough to be the nodule of this long axis."""
-
-    def distance_mm(finding: RecordedFinding) -> float:
-        return math.dist(finding.measurements.center_lps_mm, location_lps_mm)
-
-    nearest = min(findings, key=distance_mm, default=None)
-    if nearest is None:
-        return None
-    radius_mm = max(long_axis_mm, nearest.measurements.long_axis_mm) / 2
-    return nearest if distance_mm(nearest) < max(radius_mm, _MIN_MATCH_DISTANCE_MM) else None
+    view = _view(record, location, comparer.long_axis_mm)
+    nodule = comparer.segment(view)
+    measurements = nodule.measurements if nodule else None
+    return Observation(examination=record.examination, view=view, measurements=measurements)
 
 
 def _with_changes(
@@ -281,18 +202,15 @@ def _change_since_first(
 def _compare(earlier: Observation, later: Observation, comparer: NoduleComparer) -> Change:
     """Return how a nodule changed between two observations.
 
-    The change is "unclear" for an opacity, and if the comparison contradicts the observations:
-    the nodule seems gone but was measured later, or seems new but was listed earlier.
+    The change is "unclear" for an opacity, and if the nodule seems gone but was measured later.
     """
     days = days_between(earlier.examination.date, later.examination.date)
     if earlier.not_shown:
         return Change(earlier.not_shown, days)
     assert earlier.view is not None
     assert later.view is not None
-    kinds = [observation.finding.kind for observation in (earlier, later) if observation.finding]
-    if "indeterminate opacity" in kinds:
+    if comparer.is_indeterminate:
         return Change("unclear", days)
     change = comparer.compare(earlier.view, later.view, days)
     is_wrongly_gone = change.is_gone and later.measurements is not None
-    is_wrongly_new = change.in_earlier == "absent" and earlier.finding is not None
-    return Change("unclear", days) if is_wrongly_gone or is_wrongly_new else change
+    return Change("unclear", days) if is_wrongly_gone else change

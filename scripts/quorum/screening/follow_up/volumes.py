@@ -63,11 +63,6 @@ class Volume:
     geometry: Geometry
     reconstruction: Reconstruction
 
-    @property
-    def size_mm3(self) -> float:
-        """The space that its voxels fill."""
-        return self.image_hu.size * math.prod(self.geometry.spacing_mm)
-
     def as_scan(self) -> Scan:
         """Return it as a scan without files, to read grids from."""
         return Scan(Raster(self.geometry), pd.DataFrame(), False, root="", voxels=self.image_hu)

@@ -52,7 +52,7 @@ def lung_rads_in_scan(nodule: FollowedNodule, scan_index: int) -> Recommendation
     return lung_rads_category(
         diameter_mm=observation.measurements.diameter_mm,
         solid_diameter_mm=observation.measurements.solid_diameter_mm,
-        texture=(observation.finding or nodule.latest_finding).texture,
+        texture=nodule.latest_finding.texture,
         history=_history(nodule.observations[: scan_index + 1]),
     )
 

@@ -56,11 +56,6 @@ class Lungs:
         first_corner, last_corner = self.box_lps_mm(margin_mm=0)
         return (first_corner + last_corner) / 2
 
-    @property
-    def are_in_doubt(self) -> bool:
-        """Whether much of them may be missing, collapsed, or filled by fluid or tumour."""
-        return bool(_doubts(self.mask, self.middle))
-
     def reach_on(self, grid: Geometry) -> BoolArray:
         """Return where nodules can be on another grid: (z, y, x)."""
         return resample_all(self.reach, self.geometry, grid) >= 0.5

@@ -10,6 +10,7 @@ from quorum.core.errors import DiskError, InputError
 from quorum.core.files import raise_for_disk_error, remove
 from quorum.core.logs import LOG
 from quorum.core.output_folders import fill_folder
+from quorum.core.provenance import record_inputs
 from quorum.core.tables import write_table
 from quorum.images.image_files import write_volume
 from quorum.screening.measurements.collecting import origin_of
@@ -26,11 +27,11 @@ def write_outputs(result: ScanReading, out_folder: Path) -> None:
     Raises:
         InputError: If the folder can't be filled, or the disk is full.
     """
+    for network in result.models.networks:
+        record_inputs(**{f"{network.metadata.role}_model": network.path})
     with fill_folder(out_folder) as folder:
         details = result.table()
-        write_table(
-            main_columns(details, "main_findings"), folder / "findings.csv", "main_findings"
-        )
+        write_table(main_columns(details), folder / "findings.csv", "main_findings")
         write_table(details, folder / "details.csv", "scan_findings")
         with _skipped_on_failure(folder, "mask.nii.gz"):
             write_mask(folder / "mask.nii.gz", result.findings, result.scan)

@@ -1,4 +1,4 @@
-"""The short table of findings, for one scan or a cohort."""
+"""The short table of findings, for one scan or several patients."""
 
 import pandas as pd
 
@@ -14,8 +14,8 @@ _DECIMALS = {
 }
 
 
-def main_columns(details: pd.DataFrame, table_name: str) -> pd.DataFrame:
-    """Return a short table's columns of all findings' details, rounded to what is known."""
-    main = details[column_names(table_name)].round(_DECIMALS)
+def main_columns(details: pd.DataFrame) -> pd.DataFrame:
+    """Return the table `main_findings` of the findings' details, rounded to what is known."""
+    main = details[column_names("main_findings")].round(_DECIMALS)
     centers = main["center_lps_mm"].map(lambda center: [round(mm, 1) for mm in center])
     return main.assign(center_lps_mm=centers)

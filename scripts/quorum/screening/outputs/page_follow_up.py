@@ -19,8 +19,7 @@ def close_ups(findings: Sequence[Finding], follow_up: FollowUp) -> dict[int, lis
     for rank, nodule in follow_up.nodules.items():
         for record, observation in zip(follow_up.scans.records, nodule.observations, strict=True):
             if observation.view:
-                # A record that is still in memory has one detail: the whole scan.
-                scan = record.details[0].as_scan()
+                scan = record.whole.as_scan()
                 center = observation.view.center_lps_mm
                 picture = close_up_image(
                     scan, center, side_by_rank_mm[rank], caption_of(record, follow_up)

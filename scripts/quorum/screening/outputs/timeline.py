@@ -24,7 +24,7 @@ def _row(nodule: FollowedNodule, scan_index: int) -> Row:
         "date": examination.date.isoformat() if examination.date else None,
         "rank": observation.finding.rank if observation.finding else None,
         "side": nodule.latest_finding.side,
-        "texture": (observation.finding or nodule.latest_finding).texture,
+        "texture": nodule.latest_finding.texture,
         "in_scan": observation.not_shown
         or ("segmented" if observation.measurements else "not segmented"),
     }

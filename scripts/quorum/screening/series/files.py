@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
+from quorum.core.archives import SUFFIXES as ARCHIVE_SUFFIXES
 from quorum.core.archives import LocatedFile, is_archive, locate, unpack
 from quorum.core.errors import InputError
 from quorum.core.walking import UnusedFile, walk
@@ -14,10 +15,11 @@ from quorum.images.dicom.files import SliceHeader, read_headers
 from quorum.images.dicom.pixels import pixel_digest
 from quorum.images.dicom.slice_selection import SliceSelection, select_slices
 from quorum.images.limits import unreadable
+from quorum.images.suffixes import VOLUME_SUFFIXES
 
 # An export in an export in a download.
 _MAX_ARCHIVE_DEPTH = 3
-UNSUPPORTED_ARCHIVES = r"\.(7z|rar|iso|zst)$"
+_UNSUPPORTED_ARCHIVES = r"\.(7z|rar|iso|zst)$"
 """They may hold scans, so they are reported."""
 # More than a patient's CD has; about 4 kB each.
 _NUM_KEPT_HEADERS = 20_000
@@ -67,7 +69,7 @@ def through_archives(
             yield entry
         elif _is_resource_fork(entry):
             yield UnusedFile(entry, "not DICOM", "a resource file of macOS")
-        elif re.search(UNSUPPORTED_ARCHIVES, entry.lower()):
+        elif re.search(_UNSUPPORTED_ARCHIVES, entry.lower()):
             yield UnusedFile(entry, "unreadable", "unpack this kind of archive yourself")
         elif not is_archive(locate(source, entry).path):
             yield entry
@@ -75,6 +77,13 @@ def through_archives(
             yield UnusedFile(entry, "unreadable", "an archive inside too many others")
         else:
             yield from through_archives(source, _entries_of_archive(source, entry), depth + 1)
+
+
+def without_format(name: str) -> str:
+    """Return a scan's name without the suffix of a volume or an archive. A UID keeps its dots."""
+    for suffix in (*VOLUME_SUFFIXES, *ARCHIVE_SUFFIXES):
+        name = name.removesuffix(suffix)
+    return name or "scan"
 
 
 def _entries_of_archive(source: Path, name: str) -> Iterator[str | UnusedFile]:

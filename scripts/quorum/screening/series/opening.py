@@ -30,7 +30,6 @@ from quorum.screening.series.ct_volumes import SIZE_UNKNOWN, read_ct_header, rea
 from quorum.screening.series.files import images_in, on_disk, select_ct_slices
 from quorum.screening.series.plausibility import check_hu, check_voxel_size, shows_body
 from quorum.screening.series.survey import Survey, SurveyedSeries, survey
-from quorum.screening.series.visits import possibly_latest
 
 _MAX_LISTED_SERIES = 20
 """A message names at most so many series."""
@@ -57,7 +56,13 @@ def open_series(
         InputError: If there is no series that can be measured, there are several patients, or the
             newest visit is unknown.
     """
-    surveyed = survey(path)
+    return open_surveyed(survey(path), path, series_uid, before=before)
+
+
+def open_surveyed(
+    surveyed: Survey, path: str | Path, series_uid: str = "", *, before: datetime.date | None = None
+) -> Scan:
+    """Like `open_series`, for files that are already surveyed. Messages call them `path`."""
     damaged = [file for file in surveyed.unused if file.reason in DAMAGE_REASONS]
     if not any(series.is_usable for series in surveyed.series):
         raise _nothing_usable(surveyed, path)
@@ -249,7 +254,7 @@ def _best_series(
     most_lung_ml = max(series.lung_ml for series in dicom)
     of_chest = [series for series in dicom if not lacks_lungs(series.lung_ml, most_lung_ml)]
     older = [series for series in of_chest if _is_before(series.info.study_date, before)]
-    latest = possibly_latest(older or of_chest, _iso_date)
+    latest = _possibly_latest(older or of_chest)
     if len(latest) > 1:
         raise InputError(
             f"{path} contains {len(latest)} visits whose order is unknown, because their dates are "
@@ -264,9 +269,11 @@ def _is_before(date: datetime.date | None, limit: datetime.date | None) -> bool:
     return date is not None and limit is not None and date < limit
 
 
-def _iso_date(series: SurveyedSeries) -> str | None:
-    date = series.info.study_date
-    return date.isoformat() if date else None
+def _possibly_latest(visits: Sequence[SurveyedSeries]) -> list[SurveyedSeries]:
+    """Return the visits that no other is known to follow: those of the last date, or of none."""
+    # The time of day doesn't count: anonymisers often set all dates to one day, and keep the times.
+    last_date = max(filter(None, (visit.info.study_date for visit in visits)), default=None)
+    return [visit for visit in visits if visit.info.study_date in (None, last_date)]
 
 
 def _describe_choice(chosen: SurveyedSeries, all_series: Sequence[SurveyedSeries]) -> list[str]:

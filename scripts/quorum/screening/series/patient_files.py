@@ -1,43 +1,35 @@
 """Tell whose files a folder holds."""
 
 import contextlib
-from collections.abc import Iterator
+import posixpath
+from collections import defaultdict
 from pathlib import Path
 
-from quorum.core.archives import is_archive, locate, unpack
-from quorum.core.errors import InputError
+from quorum.core.archives import SUFFIXES as ARCHIVE_SUFFIXES
+from quorum.core.archives import locate
 from quorum.core.walking import UnusedFile, walk_files
-from quorum.images.dicom.files import open_header, read_identity
-from quorum.images.dicom.series_info import SeriesInfo, count_patients, series_info
+from quorum.images.dicom.files import read_identity
+from quorum.images.dicom.series_info import SeriesInfo, count_patients, patient_labels, series_info
 from quorum.images.limits import BadFile
+from quorum.images.local_files import DAMAGE_REASONS
 from quorum.images.volume_files import is_volume
 from quorum.screening.series.ct_volumes import read_ct_header
 from quorum.screening.series.files import images_in, through_archives
+from quorum.screening.series.survey import Survey
 
 
-def patient_of(path: Path) -> str | None:
-    """Return the PatientID of a DICOM image, or of the first one in an archive.
-
-    It is "" if the image has none. For any other file, also a damaged one, the result is None.
-    """
-    if is_archive(path):
-        with contextlib.suppress(InputError):
-            # The unpacked folder exists only as long as this variable refers to it.
-            archive = unpack(path)
-            return next(_patients_of_images(archive.folder), None)
-        return None
-    return _patient_of_image(path)
-
-
-def has_several_patients(folder: Path) -> bool:
-    """Return whether a folder seems to hold the images of more than one patient.
+def has_several_patients(path: Path) -> bool:
+    """Return whether a folder or an archive seems to hold the images of more than one patient.
 
     DICOM images are told apart by `count_patients`; reading stops at the second patient. Only if
     there are no DICOM images does each CT volume count as a patient.
     """
+    if not path.exists():
+        return False
+    folder, entries = (path, walk_files(path)) if path.is_dir() else (path.parent, [path.name])
     infos: set[SeriesInfo] = set()
     num_volumes = 0
-    for name in through_archives(folder, walk_files(folder)):
+    for name in through_archives(folder, entries):
         if isinstance(name, UnusedFile):
             continue
         if is_volume(name):
@@ -49,12 +41,38 @@ def has_several_patients(folder: Path) -> bool:
     return not infos and num_volumes > 1
 
 
+def split_by_patient(surveyed: Survey) -> dict[str, Survey]:
+    """Return each patient's part of a survey, by their ID. A volume goes by its path.
+
+    A damaged file belongs to the patients whose DICOM series are in its folder. If there are none,
+    it may be all that is left of a patient, so that folder or archive gets an entry without series.
+    """
+    patients: dict[str, Survey] = defaultdict(lambda: Survey([], []))
+    patients_by_folder = defaultdict(set)
+    labels = patient_labels([series.info for series in surveyed.series])
+    for series, label in zip(surveyed.series, labels, strict=True):
+        if is_volume(series.paths[0]):
+            patients[series.paths[0]].series.append(series)
+            continue
+        patient = label or series.info.study_uid or series.info.series_uid
+        patients[patient].series.append(series)
+        for path in series.paths:
+            patients_by_folder[posixpath.dirname(path)].add(patient)
+    for file in surveyed.unused:
+        if file.reason in DAMAGE_REASONS:
+            folder = posixpath.dirname(file.path)
+            place = file.path if file.path.lower().endswith(ARCHIVE_SUFFIXES) else folder
+            for patient in patients_by_folder.get(place, [place or file.path]):
+                patients[patient].unused.append(file)
+    return dict(patients)
+
+
 def _may_be_ct(volume: Path) -> bool:
-    """Return whether a volume file's header can be that of a CT, unlike that of most masks."""
+    """Return whether a volume file's header is damaged or a CT's, unlike that of most masks."""
     try:
         read_ct_header(volume)
-    except BadFile:
-        return False
+    except BadFile as error:
+        return error.reason in DAMAGE_REASONS
     return True
 
 
@@ -65,18 +83,4 @@ def _info_of(folder: Path, name: str) -> SeriesInfo | None:
     with contextlib.suppress(BadFile):
         header = read_identity(locate(folder, name).path)
         return series_info(header) if "Rows" in header else None
-    return None
-
-
-def _patients_of_images(folder: Path) -> Iterator[str]:
-    """Yield the PatientID of each DICOM image below a folder."""
-    for name in walk_files(folder):
-        if (patient_id := _patient_of_image(folder / name)) is not None:
-            yield patient_id
-
-
-def _patient_of_image(path: Path) -> str | None:
-    with contextlib.suppress(BadFile), open_header(path, ["PatientID", "Rows"]) as (_, header):
-        if "Rows" in header:
-            return str(header.get("PatientID") or "").strip()
     return None

@@ -98,12 +98,7 @@ def survey(path: str | Path) -> Survey:
     if is_archive(path):
         # Only to raise an error if it is damaged: the survey would just list it as unused.
         unpack(path)
-    return survey_files(path.parent, [path.name])
-
-
-def survey_files(source: Path, paths: Iterable[str]) -> Survey:
-    """Return the series in some files and archives, whose paths are relative to a folder."""
-    return _survey_entries(source, paths)
+    return _survey_entries(path.parent, [path.name])
 
 
 def _survey_entries(source: Path, entries: Iterable[str | UnusedFile]) -> Survey:
