@@ -84,8 +84,16 @@ rule all:
 
 
 rule samples:
-    """Only make the samples, for use in your own code."""
+    """Only make the samples."""
     input:
         SHARD_FILES,
         rules.require_samples.output.dropped,
         COHORT_TABLES.get("scanners", []),
+
+
+rule folds:
+    """Make the samples and split their patients, for `quorum.SampleDataset` in your own code."""
+    input:
+        rules.samples.input,
+        rules.split_patients.output.splits,
+        expand("<results>/plan_experiment/{experiment}.yaml", experiment=EXPERIMENTS),

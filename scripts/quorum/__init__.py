@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from quorum.agreement.comparing import compare
     from quorum.core.errors import InputError
-    from quorum.data.samples.dataset import SampleDataset
+    from quorum.data.splits.dataset import SampleDataset
     from quorum.learning.training.model_files import load_model
     from quorum.results.new_images.predictors import load_predictor
     from quorum.screening.reading import read_scan
@@ -28,7 +28,7 @@ __all__ = ["InputError", "SampleDataset", "compare", "load_model", "load_predict
 
 _MODULE_BY_NAME = {
     "InputError": "quorum.core.errors",
-    "SampleDataset": "quorum.data.samples.dataset",
+    "SampleDataset": "quorum.data.splits.dataset",
     "compare": "quorum.agreement.comparing",
     "load_model": "quorum.learning.training.model_files",
     "load_predictor": "quorum.results.new_images.predictors",

@@ -4,17 +4,14 @@ import json
 
 import matplotlib
 import pytest
-from shard_factory import make_shard
+from split_study import write_folds, write_nodules
 from workflow_copy import ROOT
 
 
 @pytest.fixture
 def first_steps(tmp_path, monkeypatch) -> str:
-    """The first notebook's code. It starts in its folder, in a clone with two shards."""
-    shards = tmp_path / "results" / "make_samples"
-    shards.mkdir(parents=True)
-    for number in range(2):
-        make_shard(shards / f"shard0{number}.h5", num_samples=6, first=6 * number)
+    """The first notebook's code. It starts in its folder, in a clone with a study's folds."""
+    write_folds(tmp_path / "results", write_nodules(tmp_path / "results"))
     folder = tmp_path / "workflow" / "notebooks"
     folder.mkdir(parents=True)
     monkeypatch.chdir(folder)

@@ -47,7 +47,7 @@ class LogProgress:
     """Prints one line per rule as it starts, for output that goes to a file or a pipe."""
 
     def __init__(self) -> None:
-        self._announced_rules = {"all", "samples"}
+        self._announced_rules = {"all", "samples", "folds"}
         self._last_line_s = time.time()
 
     def show(self, status: RunStatus) -> None:

@@ -123,7 +123,7 @@ def estimate_run(call: SnakemakeCall) -> list[Estimate]:
         plan = plan_run(call)
     except DryRunError as error:
         raise SystemExit(str(error)) from error
-    jobs = [job for job in plan.jobs if job.rule not in ("all", "samples")]
+    jobs = [job for job in plan.jobs if job.rule not in ("all", "samples", "folds")]
     estimates = []
     with contextlib.chdir(call.folder):
         for paper, paper_study in study.paper_studies.ready.items():

@@ -12,12 +12,12 @@ from PIL import Image
 from plain_dice import dice
 from sample_steps import make_data_set, split
 
-import quorum
 from quorum.config.experiment import experiment_paths
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.data.samples.context import ReadContext
+from quorum.data.samples.shards import open_shards
 from quorum.learning.tasks.classification.labels import read_labels
 from quorum_other_modalities.datasets.chest_xray import ChestXRaySource
 from quorum_other_modalities.datasets.fundus import FundusSource
@@ -158,10 +158,11 @@ def write_ultrasound(folder, count: int):
 
 def learned_accuracy(shards) -> float:
     """Train a small CNN on every other image to tell `benign`; return its accuracy on the rest."""
-    data = quorum.SampleDataset(shards, columns=["class"])
-    items = [data[k] for k in range(len(data))]
-    images = torch.stack([item["image"][:, 0] for item in items]) / 255
-    is_tumour = torch.tensor([item["class"] == "benign" for item in items]).float()
+    samples = open_shards(shards)
+    images = (
+        torch.from_numpy(samples.all_arrays("image", range(len(samples)))[:, :, 0]).float() / 255
+    )
+    is_tumour = torch.from_numpy(samples.columns["class"] == "benign").float()
     torch.manual_seed(0)
     network = torch.nn.Sequential(
         torch.nn.Conv2d(1, 8, 5, stride=2),

@@ -1,0 +1,273 @@
+"""A part of a study's split as a PyTorch dataset, for your own training loop."""
+
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import Any, Literal, TypeAlias, get_args
+
+import numpy as np
+import torch
+from monai.data import MetaTensor
+
+from quorum.agreement.consensus import share_of_readers
+from quorum.config.experiment import Experiment
+from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, TrainingConfig
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, IntArray, paste
+from quorum.core.errors import InputError, check_name
+from quorum.core.logs import LOG
+from quorum.core.tables import read_table
+from quorum.data.samples.clicks import click_points, crop_starts
+from quorum.data.samples.mask_files import write_mask
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.split import TEST_PART, fold_name, run_samples, samples_of
+from quorum.images.geometry import Geometry
+from quorum.images.nifti_forms import RAS_TO_LPS
+
+Item: TypeAlias = dict[str, Any]
+"""A sample as the dictionary transforms of MONAI and TorchIO expect it."""
+Part: TypeAlias = Literal["train", "validation", "held_out", "test"]
+
+_DEFAULT_EXPERIMENT = "unet"
+
+
+class SampleDataset(torch.utils.data.Dataset[Item]):
+    """The samples that a study's own models train on, validate on, or are scored on.
+
+    An item is a dict of `image` (float32, CT in HU), `label` and `coverage`, each (channel, z, y,
+    x), and `sample_id` and `patient_id`. In 2D, z has the length 1. `label` has a channel per
+    structure, and `coverage` is 0 where a voxel has no data or is ignored. The arrays are MONAI's
+    `MetaTensor`s with their affine, so `Spacingd` works, with its spacing along z, y and x.
+
+    While the test set is locked, its items have no `label`. For MONAI's random transforms, use
+    `monai.data.DataLoader`, or all workers draw the same numbers.
+
+    The default crop and consensus, and whether a fold is set aside for validation, are those of the
+    study's experiment `unet`, or else of its first network by name.
+
+    Args:
+        results: The study's results folder, after at least `quorum train folds`.
+        fold: The held-out fold, from 0. The test set is the same for all.
+        part: `train`, `validation`, `held_out` or `test`. In a study without a validation fold,
+            `validation` is a subset of `train`, and a warning says so.
+        target: What `label` holds. A mask, as in the setting `consensus`: `majority`, `staple`, a
+            share of the readers such as 0.75, or one reader (`reader1`). Or `soft`, the share of
+            the readers in each voxel. Or `readers`, all masks: bit k is reader k + 1.
+        crop_vox: The size of a cube's crop, along z, y and x. It lies around the same simulated
+            click as for the study's own models. Whole images aren't cropped.
+        columns: Further columns of the shards for each item, such as `diameter_mm` or `class`.
+        transform: Applied to each item.
+
+    Attributes:
+        structures: The name of each channel of `label`.
+
+    Raises:
+        InputError: If the study has no such fold, part or column, the crop doesn't fit, or columns
+            of the locked test set are asked for.
+    """
+
+    def __init__(
+        self,
+        results: str | Path,
+        fold: int = 0,
+        part: Part = "train",
+        *,
+        target: Consensus | Literal["soft", "readers"] | None = None,
+        crop_vox: Sequence[int] | None = None,
+        columns: Iterable[str] = (),
+        transform: Callable[[Item], Item] | None = None,
+    ) -> None:
+        check_name(part, get_args(Part), "part", "correct the argument `part`")
+        results = Path(results)
+        self._samples = _open_samples(results)
+        experiment = _planned_network(results)
+        self._indices = _select(self._samples, results, experiment, fold, part)
+        self._crop_vox = _choose_crop(self._samples, experiment, crop_vox)
+        self._is_locked = part == TEST_PART and not _was_test_set_opened(results)
+        self.fold = fold
+        self.part = part
+        self.structures = self._samples.structures
+        self.target = target or (experiment.consensus if experiment else "majority")
+        self.columns = tuple(columns)
+        self.transform = transform
+
+        for name in self.columns:
+            check_name(name, sorted(self._samples.columns), "column", "correct `columns`")
+        if self.columns and self._is_locked:
+            what = "the test set is locked, and its columns could reveal its labels"
+            raise InputError(what, "only its images until it is opened", "leave out `columns`")
+
+    def __len__(self) -> int:
+        return len(self._indices)
+
+    def __getitem__(self, position: int) -> Item:
+        samples = self._samples
+        index = self._indices[position]
+        start, size = self._box(index)
+        image = samples.crop("image", index, start, start + size)
+        coverage = samples.crop("coverage", index, start, start + size)[None]
+        arrays = {"image": image.astype(np.float32), "coverage": coverage.astype(np.float32)}
+        if not self._is_locked:
+            label = self._whole_label(index)
+            arrays["label"] = paste(label, [0, *-start], [len(label), *size])
+        geometry = samples.geometry(index).continued(start, size)
+        item: Item = {name: _to_meta_tensor(array, geometry) for name, array in arrays.items()}
+        for name in ("sample_id", "patient_id", *self.columns):
+            item[name] = samples.columns[name][index]
+        return self.transform(item) if self.transform else item
+
+    def write_mask(self, item: Item, mask: torch.Tensor | Array, folder: str | Path) -> None:
+        """Write an item's predicted mask, for the study's setting `external_models`.
+
+        Args:
+            item: One item of the part `held_out` or `test`, with or without MONAI's transforms.
+            mask: On the grid of the item's `image`. Either binary, (structure, z, y, x), or a label
+                map (z, y, x) in which 1 is the first of `structures`. Axes of length 1 are ignored.
+            folder: The model's folder of masks. It gets a subfolder such as `fold0`, or `test`.
+
+        Raises:
+            InputError: If the part isn't scored, the item has lost its geometry, or the mask has
+                another shape or holds probabilities.
+        """
+        if self.part not in ("held_out", TEST_PART):
+            what = f"the part {self.part} isn't scored"
+            raise InputError(what, "held_out or test", "predict a dataset of one of those")
+        geometry = _geometry_of(item["image"])
+        index = self._samples.index_of.get(str(item["sample_id"]))
+        if index is None or index not in self._indices:
+            what = f"{item['sample_id']} isn't in the part {self.part}"
+            raise InputError(what, "an item of this dataset", "use the dataset that gave the item")
+        masks = _binary_masks(mask, geometry.shape, len(self.structures))
+        subfolder = TEST_PART if self.part == TEST_PART else fold_name(self.fold)
+        write_mask(Path(folder, subfolder), self._samples, index, masks, geometry)
+
+    def _box(self, index: int) -> tuple[IntArray, IntArray]:
+        """Return the first voxel and the size of what an item shows of its sample."""
+        size = self._samples.size_vox[index]
+        if self._crop_vox is None:
+            return np.zeros(3, int), size
+        clicks = click_points(self._samples, index, offsets_mm=[0])
+        return crop_starts(clicks, self._crop_vox, size)[0], self._crop_vox
+
+    def _whole_label(self, index: int) -> Array:
+        """Return a sample's `target` before it is cropped: (structure, z, y, x)."""
+        if self.target == "readers":
+            return self._samples.readers(index)
+        if self.target == "soft":
+            counts = np.bitwise_count(self._samples.drawn_by[index]).clip(min=1).tolist()
+            return np.stack(list(map(share_of_readers, self._samples.readers(index), counts)))
+        return self._samples.consensus(index, self.target).astype(np.float32)
+
+
+def _open_samples(results: Path) -> SampleSet:
+    if not (results / "split_patients" / "splits.csv").is_file():
+        raise InputError(
+            f"{results} has no folds",
+            "a study's results, such as results or results/studies/nodules",
+            "correct the folder, or first run `quorum train folds` with the study's flags",
+        )
+    # The folder may also have shards that an earlier, larger cohort left behind.
+    names = read_table(results / "plan_shards" / "shards.csv", "shard_sizes")["shard"]
+    return open_shards(results / "make_samples" / f"{Path(name).name}.h5" for name in names)
+
+
+def _planned_network(results: Path) -> Experiment | None:
+    paths = sorted(results.glob("plan_experiment/*.yaml"))
+    paths.sort(key=lambda path: path.stem != _DEFAULT_EXPERIMENT)
+    experiments = map(Experiment.read, paths)
+    return next((each for each in experiments if each.settings.method == "network"), None)
+
+
+def _was_test_set_opened(results: Path) -> bool:
+    return any(results.glob("freeze_plan/test_set_accesses/*.json"))
+
+
+def _select(
+    samples: SampleSet, results: Path, experiment: Experiment | None, fold: int, part: Part
+) -> list[int]:
+    """Return the indices of a part's samples."""
+    splits = read_table(results / "split_patients" / "splits.csv", "splits")
+    if part == TEST_PART:
+        return _labelled(samples, samples_of(samples, splits, [TEST_PART]), part)
+    num_folds = Assignments.read(results / "split_patients" / "assignments.json").config.num_folds
+    if fold not in range(num_folds):
+        raise InputError(f"the fold is {fold!r}", f"0 to {num_folds - 1}", "correct `fold`")
+    wants_validation = experiment is None or experiment.settings.has_validation_fold
+    has_validation = wants_validation and num_folds >= MIN_FOLDS_WITH_VALIDATION
+    if part == "validation" and not has_validation:
+        LOG.warning(
+            "warning: this study has no validation fold, so these are training samples. To set one "
+            "aside, run it with --config 'train_model={has_validation_fold: true}'"
+        )
+    settings = TrainingConfig(has_validation_fold=has_validation)
+    run = run_samples(
+        samples, splits, settings, fold=fold, num_folds=num_folds, seed=0, select=_labelled
+    )
+    return {"train": run.train, "validation": run.validate, "held_out": run.score}[part]
+
+
+def _labelled(samples: SampleSet, indices: list[int], _part: str) -> list[int]:
+    """Leave out the samples without masks, unless the study has none at all."""
+    if not samples.num_readers.any():
+        return indices
+    return [index for index in indices if samples.num_readers[index]]
+
+
+def _choose_crop(
+    samples: SampleSet, experiment: Experiment | None, crop_vox: Sequence[int] | None
+) -> IntArray | None:
+    if samples.is_whole:
+        if crop_vox is None:
+            return None
+        fix = "crop them with a `transform`, such as MONAI's RandSpatialCropd"
+        raise InputError("crop_vox is given for whole images", "it only for cubes", fix)
+    if crop_vox is None:
+        if experiment is None and samples.has_own_lesions:
+            return None  # the crop for lung nodules could cut them
+        settings = experiment.settings if experiment else TrainingConfig()
+        crop_vox = np.minimum(settings.crop_vox, samples.shape_vox).tolist()
+    crop = np.array(crop_vox)
+    if crop.shape != (3,) or (crop <= 0).any() or (crop > samples.shape_vox).any():
+        expected = f"at most the samples' size, {samples.shape_vox} (z, y, x)"
+        raise InputError(f"crop_vox is {crop_vox}", expected, "choose a smaller crop")
+    return crop
+
+
+def _to_meta_tensor(array: Array, geometry: Geometry) -> MetaTensor:
+    affine_ras = np.eye(4)
+    # MONAI's columns follow the array's axes: z, y, x.
+    affine_ras[:3] = RAS_TO_LPS @ geometry.affine[:, [2, 1, 0, 3]]
+    return MetaTensor(torch.from_numpy(array), affine=torch.from_numpy(affine_ras))
+
+
+def _geometry_of(image: object) -> Geometry:
+    if not isinstance(image, MetaTensor) or image.ndim != 4:
+        raise InputError(
+            "the item's image is a batch, or has lost its geometry",
+            "a MetaTensor (channel, z, y, x)",
+            "pass the items of `for item in dataset`, and only transform them with MONAI",
+        )
+    affine_lps = RAS_TO_LPS @ image.affine.numpy(force=True)[:3]
+    steps_mm = affine_lps[:, :3]
+    spacing_mm = np.linalg.norm(steps_mm, axis=0)
+    direction = (steps_mm / spacing_mm)[:, ::-1]
+    return Geometry.regular(image.shape[1:], spacing_mm, affine_lps[:, 3], direction)
+
+
+def _binary_masks(
+    mask: torch.Tensor | Array, shape: tuple[int, ...], num_structures: int
+) -> BoolArray:
+    """Return (structure, z, y, x), from that or from a label map."""
+    values = mask.float().numpy(force=True) if isinstance(mask, torch.Tensor) else mask
+    given_sides = values.squeeze().shape
+    sides = tuple(side for side in shape if side > 1)
+    labels = np.arange(num_structures + 1)
+    if given_sides == sides and np.isin(values, labels).all():
+        return np.stack([values.reshape(shape) == label for label in labels[1:]])
+    if given_sides == (num_structures, *sides) and np.isin(values, (0, 1)).all():
+        return values.reshape(num_structures, *shape).astype(bool)
+    raise InputError(
+        f"the mask is {values.shape}, with values from {values.min():g} to {values.max():g}",
+        f"0 or 1 in {(num_structures, *shape)}, or labels up to {num_structures} in {shape}",
+        "apply a threshold or argmax to the prediction for the item's whole image",
+    )
