@@ -84,6 +84,11 @@ class StudyConfig(Settings):
     Results whose recorded settings, inputs and code still match are kept; the others are made
     again. One run with this setting is enough.
     """
+    keep_models: bool = False
+    """Whether to keep a trained model if only Quorum's code has changed, as after an upgrade.
+
+    Its record still names the code that trained it. One run with this setting is enough.
+    """
     source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)] = Field(
         default_factory=lambda: DATASETS.parse({"kind": "phantom"})
     )

@@ -105,7 +105,7 @@ def time_prediction(work: Path) -> float:
     with mock.patch.object(TrainedModel, "load_network", stand_in):
         predict(
             images=work / DATASET / "imagesTr" / f"{CASE}_0000.nii.gz",
-            models=list(work.glob("results/**/model.pt")),
+            models=list(work.glob("results/**/train_model/*/*/model.pt")),
             out_folder=work / "results" / "predicted",
             overwrite=True,
             threads=1,

@@ -4,11 +4,8 @@ import time
 
 import pytest
 
-from quorum.core.files import write_text
 from quorum.jobs import slurm
 from quorum.jobs.allocations import (
-    mark_finished,
-    remove_finished_checkpoints,
     requeueing_at_time_limit,
 )
 
@@ -39,16 +36,3 @@ def test_only_a_job_that_snakemake_submitted_is_timed(tmp_path, monkeypatch, nam
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(slurm, "OWN_JOB_ID", "12")
     assert slurm.time_left_s() == left_s
-
-
-def test_only_the_checkpoints_of_the_present_model_are_removed(tmp_path):
-    record = tmp_path / "train_model/unet/fold0_seed0/record.json"
-    run = tmp_path / ".checkpoints/unet/fold0_seed0"
-    for name in ("interrupted", "replaced", "present"):
-        write_text(run / name / "step.pt", "weights")
-    for name in ("replaced", "present"):
-        write_text(record, name)
-        mark_finished(run / name, record)
-    record.with_name("model.pt").touch()
-    remove_finished_checkpoints(tmp_path)
-    assert {path.parent.name for path in run.glob("*/step.pt")} == {"interrupted", "replaced"}

@@ -87,7 +87,7 @@ def test_a_dry_run_needs_only_snakemakes_packages_and_pandas(project):
     assert "write_report" in planned_jobs(result)
 
 
-@pytest.fixture(scope="module", params=["snakemake==9.22.0", "snakemake"])
+@pytest.fixture(scope="module", params=["snakemake==9.22.0", "snakemake<10"])
 def own_snakemake(request, tmp_path_factory) -> Path:
     """The oldest allowed Snakemake or the newest, in an environment with only pandas besides."""
     folder = tmp_path_factory.mktemp("own_snakemake")

@@ -30,9 +30,9 @@ AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}
 
 
 def results_of(folder: Path) -> list[Path]:
-    """Return the files of a results folder, except logs and benchmarks."""
+    """Return the files of a results folder, except logs, benchmarks and copies of models."""
     results = folder / "results"
-    others = ("logs", "benchmarks")
+    others = ("logs", "benchmarks", "saved_models")
     return [
         path
         for path in sorted(results.rglob("*"))

@@ -131,7 +131,7 @@ rule extract_features:
 
 
 rule train_model:
-    """Train one run, and record its history and provenance."""
+    """Train one run, or restore it from saved_models, with its history and provenance."""
     input:
         DATA.samples_digest,
         DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
@@ -171,6 +171,9 @@ rule train_model:
         python=python,
         hardware=hardware_flags,
         checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
+        saving=untracked_flags(
+            saved_models=resolve("<results>/saved_models"), keep_models=CONFIG.keep_models
+        ),
         flags=as_flags(num_folds=CONFIG.split_patients.num_folds),
     # Only Python gets the SIGTERM: it writes a checkpoint, and tee keeps logging until it exits.
     shell:
@@ -184,6 +187,7 @@ rule train_model:
         " --out-record {output.record:q}"
         " --out-tensorboard {output.tensorboard:q}"
         " --checkpoints {params.checkpoints:q}"
+        " {params.saving}"
         " --fold {wildcards.fold}"
         " --seed {wildcards.seed}"
         " --threads {threads}"

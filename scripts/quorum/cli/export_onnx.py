@@ -9,6 +9,7 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import open_output
 from quorum.core.terminal import say
 from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.learning.training.saved_models import find_model_files
 from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
 from quorum.results.export.screening_models import (
     export_screening_model,
@@ -98,7 +99,7 @@ def _may_lack_role(model: TrainedModel) -> bool:
 
 def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
     """Yield the models below a folder that can be applied to new scans, with their paths."""
-    paths = without_outdated(sorted(folder.rglob("model.pt")))
+    paths = without_outdated(find_model_files(folder))
     for path in sorted(paths, key=lambda path: path.stat().st_mtime, reverse=True):
         try:
             model = load_model(path)

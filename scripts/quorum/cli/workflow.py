@@ -1,7 +1,9 @@
 """The subcommands that start and watch the workflow: train, plan, status and clean."""
 
+import contextlib
 import socket
 import sys
+import time
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
@@ -19,8 +21,11 @@ from quorum.jobs.display import failed_job_lines
 from quorum.jobs.events import RUNS_FOLDER
 from quorum.jobs.launch import run_workflow
 from quorum.jobs.locks import active_runs, require_idle
+from quorum.jobs.results_folder import known_results
 from quorum.jobs.slurm import QueuedJob, read_queue
 from quorum.jobs.status import RunStatus
+from quorum.learning.training.records import load_record
+from quorum.learning.training.saved_models import SAVED_MODELS, SavedModel, list_earlier
 
 _LEFTOVER_PATTERNS = (".checkpoints", ".partial", ".verified", ".*.[0-9]*.tmp*")
 _METADATA_SUFFIX = "-metadata.json"
@@ -83,7 +88,8 @@ def plan(
 def status(*, folder: Path = Path()) -> None:
     """Show the running, waiting and failed jobs of the active runs, and the time left.
 
-    If none is active, it shows the last one. It works from any machine that sees the folder.
+    If none is active, it shows the last one. It also lists the earlier models that runs have
+    replaced. It works from any machine that sees the folder.
 
     Args:
         folder: The run's working directory.
@@ -91,48 +97,32 @@ def status(*, folder: Path = Path()) -> None:
     Raises:
         InputError: If no run was started there.
     """
-    files = sorted((folder / RUNS_FOLDER).glob("*.jsonl"), key=lambda path: path.stat().st_mtime)
-    if not files:
-        raise InputError(
-            f"no run was ever started in {folder.resolve()}",
-            "a folder in which Snakemake has run",
-            f"start a run with: {advice.command('train')}",
-        )
-    active_names = {run.name for run in active_runs(folder)}
-    shown_files = [path for path in files if path.stem in active_names] or files[-1:]
-    runs = [RunStatus(folder, path) for path in shown_files if path.stat().st_size]
-    if not runs:
-        raise InputError(
-            f"the newest run in {folder.resolve()} didn't record its progress",
-            "a run with Quorum's logger",
-            "read .snakemake/log, and next time use: snakemake --logger quorum",
-        )
-    lines = []
-    for run in runs:
-        run.update()
-        if len(runs) > 1:
-            lines.append(f"process {run.pid} on {run.host}:")
-        if run.has_ended:
-            lines.append("the run has ended")
-        elif run.host == socket.gethostname() and not psutil.pid_exists(run.pid):
-            lines.append("the run was killed; run again to continue")
-            run.has_ended = True
-        lines += status_lines(run)
-    if any(run.uses_cluster and not run.has_ended for run in runs):
-        lines += cluster_lines(folder, read_queue())
-    say(*"\n".join(lines).split("\n"))
+    earlier = [line for results in known_results(folder) for line in _earlier_model_lines(results)]
+    try:
+        progress = _progress_lines(folder)
+    except InputError as error:
+        if not earlier:
+            raise
+        progress = [error.what]
+    say(*earlier, *progress)
 
 
-def clean(*, results: Path = Path("results")) -> None:
-    """Remove checkpoints, partial downloads and temporary files. Outputs stay.
+def clean(*, results: Path = Path("results"), earlier_models: bool = False) -> None:
+    """Remove checkpoints, partial downloads and temporary files. Outputs and models stay.
 
     Args:
         results: The results folder.
+        earlier_models: Also delete the earlier models that `quorum status` lists, of all studies in
+            that folder. This can't be undone.
 
     Raises:
         InputError: If a run or one of its jobs is active in the working directory.
     """
     require_idle(Path())
+    for root in sorted(results.rglob(SAVED_MODELS)) if earlier_models else ():
+        for model in list_earlier(root):
+            LOG.info("removing %s", model.folder)
+            model.delete()
     leftovers = find_leftovers(results)
     for path in leftovers:
         LOG.info("removing %s", path)
@@ -170,3 +160,55 @@ def find_leftovers(results: Path) -> list[Path]:
         if not table.exists() and b'"made_by"' in metadata.read_bytes():
             leftovers.add(metadata)
     return sorted(path for path in leftovers if leftovers.isdisjoint(path.parents))
+
+
+def _progress_lines(folder: Path) -> list[str]:
+    files = sorted((folder / RUNS_FOLDER).glob("*.jsonl"), key=lambda path: path.stat().st_mtime)
+    if not files:
+        raise InputError(
+            f"no run was ever started in {folder.resolve()}",
+            "a folder in which Snakemake has run",
+            f"start a run with: {advice.command('train')}",
+        )
+    active_names = {run.name for run in active_runs(folder)}
+    shown_files = [path for path in files if path.stem in active_names] or files[-1:]
+    runs = [RunStatus(folder, path) for path in shown_files if path.stat().st_size]
+    if not runs:
+        raise InputError(
+            f"the newest run in {folder.resolve()} didn't record its progress",
+            "a run with Quorum's logger",
+            "read .snakemake/log, and next time use: snakemake --logger quorum",
+        )
+    lines = []
+    for run in runs:
+        run.update()
+        if len(runs) > 1:
+            lines.append(f"process {run.pid} on {run.host}:")
+        if run.has_ended:
+            lines.append("the run has ended")
+        elif run.host == socket.gethostname() and not psutil.pid_exists(run.pid):
+            lines.append("the run was killed; run again to continue")
+            run.has_ended = True
+        lines += status_lines(run)
+    if any(run.uses_cluster and not run.has_ended for run in runs):
+        lines += cluster_lines(folder, read_queue())
+    return "\n".join(lines).split("\n")
+
+
+def _earlier_model_lines(results: Path) -> list[str]:
+    """Return the folder of each earlier ensemble, with its runs, and what has changed since."""
+    ensembles: dict[Path, list[SavedModel]] = {}
+    for model in list_earlier(results / SAVED_MODELS):
+        ensembles.setdefault(model.folder.parent, []).append(model)
+    lines = ["earlier models, for quorum predict --models:"] if ensembles else []
+    for folder, models in ensembles.items():
+        newest = models[0]
+        saved = time.strftime("%Y-%m-%d %H:%M", time.localtime(newest.files.model.stat().st_mtime))
+        runs = ", ".join(sorted(model.folder.name for model in models))
+        lines.append(f"  {folder}  (saved {saved}: {runs})")
+        # The run may have no model at present.
+        with contextlib.suppress(InputError):
+            current = load_record(newest.outputs.record).key
+            if changes := load_record(newest.files.record).key.describe_changes(current):
+                lines.append(f"    {changes}")
+    return lines

@@ -7,13 +7,13 @@ import yaml
 from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt
 
 from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
-from quorum.config.training import TrainingConfig
+from quorum.config.training import BUDGET_KEYS, TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
-from quorum.core.yaml_files import Block, load_yaml, merge
+from quorum.core.yaml_files import Block, differing_keys, load_yaml, merge
 from quorum.images.settings import MIN_LESION, MinLesionSize
 
 Seeds: TypeAlias = Annotated[
@@ -38,6 +38,13 @@ class Plan(Settings):
     """The work of all steps [10^12 operations], as `quorum.learning.planning.costs` counts it."""
     memory_gb: float | None = None
     """The memory of a step in mixed precision [GB], likewise; in fp32, up to twice as much."""
+    auto: tuple[str, ...] = ()
+    """The settings that were `auto`. Those without a choice have kept their defaults."""
+
+    def covers(self, key: str) -> bool:
+        """Return whether a setting, or the block that holds it, was left to the planner."""
+        chosen = [name for choice in self.choices for name in choice.values]
+        return any(f"{key}.".startswith(f"{name}.") for name in (*self.auto, *chosen))
 
 
 class Experiment(Settings):
@@ -60,6 +67,15 @@ class Experiment(Settings):
     def is_sweep_point(self) -> bool:
         """Whether it is one of several that a sweep compares."""
         return SWEEP_SEPARATOR in self.name
+
+    def given_differences(self, other: "Experiment") -> list[str]:
+        """Return the effective settings that differ, unless one budget was planned in two ways."""
+        ours, theirs = self.settings, other.settings
+        keys = differing_keys(ours.effective_values(), theirs.effective_values())
+        has_same_budget = all(getattr(ours, key) == getattr(theirs, key) for key in BUDGET_KEYS)
+        if not (self.plan and other.plan and has_same_budget):
+            return keys
+        return [key for key in keys if not (self.plan.covers(key) and other.plan.covers(key))]
 
     def check_objects(self) -> None:
         """Check that a segmenter with these settings can learn instances or boxes.

@@ -26,7 +26,7 @@ from quorum.config.task import TASKS, TaskConfig
 from quorum.config.types import Shape
 from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
-from quorum.core.yaml_files import Block, merge
+from quorum.core.yaml_files import Block, flatten, merge
 
 Method: TypeAlias = Literal[
     "network", "threshold", "ball", "ball_oracle", "coverage_ellipsoid", "coverage_threshold"
@@ -77,6 +77,8 @@ PLANNED_KEYS = (
 """The settings that are `auto` in a training with a budget, unless they are given."""
 AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
 """The settings that may be `auto`: the planner then chooses them from the samples."""
+BUDGET_KEYS = ("budget", "fine_tuning_budget", "gpu_memory_gb")
+"""The settings that only act through the planner's choices."""
 
 MIN_GPU_MEMORY_GB = 2
 """The smallest GPU memory that the planner supports [GB]."""
@@ -369,6 +371,8 @@ class TrainingConfig(AugmentationSettings):
     """Settings for speed."""
     is_deterministic: bool = False
     """Whether to use only deterministic algorithms, which are slower."""
+    repetition: NonNegativeInt = 0
+    """Raise it to train anew with the same settings and seed, instead of restoring the model."""
 
     auto: tuple[str, ...] = ()
     """Which of `AUTO_KEYS` were given as `auto`. They hold defaults until they are chosen."""
@@ -418,6 +422,16 @@ class TrainingConfig(AugmentationSettings):
                 self._check_network,
             )
         )
+
+    def effective_values(self) -> Block:
+        """Return the settings that can change a model once it is planned, by their dotted keys."""
+        values = self.model_dump(mode="json", exclude={*BUDGET_KEYS, "checkpoint_every_steps"})
+        values["losses"] = {name: weight for name, weight in self.losses.items() if weight}
+        # The starting weights count by their content, wherever their file is.
+        start = values["start_from"]
+        del start["weights"], start["sha256"]
+        start["study"] = bool(start["study"])
+        return flatten(values)
 
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""

@@ -58,6 +58,23 @@ def parse_yaml(text: str) -> Any:
     return copy.deepcopy(_parse_once(text))
 
 
+def flatten(block: Mapping[str, Any]) -> Block:
+    """Turn `{"a": {"b": 1}}` into `{"a.b": 1}`."""
+    flat: Block = {}
+    for key, value in block.items():
+        if isinstance(value, Mapping) and value:
+            flat |= {f"{key}.{name}": inner for name, inner in flatten(value).items()}
+        else:
+            flat[key] = value
+    return flat
+
+
+def differing_keys(first: Block, second: Block) -> list[str]:
+    """Return the keys that only one of two blocks has, or whose values differ."""
+    same = {key for key in first if key in second and first[key] == second[key]}
+    return sorted({*first, *second} - same)
+
+
 def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> Block:
     """Return a copy of `base` with `changes` applied. Nested mappings merge; lists are replaced."""
     merged = copy.deepcopy(dict(base))

@@ -2,12 +2,10 @@
 
 import contextlib
 import os
-import shutil
 import threading
 from collections.abc import Iterator
 from pathlib import Path
 
-from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.jobs import slurm
 
@@ -15,7 +13,6 @@ from quorum.jobs import slurm
 _MARGIN_S = 120.0
 # Of a very short allocation, the margin takes no more than this share.
 _MAX_MARGIN_SHARE = 0.25
-_FINISHED = "finished"
 
 
 @contextlib.contextmanager
@@ -26,8 +23,7 @@ def requeueing_at_time_limit(checkpoints: Path | None) -> Iterator[None]:
     none of Snakemake's retries. A job without progress runs into its limit, and so does use one.
     Outside a job that Snakemake has submitted, this does nothing.
     """
-    is_first_process = all(os.getenv(rank, "0") == "0" for rank in ("SLURM_PROCID", "LOCAL_RANK"))
-    left_s = slurm.time_left_s() if is_first_process else None
+    left_s = slurm.time_left_s() if is_first_process() else None
     if checkpoints is None or left_s is None:
         yield
         return
@@ -47,21 +43,9 @@ def requeueing_at_time_limit(checkpoints: Path | None) -> Iterator[None]:
         timer.cancel()
 
 
-def mark_finished(checkpoint_folder: Path, record: Path) -> None:
-    """Note which finished training, given by its `record.json`, a folder of checkpoints led to."""
-    write_text(checkpoint_folder / _FINISHED, sha256_file(record))
-
-
-def remove_finished_checkpoints(results: Path) -> None:
-    """Remove the checkpoints that a study's models have kept in case of a requeue.
-
-    Those of a training with other settings stay, even if it has the same name, fold and seed.
-    """
-    root = results / ".checkpoints"
-    for mark in sorted(root.glob(f"*/*/*/{_FINISHED}")):
-        record = results / "train_model" / mark.parents[1].relative_to(root) / "record.json"
-        if record.is_file() and mark.read_text(encoding="utf-8") == sha256_file(record):
-            shutil.rmtree(mark.parent, ignore_errors=True)
+def is_first_process() -> bool:
+    """Return whether this is the process of a training that writes its files."""
+    return all(os.getenv(rank, "0") == "0" for rank in ("SLURM_PROCID", "LOCAL_RANK"))
 
 
 def _saved_steps(checkpoints: Path) -> set[str]:

@@ -13,6 +13,7 @@ from quorum.core import advice
 from quorum.core.terminal import printable, say
 from quorum.jobs.call import failure_message
 from quorum.jobs.status import Job, RunStatus, format_duration
+from quorum.learning.training.saved_models import REPLACING
 
 # Without a terminal, a long step is announced again after this time [s].
 _REMIND_EVERY_S = 600.0
@@ -70,16 +71,17 @@ class Warnings:
 
     def __init__(self) -> None:
         self.shown: set[str] = set()
-        self._counts: Counter[str | None] = Counter()
+        self._counts: Counter[str] = Counter()
 
     def show(self, lines: Iterable[str], rule: str | None = None) -> None:
         """Print the new ones among the warnings of a rule, or else of the Snakefile."""
         for line in lines:
             if line in self.shown:
                 continue
-            self._counts[rule] += 1
-            if rule and self._counts[rule] > _MAX_WARNINGS_PER_RULE:
-                line = f"warning: there are more warnings in the logs of {rule}"
+            if rule and not line.startswith(REPLACING):
+                self._counts[rule] += 1
+                if self._counts[rule] > _MAX_WARNINGS_PER_RULE:
+                    line = f"warning: there are more warnings in the logs of {rule}"
             if line not in self.shown:
                 say(line, file=sys.stderr)
                 self.shown.add(line)

@@ -8,6 +8,8 @@ import gc
 import os
 import shutil
 import signal
+import sys
+import threading
 import time
 from pathlib import Path
 from types import FrameType
@@ -21,9 +23,9 @@ from quorum.core.code_digest import save_code_summaries
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.output_folders import check_rule_folders
 from quorum.core.saved_listings import IN_JOB
+from quorum.core.terminal import say
 from quorum.core.yaml_files import Block
 from quorum.data.samples.project_key import require_key_of
-from quorum.jobs.allocations import remove_finished_checkpoints
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.environment import (
     CONDA_SHELL_PREFIX,
@@ -47,23 +49,28 @@ from quorum.jobs.repeats import outdated_shard_warnings
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
 from quorum.jobs.snakemake_internals import (
+    check_major_version,
     check_reruns,
     command_line_files,
     command_line_settings,
     default_resources,
     has_own_config,
     in_module_folders,
+    is_dry_run,
     is_module,
     mend_partial_runs,
     use_folders,
 )
+from quorum.jobs.status import Job
 from quorum.jobs.study import Study
+from quorum.learning.training.saved_models import REPLACING, save_outputs
 
 if TYPE_CHECKING:
     from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface
 
 # Snakemake imports this module as it begins to read the Snakefile.
 _STARTED_S = time.time()
+_READ_LOGS_EVERY_S = 5.0
 
 
 def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
@@ -73,6 +80,7 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
     if not workflow.is_main_process:
         IN_JOB.set()
     with one_line_errors(), explaining_missing_packages():
+        check_major_version()
         if not has_own_config(workflow):
             config.update(with_default_study(config))
         files = command_line_files(workflow)
@@ -84,6 +92,9 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         for included in [study, *study.paper_studies.ready.values()]:
             refuse_other_results(included.config.results, included.config.source)
             require_history(included.config.results, may_restore=study.config.keep_results)
+            # Not in `start_run`, which `--delete-all-output` and `--no-hooks` skip.
+            if workflow.is_main_process and not is_dry_run(workflow):
+                save_outputs(included.config.results)
         if workflow.is_main_process:
             require_key_of(study.config.results)
     use_folders(workflow, study)
@@ -136,15 +147,17 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
             claim_results(config.results, config.source)
             check_rule_folders(config.results)
         copy_history(workflow, [config.results for config in configs])
+    if executor != "local":
+        logs = [Path(config.pathvars.resolve("<logs>")) for config in configs]
+        threading.Thread(target=_show_replacements, args=(logs,), daemon=True).start()
     save_code_summaries()
     end_on_sigterm()
 
 
 def finish_run(study: Study) -> list[str]:
-    """Remove leftover images and checkpoints, and return the lines that tell the outcome."""
+    """Remove leftover images, and return the lines that tell the outcome."""
     for included in study.with_paper_studies():
         _remove_leftover_images(included)
-        remove_finished_checkpoints(Path(included.config.results))
     return other_study_lines(study, Path()) + outcome_lines(study.config.results, _STARTED_S)
 
 
@@ -171,6 +184,18 @@ def end_on_sigterm() -> None:
     thread holds it. It would also wait hours for a cluster's jobs.
     """
     signal.signal(signal.SIGTERM, _terminate_jobs)
+
+
+def _show_replacements(log_folders: list[Path]) -> None:
+    """Keep printing which models a cluster's jobs replace, as their output only reaches logs."""
+    jobs: dict[Path, Job] = {}
+    while True:
+        for log in (log for folder in log_folders for log in folder.glob("*/*/fold*.log")):
+            job = jobs.setdefault(log, Job(log.parents[1].name, log.stem, log, _STARTED_S))
+            for line in job.new_warnings():
+                if line.startswith(REPLACING):
+                    say(line, file=sys.stderr)
+        time.sleep(_READ_LOGS_EVERY_S)
 
 
 def _terminate_jobs(signal_number: int, frame: FrameType | None) -> None:

@@ -72,7 +72,7 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
 def claim_results(results: Path, source: SourceConfig) -> None:
     """Record in a results folder which source it belongs to.
 
-    The folder gets a random number, which later runs keep. An empty file in `.snakemake` is named
+    The folder gets a random number, which later runs keep. A file in `.snakemake` is named
     after that number, to show that Snakemake's history there belongs to this folder.
     """
     marker = results / _MARKER
@@ -88,7 +88,17 @@ def claim_results(results: Path, source: SourceConfig) -> None:
 def note_history(results: Path) -> None:
     """Note in `.snakemake` that it has the history of a results folder."""
     if path := _history_file(results):
-        path.touch()
+        write_text(path, str(results))
+
+
+def known_results(folder: Path) -> list[Path]:
+    """Return the results folders in a working directory's `results`, and others that it used."""
+    noted = [path.read_text(encoding="utf-8") for path in folder.glob(".snakemake/results_*")]
+    usual = [folder / "results", *folder.glob("results/*"), *(folder / STUDIES).glob("*")]
+    paths = [*(folder / name for name in noted), *usual]
+    return sorted(
+        {path.resolve(): path for path in paths if os.path.isfile(path / _MARKER)}.values()
+    )
 
 
 def has_lost_history(results: Path) -> bool:
@@ -165,7 +175,7 @@ def _read_owner(marker: Path) -> _Owner:
 
 
 def _history_file(results: Path) -> Path | None:
-    """Return the empty file whose presence shows that `.snakemake` knows a results folder.
+    """Return the file whose presence shows that `.snakemake` knows a results folder.
 
     Its name depends on the folder's random number and on the path of its marker, so it isn't found
     for a folder that was moved. A new folder has none.

@@ -54,6 +54,17 @@ def untracked(param: Callable[["Wildcards"], str]) -> Callable[["Wildcards", "Re
     return lambda wildcards, resources: param(wildcards)
 
 
+def check_major_version() -> None:
+    """Raise an `InputError` if Snakemake has a later major version than the tested ones."""
+    version = Version(importlib.metadata.version("snakemake"))
+    if version.major > _NEWEST_TESTED.major:
+        raise InputError(
+            f"Snakemake {version} may delete or repeat results in ways that Quorum doesn't know",
+            f"Snakemake {_NEWEST_TESTED.major}",
+            f"install 'snakemake<{_NEWEST_TESTED.major + 1}'",
+        )
+
+
 def check_reruns() -> None:
     """Check that a Snakemake newer than the tested ones `keeps_finished_jobs`; once per version.
 
@@ -135,6 +146,11 @@ def has_own_config(workflow: Any) -> bool:
     if is_module(workflow):
         return bool(workflow.modifier.skip_configfile)
     return bool(command_line_files(workflow))
+
+
+def is_dry_run(workflow: Any) -> bool:
+    """Return whether `--dry-run` was given."""
+    return bool(workflow.output_settings.dryrun)
 
 
 def is_module(workflow: Any) -> bool:

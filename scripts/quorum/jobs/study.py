@@ -229,7 +229,7 @@ class Study:
     def shareable_config(self) -> Block:
         """Return the settings for pages that quote them: without the folders of this machine."""
         content = self.config.to_dict()
-        del content["pathvars"], content["keep_results"]
+        del content["pathvars"], content["keep_results"], content["keep_models"]
         content["experiments"] = self.config.experiment_names()
         return {key: _without_folders(value) for key, value in content.items()}
 
@@ -507,7 +507,8 @@ def _load_paper_study(path: str, copy: Block, config: StudyConfig) -> Study:
             "remove `papers` from it",
         )
     mirror = _shared_mirror(config.source, DATASETS.parse(content["source"]))
-    study = Study.from_config(merge(content, {"source": mirror | copy}))
+    inherited = {"source": mirror | copy, "keep_models": config.keep_models}
+    study = Study.from_config(merge(content, inherited))
     if study.config.results == config.results:
         raise InputError(
             f"this study and {path}, a paper's study, both write to {config.results}",

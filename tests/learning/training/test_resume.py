@@ -21,8 +21,7 @@ from terminations import sigterm_in_validation
 
 from quorum.core.command_line import EXIT_PREEMPTED
 from quorum.core.errors import InputError, Preempted
-from quorum.jobs import slurm
-from quorum.learning.training import fit, loop, runs, state
+from quorum.learning.training import fit, loop, restoring, runs, state
 from quorum.learning.training.checkpoints import list_checkpoints
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import load_record
@@ -85,18 +84,6 @@ def test_sigterm_after_the_last_step_repeats_no_step(cohort, tmp_path, monkeypat
     assert_same_run(tmp_path / "calm", tmp_path / "ended")
 
 
-def test_a_job_that_slurm_requeues_as_it_exits_repeats_no_step(cohort, tmp_path, monkeypatch):
-    monkeypatch.setattr(slurm, "OWN_JOB_ID", "12")
-    monkeypatch.setattr(slurm, "time_left_s", lambda: None)
-    experiment = cohort.write_experiment()
-    cohort.train(experiment, tmp_path)
-    weights = weights_of(tmp_path)
-    (tmp_path / "model.pt").unlink()
-    monkeypatch.delattr(loop.Trainer, "training_step")
-    cohort.train(experiment, tmp_path)
-    torch.testing.assert_close(weights_of(tmp_path), weights, rtol=0, atol=0)
-
-
 def test_the_held_out_dice_is_shown_selects_nothing_and_survives_sigterm(
     cohort, tmp_path, monkeypatch, caplog
 ):
@@ -119,7 +106,7 @@ def test_the_held_out_dice_is_shown_selects_nothing_and_survives_sigterm(
 
 def assert_other_experiment_is_refused(cohort, checkpoints: Path, out: Path) -> None:
     another = cohort.write_experiment("another", max_steps=7)
-    with pytest.raises(InputError, match=r"another run: .*\.name was resumed and is another"):
+    with pytest.raises(InputError, match=r"another run: max_steps was 6 and is 7"):
         cohort.train(another, out, resume=checkpoints)
 
 
@@ -157,7 +144,7 @@ def test_a_run_resumes_from_a_named_folder_only_if_it_holds_its_own_checkpoints(
 def test_changed_code_cannot_resume_a_run(cohort, tmp_path, monkeypatch):
     experiment = cohort.write_experiment()
     folder = preempt(cohort, experiment, tmp_path)
-    monkeypatch.setattr(fit, "code_digest", lambda *_: "another")
+    monkeypatch.setattr(restoring, "code_digest", lambda *_: "another")
     with pytest.raises(InputError, match=r"another run: .*code was"):
         cohort.train(experiment, tmp_path / "second", resume=folder)
     model = cohort.train(experiment, tmp_path / "second")

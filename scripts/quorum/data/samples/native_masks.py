@@ -5,6 +5,7 @@ or if readers marked objects.
 """
 
 import functools
+import hashlib
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -135,6 +136,28 @@ def read_native_masks(
             objects = _member(by_reader, str(reader), h5py.Group)
             instances[reader] = _read_instances(objects, geometry.shape, structures)
     return NativeMasks(LabelMap(values, table), coverage, geometry, drawn_by, instances)
+
+
+def digest_native_masks(group: h5py.Group) -> str:
+    """Return the SHA-256 of a group's arrays. For speed, they aren't decompressed.
+
+    Raises:
+        KeyError, ValueError: If the group is damaged.
+    """
+    digest = hashlib.sha256()
+
+    def add(name: str, member: h5py.HLObject) -> None:
+        if not isinstance(member, h5py.Dataset):
+            return
+        if _dataset(group, name).chunks and member.size:
+            for chunk in member.iter_chunks():
+                _, content = member.id.read_direct_chunk([side.start for side in chunk])
+                digest.update(content)
+        else:
+            digest.update(_read(group, name).tobytes())
+
+    group.visititems(add)
+    return digest.hexdigest()
 
 
 def _read_instances(

@@ -32,6 +32,7 @@ from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.native_masks import (
     NATIVE_MASKS,
     NativeMasks,
+    digest_native_masks,
     find_native_group,
     read_native_geometry,
     read_native_masks,
@@ -348,6 +349,11 @@ class SampleSet:
             if group is not None:
                 return read_native_masks(group, geometry, drawn_by, self.structures)
         return NativeMasks(self.label_map(index), self.coverage(index) > 0, geometry, drawn_by)
+
+    def native_digest(self, index: int) -> str:
+        """Return a digest of a sample's `native_masks`; empty if they are the sample's own."""
+        with self._native_group(index) as group:
+            return "" if group is None else digest_native_masks(group)
 
     def native_geometry(self, index: int) -> Geometry:
         """Return the grid of a sample's `native_masks`, without reading them."""

@@ -31,7 +31,7 @@ def complete_experiment(
                 "add --fingerprint, or set them in the experiment's file",
             )
         settings, plan = make_plan(settings, fingerprint)
-        experiment = experiment.replace(plan=plan)
+        experiment = experiment.replace(plan=plan.replace(auto=experiment.settings.auto))
     network = settings.network.for_crop(settings.crop_vox)
     settings = settings.replace(network=network)
     settings.check()

@@ -2,7 +2,6 @@
 
 import math
 import os
-from collections.abc import Iterable
 from contextlib import AbstractContextManager
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
@@ -11,7 +10,6 @@ from typing import cast
 import torch
 
 from quorum.config.training import GPU_BUDGET, MIN_GPU_MEMORY_GB, TrainingConfig
-from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
@@ -20,7 +18,7 @@ from quorum.learning.planning.costs import FLOAT32_MEMORY_FACTOR
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training import devices
 from quorum.learning.training.apple_trial import find_step_problem
-from quorum.learning.training.checkpoints import find_checkpoint
+from quorum.learning.training.checkpoints import RunKey, find_checkpoint
 from quorum.learning.training.crops import check_size
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.local_copies import copy_to_local_disk
@@ -81,6 +79,8 @@ class RunFolders:
     """A folder of this very run's checkpoints that is elsewhere."""
     tensorboard: Path | None = None
     """The folder for its curves."""
+    key: RunKey = field(default_factory=dict)
+    """What identifies its checkpoints."""
 
 
 @dataclass(frozen=True)
@@ -144,8 +144,9 @@ def train(
         folder = None
         checkpoint = None
         if folders.checkpoints is not None:
-            key = run_key(task.run, stores, hardware)
-            folder, content = find_checkpoint(folders.checkpoints, key, resume=folders.resume)
+            folder, content = find_checkpoint(
+                folders.checkpoints, folders.key, resume=folders.resume
+            )
             checkpoint = cast(Checkpoint | None, content)
         trainer = trainer_type(task, stores, group, checkpoint_folder=folder, checkpoint=checkpoint)
     if checkpoint is not None:
@@ -254,17 +255,6 @@ def open_stores(
         return store
 
     return Stores(open_store(data.parts.train), open_store(data.parts.validate))
-
-
-def run_key(run: RunSpec, stores: Iterable[Store], hardware: Hardware) -> dict[str, object]:
-    """Return what identifies a run's checkpoints: experiment, data, code, fold, seed, processes."""
-    return {
-        "experiment": run.experiment.model_dump(mode="json", exclude={"changes"}),
-        "data": store_digest(*stores),
-        "code": code_digest(__name__, *run.settings.plugin_modules()),
-        "run": [run.fold, run.num_folds, run.seed],
-        "processes": hardware.num_processes,
-    }
 
 
 def set_determinism(settings: TrainingConfig) -> None:

@@ -139,11 +139,9 @@ class TrainedModel:
         """Check that the model is a run of this experiment.
 
         Raises:
-            InputError: If the name or any setting differs.
+            InputError: If the name differs, or there are `Experiment.given_differences`.
         """
-        trained = self.settings.to_dict()
-        requested = experiment.settings.to_dict()
-        different_keys = [key for key in sorted(trained) if trained[key] != requested[key]]
+        different_keys = self.run.experiment.given_differences(experiment)
         if different_keys or self.run.experiment.name != experiment.name:
             raise InputError(
                 f"the model was trained for the experiment {self.run.experiment.name}, but this "

@@ -2,17 +2,27 @@
 
 import json
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal, TypeAlias, cast
 
 from pydantic import ConfigDict, Field, JsonValue
 
 from quorum.core.errors import reading
 from quorum.core.files import write_text
 from quorum.core.settings import Settings
+from quorum.core.yaml_files import Block, differing_keys
 from quorum.learning.training.run_spec import RunSpec
 
 HistoryRow: TypeAlias = dict[str, float]
 """One step in the table `history`: step, epoch, losses, learning rate, time, validation."""
+
+_DIGEST_CHANGES = {
+    "data": "the samples or their split have changed",
+    "sources": "the samples' patients or original masks have changed",
+    "start": "the starting weights have changed",
+    "code": "the training's code has changed",
+    "own_code": "your own code has changed",
+}
+_MAX_NAMED_CHANGES = 8
 
 
 class CalibrationSummary(Settings):
@@ -118,6 +128,66 @@ class GitState(Settings):
     """Whether tracked files differ from it."""
 
 
+class RunDigests(Settings):
+    """What decides a run's model besides its `RunSpec`. None stands for unknown."""
+
+    data: str | None
+    """Of the training and validation samples."""
+    sources: str | None = None
+    """Of their patients, and of the masks before resampling, which choose the post-processing."""
+    start: str | None = None
+    """Of the file with the starting weights; empty without one."""
+    code: str
+    """Of the code that trains the network and chooses its post-processing."""
+    own_code: str | None = None
+    """Of the user's part of that code."""
+    processes: int
+    """How many trained together. Each has batches of its own."""
+
+
+class ModelKey(Settings):
+    """All that can change a model's predictions. It identifies checkpoints and saved models."""
+
+    run: RunSpec
+    """Only its `effective_values` count."""
+    digests: RunDigests
+    """The data, the starting weights and the code."""
+
+    def entries(self) -> Block:
+        """Return what counts, by dotted keys."""
+        return self.run.effective_values() | self.digests.to_dict()
+
+    def differences(self, new: "ModelKey") -> list[str]:
+        """Return the names of the `entries` that differ, as far as they are known."""
+        unknown = {name for name, value in (*self.digests, *new.digests) if value is None}
+        if self.run.settings.start_from.weights != new.run.settings.start_from.weights:
+            unknown.discard("start")
+        names = differing_keys(self.entries(), new.entries())
+        return [name for name in names if name not in unknown]
+
+    def differs_only_in_code(self, new: "ModelKey") -> bool:
+        """Return whether Quorum's code, which includes its planner, explains all differences."""
+        if self.run.experiment.given_differences(new.run.experiment):
+            return False
+        settings = self.run.settings.effective_values() | new.run.settings.effective_values()
+        return set(self.differences(new)) <= {"code", *settings}
+
+    def describe_changes(self, new: "ModelKey") -> str:
+        """Return the `differences` in words, such as "max_steps was 400 and is 800"."""
+        before, after = self.entries(), new.entries()
+        names = self.differences(new)
+        phrases = [phrase for name, phrase in _DIGEST_CHANGES.items() if name in names]
+        # A new network or optimizer explains the other changes of its block, so it comes first.
+        phrases += [
+            f"{name} was {before.get(name, 'unset')} and is {after.get(name, 'unset')}"
+            for name in sorted(names, key=lambda name: not name.endswith(".name"))
+            if name not in _DIGEST_CHANGES
+        ]
+        if len(phrases) > _MAX_NAMED_CHANGES:
+            phrases[_MAX_NAMED_CHANGES:] = [f"and {len(phrases) - _MAX_NAMED_CHANGES} more"]
+        return "; ".join(phrases)
+
+
 class RunRecord(Settings):
     """Everything about a run except its weights and its history."""
 
@@ -139,6 +209,23 @@ class RunRecord(Settings):
     """The state of the code; empty outside a clone."""
     made_by: dict[str, JsonValue]
     """The step's `quorum.core.provenance.Provenance`."""
+    digests: RunDigests | None = None
+    """Empty for a baseline, a linear probe, or a model of version 1.4."""
+
+    @property
+    def key(self) -> ModelKey:
+        """The key of its model. Without `digests`, the rest of the record tells some of them."""
+        if self.digests:
+            return ModelKey(run=self.run, digests=self.digests)
+        inputs = cast(dict[str, str], self.made_by.get("input_sha256", {}))
+        start = next((inputs[name] for name in inputs if name.startswith("start:")), None)
+        digests = RunDigests(
+            data=self.training.data_sha256,
+            start=start if self.run.settings.start_from.weights else "",
+            code=str(self.made_by.get("code_digest")),
+            processes=max(self.training.num_gpus, 1),
+        )
+        return ModelKey(run=self.run, digests=digests)
 
     @property
     def total_duration_s(self) -> float:

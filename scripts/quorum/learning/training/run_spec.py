@@ -19,6 +19,7 @@ from quorum.core.arrays import MAX_NAMED_READERS
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
+from quorum.core.yaml_files import Block, flatten
 from quorum.images.legend import Legend, labels_per_structure
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.scale import WholeImageSizes
@@ -140,6 +141,15 @@ class RunSpec(Settings):
                 "train on samples with one spacing",
             )
         return self.spacing_zyx_mm[0]
+
+    def effective_values(self) -> Block:
+        """Return all of it that can change its model's predictions, by dotted keys."""
+        values = self.model_dump(mode="json", exclude={"experiment", "domain", "clinical"})
+        del values["legend"]["image_patterns"]
+        values |= self.experiment.model_dump(
+            mode="json", exclude={"name", "settings", "changes", "plan"}
+        )
+        return flatten(values) | self.settings.effective_values()
 
     def with_settings(self, **changes: object) -> "RunSpec":
         """Return the same run with some of its experiment's settings replaced."""

@@ -26,7 +26,7 @@ from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.added_inputs import add_clinical, add_positions, fit_clinical
 from quorum.learning.training.fit import TrainingData, TrainingResult
 from quorum.learning.training.monitoring import git_state, hardware_usage
-from quorum.learning.training.records import RunRecord
+from quorum.learning.training.records import RunDigests, RunRecord
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import AnyTask, create_task
 from quorum.learning.training.transfer import check_unseen, inspect_start
@@ -126,6 +126,7 @@ def write_run(
     out_model: Path,
     out_record: Path,
     out_history: Path,
+    digests: RunDigests | None = None,
 ) -> None:
     """Write a run's history, record and model.
 
@@ -137,6 +138,7 @@ def write_run(
         out_model: `model.pt` to write.
         out_record: `record.json` to write.
         out_history: Table `history` to write.
+        digests: Those of a network's key.
     """
     run = result.model.run.replace(experiment=experiment)
     write_table(_history_table(result, run), out_history, "history")
@@ -152,6 +154,7 @@ def write_run(
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
         git=git_state(PROJECT),
         made_by=cast(dict[str, JsonValue], current_provenance()),
+        digests=digests,
     )
     record.save(out_record)
     replace(result.model, run=run, patients=patients).save(out_model)

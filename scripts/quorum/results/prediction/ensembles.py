@@ -15,6 +15,7 @@ from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
 from quorum.learning.tasks.segmentation.postprocessing import steps_of
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.saved_models import find_model_files
 
 Kind: TypeAlias = Literal["masks", "classes", "ratings", "boxes", "masses"]
 
@@ -185,11 +186,9 @@ def is_for_own_cubes(model: TrainedModel) -> bool:
 
 def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:
     """Return whether two runs differ only in their fold and seed, and what follows from these."""
-    # The scaling of the clinical data and the domain come from each run's own training samples.
-    aligned = other.replace(fold=run.fold, seed=run.seed, clinical=run.clinical, domain=run.domain)
-    # The planner's choices are in the settings. Versions may word their reasons differently.
-    experiment = other.experiment.replace(plan=run.experiment.plan)
-    return aligned.replace(experiment=experiment) == run
+    aligned = other.replace(fold=run.fold, seed=run.seed)
+    has_same_name = other.experiment.name == run.experiment.name
+    return has_same_name and aligned.effective_values() == run.effective_values()
 
 
 def _model_files(location: Path) -> list[Path]:
@@ -197,7 +196,7 @@ def _model_files(location: Path) -> list[Path]:
         return [location]
     # The results of other studies may be in further folders.
     trained = location / "train_model"
-    paths = sorted((trained if trained.is_dir() else location).rglob("model.pt"))
+    paths = find_model_files(trained if trained.is_dir() else location)
     if not paths:
         raise InputError(
             f"there is no model.pt in {location}",

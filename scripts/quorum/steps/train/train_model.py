@@ -6,7 +6,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 import torch
 
 from quorum.config.experiment import Experiment
@@ -14,8 +13,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
-from quorum.jobs import slurm
-from quorum.jobs.allocations import mark_finished, requeueing_at_time_limit
+from quorum.jobs.allocations import is_first_process, requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
 from quorum.learning.tasks.classification.feature_files import add_features
 from quorum.learning.tasks.classification.linear_probe import fit_linear_probe
@@ -32,12 +30,20 @@ from quorum.learning.training.fit import (
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.processes import preempted_by_sigterm
-from quorum.learning.training.records import TrainingStatistics
+from quorum.learning.training.records import ModelKey, TrainingStatistics
+from quorum.learning.training.restoring import (
+    announce_replacement,
+    compute_digests,
+    find_saved,
+    restore,
+)
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.runs import prepare_run, write_run
+from quorum.learning.training.saved_models import ModelStore, RunFiles
 from quorum.learning.training.strategy import strategy_of
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import with_start_file
+from quorum.results.export.results_folder import run_name
 from quorum.results.prediction.confidence_choice import with_min_confidences
 from quorum.results.prediction.postprocessing_choice import with_chosen_postprocessing
 
@@ -60,6 +66,8 @@ def train_model(
     seed: int,
     checkpoints: Path | None = None,
     resume: Path | None = None,
+    saved_models: Path | None = None,
+    keep_models: bool = False,
     find_batch_size: bool = False,
     hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
 ) -> None:
@@ -91,9 +99,11 @@ def train_model(
         fold: The held-out fold, from 0; `num_folds` for a final model that trains on all.
         num_folds: Number of folds in `splits`.
         seed: Seed of the weights and batches.
-        checkpoints: Folder for the checkpoints, which are deleted once the run succeeds. Under
-            SLURM, they stay until the whole workflow has succeeded.
+        checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
         resume: A folder of this run's checkpoints that is elsewhere.
+        saved_models: Folder that keeps a copy of each trained network. If one has this run's
+            settings, data, starting weights and code, it is restored instead of training.
+        keep_models: Also restore a network if only Quorum's code differs.
         find_batch_size: Only log the largest batch that fits into memory, and write nothing.
         hardware: What the job may use.
 
@@ -126,46 +136,74 @@ def train_model(
             # Only a network's own loop writes there, but the rule always expects the folder.
             out_tensorboard.mkdir(parents=True, exist_ok=True)
 
-        result = _fit(
-            task, data, split_table, hardware, RunFolders(checkpoints, resume, out_tensorboard)
-        )
+        outputs = RunFiles(out_model, out_history, out_record, out_tensorboard)
+        store = None
+        if saved_models:
+            store = ModelStore(saved_models, planned.name, run_name(fold, seed))
+        key = _model_key(planned, task, data, hardware)
+        saved = find_saved(store, key, keep_models=keep_models) if store and key else None
+        if store and is_first_process():
+            announce_replacement(store, key, saved)
+            if saved and key:
+                restore(saved, store, key, outputs)
+        if saved:
+            return
+
+        if key:
+            folders = RunFolders(checkpoints, resume, out_tensorboard, key.entries())
+            result = _train_network(task, data, hardware, folders)
+        elif isinstance(task, ClassificationTask) and task.settings.is_linear_probe:
+            result = fit_linear_probe(task, data, split_table)
+        else:
+            result = _fit_baseline(task.run, data)
         if result is None:
             LOG.info("nothing to write")
             return
-        model = with_chosen_postprocessing(result.model, data.samples, data.parts)
-        model = with_min_confidences(model, data.samples, data.parts)
         write_run(
-            replace(result, model=model),
+            _with_postprocessing(result, data),
             data,
             experiment=planned,
             duration_s=time.monotonic() - started_s,
             out_model=out_model,
             out_record=out_record,
             out_history=out_history,
+            digests=key.digests if key else None,
         )
-    if result.checkpoint_folder is None:
-        return
-    if slurm.OWN_JOB_ID:
-        # SLURM can requeue a job until its very end, and Snakemake then deletes the job's outputs.
-        mark_finished(result.checkpoint_folder, out_record)
-    else:
+        if store and key:
+            store.save(outputs)
+        elif store:
+            store.forget_latest()
+    if result.checkpoint_folder:
         remove_folder(result.checkpoint_folder)
 
 
-def _fit(
-    task: AnyTask, data: TrainingData, splits: pd.DataFrame, hardware: Hardware, folders: RunFolders
-) -> TrainingResult | None:
-    """Fit a baseline or a linear probe, or train a network, by the experiment's strategy if any.
+def _model_key(
+    planned: Experiment, task: AnyTask, data: TrainingData, hardware: Hardware
+) -> ModelKey | None:
+    """Return a network's key; None for a baseline or a linear probe, which is quick to fit."""
+    if task.settings.method != "network" or task.settings.is_linear_probe:
+        return None
+    code = [
+        prepare_run.__module__,
+        f"{__name__}.{_train_network.__name__}",
+        f"{__name__}.{_with_postprocessing.__name__}",
+    ]
+    digests = compute_digests(task, data, code, hardware.num_processes)
+    return ModelKey(run=task.run.replace(experiment=planned), digests=digests)
 
-    If several processes train together, all but the first get None.
-    """
-    if task.settings.method != "network":
-        return _fit_baseline(task.run, data)
-    if isinstance(task, ClassificationTask) and task.settings.is_linear_probe:
-        return fit_linear_probe(task, data, splits)
+
+def _train_network(
+    task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+) -> TrainingResult | None:
+    """Train by the experiment's strategy, if any. All processes but the first get None."""
     if strategy := strategy_of(task.settings):
         return strategy.train(task, data, hardware, folders)
     return train(task, data, hardware, folders)
+
+
+def _with_postprocessing(result: TrainingResult, data: TrainingData) -> TrainingResult:
+    model = with_chosen_postprocessing(result.model, data.samples, data.parts)
+    return replace(result, model=with_min_confidences(model, data.samples, data.parts))
 
 
 def _fit_baseline(run: RunSpec, data: TrainingData) -> TrainingResult:

@@ -35,7 +35,6 @@ from quorum.learning.training.fit import (
     finish_training,
     must_stream,
     open_stores,
-    run_key,
     set_determinism,
 )
 from quorum.learning.training.hardware import Hardware
@@ -140,8 +139,9 @@ def train_sites(
     folder = None
     checkpoint = None
     if folders.checkpoints is not None:
-        key = run_key(task.run, all_stores, hardware)
-        folder, checkpoint = find_checkpoint(folders.checkpoints, key, resume=folders.resume)
+        folder, checkpoint = find_checkpoint(
+            folders.checkpoints, folders.key, resume=folders.resume
+        )
     state = _RoundsState(**cast(StateDict, checkpoint)) if checkpoint else _RoundsState()
     earlier_s = sum(row["duration_s"] for row in state.history)
 

@@ -1,0 +1,141 @@
+"""Compute a run's key, and restore a saved model with that key instead of training."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorum.config.experiment import Experiment
+from quorum.core import advice
+from quorum.core.code_digest import code_digest, import_closure, script_digest
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file, sha256_text
+from quorum.core.logs import LOG
+from quorum.core.paths import PACKAGE, WORKFLOW
+from quorum.core.tables import read_table, write_table
+from quorum.learning.training.fit import TrainingData
+from quorum.learning.training.model_files import load_model
+from quorum.learning.training.records import ModelKey, RunDigests, load_record
+from quorum.learning.training.saved_models import REPLACING, ModelStore, RunFiles, SavedModel
+from quorum.learning.training.store import StreamedStore, store_digest
+from quorum.learning.training.task import AnyTask
+from quorum.learning.training.transfer import find_start
+
+
+def compute_digests(
+    task: AnyTask, data: TrainingData, code: Sequence[str], num_processes: int
+) -> RunDigests:
+    """Return what decides a run's model besides `task.run`. No image is read.
+
+    Args:
+        task: From `prepare_run`.
+        data: From there too.
+        code: Dotted names of the modules and functions that make the model, without its plugins.
+        num_processes: How many train together.
+    """
+    settings = task.settings
+    samples = data.samples
+    stores = [
+        StreamedStore(samples, indices, columns=task.columns)
+        for indices in (data.parts.train, data.parts.validate)
+    ]
+    used = data.parts.train + data.parts.validate
+    sources = [*samples.patient_id[used], *map(samples.native_digest, used)]
+    if settings.strategy and "site" in samples.columns:
+        sources += samples.columns["site"][used].tolist()
+
+    plugins = settings.plugin_modules()
+    if task.run.encoder:
+        plugins += task.run.encoder.code_modules()
+    own_code = [
+        script_digest(path)
+        for path in import_closure(*plugins).values()
+        if not (path.is_relative_to(PACKAGE) or path.is_relative_to(WORKFLOW))
+    ]
+    return RunDigests(
+        data=store_digest(*stores),
+        sources=sha256_text(" ".join(sources)),
+        start=sha256_file(find_start(settings)) if settings.start_from.weights else "",
+        code=code_digest(*code, *plugins),
+        own_code=sha256_text(" ".join(sorted(own_code))),
+        processes=num_processes,
+    )
+
+
+def find_saved(store: ModelStore, key: ModelKey, *, keep_models: bool) -> SavedModel | None:
+    """Return a model with a key; or else, with `keep_models`, one that other code has trained."""
+    models = store.models()
+    matches = [model for model in models if _has_key(model, key)]
+    if keep_models:
+        matches += [model for model in models if model not in matches and _can_keep(model, key)]
+    return next(filter(_is_usable, matches), None)
+
+
+def restore(saved: SavedModel, store: ModelStore, key: ModelKey, outputs: RunFiles) -> None:
+    """Copy a saved model to a run's outputs. Its record still names the code that trained it."""
+    saved.files.copy_to(outputs)
+    if saved.experiment != store.experiment:
+        _rename(outputs, key.run.experiment)
+    current = store.save(outputs)
+    if not _has_key(current, key):
+        current.keep_for(key)
+    LOG.info("restored %s; to train anew, raise train_model.repetition", saved.folder)
+
+
+def announce_replacement(
+    store: ModelStore, key: ModelKey | None, restored: SavedModel | None = None
+) -> None:
+    """Warn if a job replaces a run's model. Its other folds and seeds log the same line.
+
+    Args:
+        store: The run's saved models.
+        key: The job's; None if it trains no network.
+        restored: The model that it restores, if any.
+    """
+    old = store.latest()
+    if old is None or old == restored:
+        return
+    old_keys = old.read_keys()
+    if key is None:
+        reason = "it is now a baseline or a linear probe"
+    elif old_keys and not _has_key(old, key):
+        reason = min((each.describe_changes(key) for each in old_keys), key=len)
+    else:
+        reason = "its files can't be used"
+    line = f"{REPLACING} of {store.experiment}: {reason}. The old one is in {old.folder.parent}"
+    if restored:
+        line += f", and the one in {restored.folder.parent} is restored"
+    elif key and _can_keep(old, key) and _is_usable(old):
+        line += f". To keep it, stop and run again with {advice.flags('--config keep_models=true')}"
+    LOG.warning("%s", line)
+
+
+def _has_key(model: SavedModel, key: ModelKey) -> bool:
+    return any(not each.differences(key) for each in model.read_keys())
+
+
+def _can_keep(model: SavedModel, key: ModelKey) -> bool:
+    keys = model.read_keys()
+    # The keys that it was kept for also know what a record of version 1.4 lacks.
+    return any(each.differs_only_in_code(key) for each in keys[1:] or keys)
+
+
+def _is_usable(model: SavedModel) -> bool:
+    if not model.is_intact():
+        LOG.warning("warning: %s can't be restored: its files are damaged", model.folder)
+        return False
+    try:
+        load_model(model.files.model).load_network()
+    except InputError as error:
+        LOG.warning("warning: %s can't be restored: %s", model.folder, error.what)
+        return False
+    return True
+
+
+def _rename(files: RunFiles, experiment: Experiment) -> None:
+    """Give a run's files the name of another experiment with the same settings."""
+    model = load_model(files.model)
+    renamed = model.run.experiment.replace(name=experiment.name, changes=experiment.changes)
+    run = model.run.replace(experiment=renamed)
+    history = read_table(files.history, "history")
+    write_table(history.assign(experiment=experiment.name), files.history, "history")
+    load_record(files.record).replace(run=run).save(files.record)
+    replace(model, run=run).save(files.model)

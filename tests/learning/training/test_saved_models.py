@@ -1,0 +1,192 @@
+"""A finished training is never lost: a job with its key restores it, and no other job does."""
+
+import json
+import shutil
+from pathlib import Path
+
+import h5py
+import pytest
+import torch
+import yaml
+from model_factory import QUICK, Cohort, history_of, make_cohort, tiny_experiment, weights_of
+
+from quorum.cli import workflow
+from quorum.config.experiment import Experiment, Plan
+from quorum.core.errors import InputError
+from quorum.core.files import remove
+from quorum.data.samples.native_masks import digest_native_masks
+from quorum.jobs import snakemake_internals
+from quorum.jobs.display import Warnings
+from quorum.learning.training import restoring
+from quorum.learning.training.model_files import load_model, load_models
+from quorum.learning.training.records import load_record
+from quorum.learning.training.saved_models import (
+    REPLACING,
+    SAVED_MODELS,
+    find_model_files,
+    list_earlier,
+    list_saved,
+    save_outputs,
+)
+from quorum.results.prediction.ensembles import is_same_experiment
+
+pytestmark = pytest.mark.integration
+
+RESULTS = Path("results")
+SAVED = RESULTS / SAVED_MODELS
+OUT = RESULTS / "train_model/tiny/fold0_seed0"
+
+
+@pytest.fixture(scope="module")
+def cubes(tmp_path_factory) -> Cohort:
+    return make_cohort(tmp_path_factory.mktemp("cubes"))
+
+
+@pytest.fixture
+def job(cubes, tmp_path, monkeypatch, caplog):
+    """Run train_model as Snakemake does, without its outputs; return whether it has trained."""
+    monkeypatch.chdir(tmp_path)
+    caplog.set_level("INFO")
+
+    def run(name="tiny", *, keep_models=False, seed=0, plan=None, splits=cubes.splits, **changes):
+        experiment = tiny_experiment(name, **QUICK | {"max_steps": 1} | changes)
+        Path("plan.yaml").write_text(yaml.safe_dump(experiment.replace(plan=plan).to_dict()))
+        out = RESULTS / "train_model" / name / f"fold0_seed{seed}"
+        remove(out)
+        caplog.clear()
+        arguments = {"saved_models": SAVED, "keep_models": keep_models, "splits": splits}
+        cubes.train(Path("plan.yaml"), out, seed=seed, **arguments)
+        # The rules that follow accept the model.
+        load_models([out / "model.pt"], Experiment.read("plan.yaml"), "phantom")
+        return "samples, loading" in caplog.text
+
+    return run
+
+
+def outputs() -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in OUT.iterdir()}
+
+
+def test_undoing_a_change_brings_the_model_back(job, caplog):
+    assert job()
+    assert REPLACING not in caplog.text
+    first = outputs()
+    assert job(max_steps=2, keep_models=True)
+    (earlier,) = list_earlier(SAVED)
+    assert f"max_steps was 1 and is 2. The old one is in {earlier.folder.parent}" in caplog.text
+    assert not job()
+    assert outputs() == first
+    assert job(repetition=1)
+
+
+def test_what_cannot_change_the_predictions_trains_nothing(job, caplog):
+    job()
+    assert not job(checkpoint_every_steps=7, gpu_memory_gb=4)
+    assert REPLACING not in caplog.text
+    job(seed=1, checkpoint_every_steps=7)
+    first, second = map(load_model, find_model_files(RESULTS))
+    assert is_same_experiment(first.run, second.run)
+
+    assert not job("renamed")
+    renamed = RESULTS / "train_model/renamed/fold0_seed0"
+    assert set(history_of(renamed)["experiment"]) == {"renamed"}
+    assert load_record(renamed / "record.json").run.experiment.name == "renamed"
+
+
+def test_another_split_or_postprocessing_trains_anew(job, cubes):
+    job()
+    assert job(postprocess=["holes"], keep_models=True)
+    Path("splits.csv").write_text(cubes.splits.read_text().replace("fold4", "test", 1))
+    assert job(splits=Path("splits.csv"), keep_models=True)
+
+
+def test_starting_weights_count_by_their_content(job, caplog):
+    job()
+    torch.save(weights_of(OUT), "a.pt")
+    assert job(start_from={"weights": "a.pt"})
+    shutil.move("a.pt", "b.pt")
+    assert not job(start_from={"weights": "b.pt"})
+    torch.save(weights_of(OUT), "b.pt")
+    assert job(start_from={"weights": "b.pt"}, keep_models=True)
+    assert "the starting weights have changed" in caplog.text
+
+
+def test_a_model_of_other_code_is_kept_on_request_with_its_record(job, monkeypatch, caplog):
+    job()
+    monkeypatch.setattr(restoring, "code_digest", lambda *_: "second")
+    assert job()
+    assert "keep_models=true" in caplog.text
+    second = outputs()
+    monkeypatch.setattr(restoring, "code_digest", lambda *_: "third")
+    assert not job(keep_models=True)
+    assert not job(), "one request is enough"
+    assert outputs() == second
+
+
+def test_the_planners_choices_count_as_code_but_the_users_do_not(job):
+    plan = Plan(choices=(), auto=("ema_decay",))
+    job(plan=plan)
+    assert not job(plan=plan, ema_decay=0.5, keep_models=True)
+    assert job(plan=plan, ema_decay=0.6, gpu_memory_gb=4, keep_models=True)
+    assert job(plan=Plan(choices=()), ema_decay=0.7, keep_models=True)
+
+
+def test_a_model_of_version_1_4_is_saved_and_can_be_kept(job):
+    job()
+    shutil.rmtree(SAVED)
+    record = json.loads((OUT / "record.json").read_text())
+    del record["digests"], record["run"]["experiment"]["settings"]["repetition"]
+    (OUT / "record.json").write_text(json.dumps(record))
+    old = outputs()
+    save_outputs(RESULTS)
+    save_outputs(RESULTS)
+    assert len(list_saved(SAVED)) == 1
+    assert not job(keep_models=True)
+    assert outputs() == old
+
+
+def test_a_damaged_copy_is_not_restored(job, caplog):
+    job()
+    (saved,) = list_saved(SAVED)
+    saved.files.history.write_text("step\n")
+    assert job()
+    assert "damaged" in caplog.text
+    assert not job()
+
+
+def test_status_lists_earlier_models_and_only_a_flag_deletes_them(job, capsys):
+    job()
+    job(seed=1)
+    job(max_steps=2)
+    (earlier,) = list_earlier(SAVED)
+    assert len(find_model_files(earlier.folder.parent)) == 2
+    (RESULTS / "source.json").touch()
+    workflow.status()
+    assert str(earlier.folder.parent) in capsys.readouterr().out
+
+    workflow.clean()
+    assert list_earlier(SAVED) == [earlier]
+    (earlier.folder / "notes.txt").touch()
+    workflow.clean(earlier_models=True)
+    assert [path.name for path in earlier.folder.iterdir()] == ["notes.txt"]
+    assert len(list_saved(SAVED)) == 2
+
+
+def test_one_voxel_of_an_original_mask_changes_its_digest(tmp_path):
+    with h5py.File(tmp_path / "shard.h5", "w") as group:
+        values = torch.zeros(2, 4, 4).numpy()
+        masks = group.create_dataset("label_map", data=values, chunks=(1, 4, 4), compression="gzip")
+        before = digest_native_masks(group)
+        masks[1, 2, 2] = 1
+        assert digest_native_masks(group) != before
+
+
+def test_the_console_shows_every_replacement(capsys):
+    Warnings().show([f"{REPLACING} of {name}" for name in "abcde"], rule="train_model")
+    assert capsys.readouterr().err.count(REPLACING) == 5
+
+
+def test_the_next_major_version_of_snakemake_is_refused(monkeypatch):
+    monkeypatch.setattr("importlib.metadata.version", lambda _: "10.0.0")
+    with pytest.raises(InputError, match="snakemake<10"):
+        snakemake_internals.check_major_version()
