@@ -96,9 +96,8 @@ def known_results(folder: Path) -> list[Path]:
     noted = [path.read_text(encoding="utf-8") for path in folder.glob(".snakemake/results_*")]
     usual = [folder / "results", *folder.glob("results/*"), *(folder / STUDIES).glob("*")]
     paths = [*(folder / name for name in noted), *usual]
-    return sorted(
-        {path.resolve(): path for path in paths if os.path.isfile(path / _MARKER)}.values()
-    )
+    distinct = {path.resolve(): path for path in paths if os.path.isfile(path / _MARKER)}
+    return sorted(distinct.values())
 
 
 def has_lost_history(results: Path) -> bool:

@@ -162,6 +162,9 @@ class ModelKey(Settings):
         unknown = {name for name, value in (*self.digests, *new.digests) if value is None}
         if self.run.settings.start_from.weights != new.run.settings.start_from.weights:
             unknown.discard("start")
+        if self.digests.sources is None:
+            # Version 1.4 didn't record it either.
+            unknown |= {"min_lesion.diameter_mm", "min_lesion.has_voxel_limit"}
         names = differing_keys(self.entries(), new.entries())
         return [name for name in names if name not in unknown]
 

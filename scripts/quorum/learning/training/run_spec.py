@@ -146,9 +146,9 @@ class RunSpec(Settings):
         """Return all of it that can change its model's predictions, by dotted keys."""
         values = self.model_dump(mode="json", exclude={"experiment", "domain", "clinical"})
         del values["legend"]["image_patterns"]
-        values |= self.experiment.model_dump(
-            mode="json", exclude={"name", "settings", "changes", "plan"}
-        )
+        values["consensus"] = self.consensus
+        if self.structures and self.legend.lesions and not self.legend.object_kind:
+            values["min_lesion"] = self.experiment.min_lesion.to_dict()
         return flatten(values) | self.settings.effective_values()
 
     def with_settings(self, **changes: object) -> "RunSpec":

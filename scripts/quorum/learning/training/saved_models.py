@@ -112,13 +112,11 @@ class SavedModel:
 
     def delete(self) -> None:
         """Delete its own files, and the folders that this empties."""
-        own_names = {*Manifest.read(self.folder / MANIFEST_NAME).digests, MANIFEST_NAME}
-        for path in sorted(self.folder.rglob("*"), reverse=True):
-            if (
-                path.relative_to(self.folder).as_posix() in own_names
-                or path.parent.name == _KEPT_FOR
-            ):
-                path.unlink()
+        names = [*Manifest.read(self.folder / MANIFEST_NAME).digests, MANIFEST_NAME]
+        own = {*(self.folder / name for name in names), *self.folder.glob(f"{_KEPT_FOR}/*.yaml")}
+        # Unlike the names in an untrusted manifest, `rglob` follows no link out of the folder.
+        for path in own.intersection(self.folder.rglob("*")):
+            path.unlink()
         for folder in (*self.folder.iterdir(), self.folder, self.folder.parent):
             with contextlib.suppress(OSError):
                 folder.rmdir()
